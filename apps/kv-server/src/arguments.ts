@@ -73,9 +73,10 @@ export function parseArguments(argv: readonly string[]): Arguments | undefined {
         'required',
         'optional',
       ]),
-      new Option('--quota-bytes <bytes>', 'refuse writes above this size of the store (default: 512 MiB)').argParser(
-        wholeNumber,
-      ),
+      new Option(
+        '--quota-bytes <bytes>',
+        'refuse writes above this size of the store (default: 512 MiB, less if a heap is below 2 GiB)',
+      ).argParser(wholeNumber),
       new Option(
         '--keep-revisions <count>',
         'history to keep; 0: never compact automatically (default: 100000)',

@@ -124,7 +124,8 @@ export type ErrorName = keyof typeof table;
 const advice: Partial<Record<ErrorName, string>> = {
   tooManyOps: 'split the transaction, or on etcd raise --max-txn-ops',
   tooLarge: 'write less at once, or on etcd raise --max-request-bytes',
-  noSpace: 'delete keys and compact, or raise the quota, and on etcd also defragment and disarm the alarm',
+  noSpace:
+    'delete keys and compact, or raise the quota, and on etcd also defragment and disarm the alarm; on Synod, a small heap lowers the default quota',
   noUser: 'the server requires a user and a password',
   tooDeep: 'the limit is 49 levels',
   tooManyKeys: 'the limit is 10 million',
@@ -138,7 +139,10 @@ const advice: Partial<Record<ErrorName, string>> = {
 const onSynod: Partial<Record<ErrorName, Partial<ErrorMeaning>>> = {
   tooManyOps: { advice: 'the limit is 128' },
   tooLarge: { advice: "Synod's limit is 1.5 MiB" },
-  noSpace: { effect: 'none', advice: 'delete keys and compact, or raise the quota' },
+  noSpace: {
+    effect: 'none',
+    advice: 'delete keys and compact, or raise the quota; a small heap lowers the default quota',
+  },
   // The requests of its clients fill a server, and would fill the next one too.
   tooManyRequests: { scope: 'cluster' },
 };

@@ -113,7 +113,8 @@ test('a full Synod has certainly not stored a write, of whatever size, and names
   const { endpoint } = opened(await startServedStore({ quotaBytes: 1_000 }));
   const kv = opened(await openKv({ endpoints: endpoint }));
   for (const bytes of [2_000, 1_200_000]) {
-    const message = 'etcdserver: mvcc: database space exceeded; delete keys and compact, or raise the quota';
+    const message =
+      'etcdserver: mvcc: database space exceeded; delete keys and compact, or raise the quota; a small heap lowers the default quota';
     await expect(kv.put('k', 'x'.repeat(bytes))).rejects.toMatchObject({ definite: true, message });
   }
   await expect(kv.put('k', 'x'.repeat(1_700_000))).rejects.toThrow("Synod's limit is 1.5 MiB");

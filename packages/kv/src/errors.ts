@@ -19,10 +19,15 @@ export class EtcdError extends SynodError {
   readonly #row: ErrorRow;
   readonly #origin: Origin;
 
-  /** `definite`: for a caller that knows more than the error tells, for example that its request only reads. */
-  constructor(refusal: ErrorName, origin: Origin = 'synod', definite = rowOf(refusal, origin).effect === 'none') {
+  /** `definite` and `advice`: for a caller that knows more than the error tells, for example that its request only reads. */
+  constructor(
+    refusal: ErrorName,
+    origin: Origin = 'synod',
+    definite = rowOf(refusal, origin).effect === 'none',
+    advice = rowOf(refusal, origin).advice,
+  ) {
     const row = rowOf(refusal, origin);
-    const summary = row.advice ? `${prefix}${row.text}; ${row.advice}` : prefix + row.text;
+    const summary = advice ? `${prefix}${row.text}; ${advice}` : prefix + row.text;
     const outcome = outcomeOf(row, definite);
     super(row.code, outcome ? `${summary}; ${outcome}` : summary, { definite });
     this.refusal = refusal;

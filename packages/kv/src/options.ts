@@ -46,7 +46,10 @@ export interface EmbeddedOptions extends Omit<
   readonly advertiseClient?: string | undefined;
   /** With `tls`: `optional` also serves clients without a certificate, on the client port only. */
   readonly clientCertificate?: 'required' | 'optional' | undefined;
-  /** Writes through this server are refused if the store would exceed this size. Default 512 MiB. */
+  /**
+   * Writes through this server are refused if the store would exceed this size. Default 512 MiB, or about a quarter of the
+   * smallest heap among the members if that is less.
+   */
   readonly quotaBytes?: number | undefined;
   /**
    * How many revisions stay readable while this server leads; fewer if the quota is near. `Infinity` turns automatic

@@ -38,7 +38,8 @@ test('history is compacted to make room, and current keys above the quota get a 
     await clock.advance(upkeepMs);
   }
   expect((await a.get('k'))?.version).toBe(10);
-  const message = 'etcdserver: mvcc: database space exceeded; delete keys and compact, or raise the quota';
+  const message =
+    'etcdserver: mvcc: database space exceeded; delete keys and compact, or raise the quota; a small heap lowers the default quota';
   await expect(a.put('more', value.repeat(4))).rejects.toMatchObject({
     code: 'resource_exhausted',
     definite: true,

@@ -97,7 +97,7 @@ export async function* stateAndChanges(
       if (type === EventType.PUT) known.set(idOf(kv!), kv!.modRevision);
       else known.delete(idOf(kv!));
     }
-    return eventsOf(events, listedAt);
+    return [...eventsOf(events, listedAt)];
   };
   const differenceTo = (kvs: readonly KeyValue[]): Event[] => {
     const listed = new Set(kvs.map(idOf));
@@ -124,14 +124,20 @@ export function watchOf(keys: Keys, after: number): pb.WatchCreateRequest {
   return pb.WatchCreateRequest.create({ ...keys, startRevision: BigInt(after + 1) });
 }
 
-/** `listedAt`: the events are no history, but lead to the state at this revision. */
-export function eventsOf(events: readonly Event[], listedAt?: number): WatchEvent[] {
-  const revisionAt = (place: number): number => listedAt ?? Number(events[place]!.kv!.modRevision);
-  return events.map(({ type, kv }, place) => {
-    const [keyBytes, key, revision] = [kv!.key, kv!.key.toString(), revisionAt(place)];
-    const last = place === events.length - 1 || revisionAt(place + 1) !== revision;
-    return type === EventType.PUT
-      ? { type: 'put', key, keyBytes, revision, last, entry: new StoredEntry(kv!) }
+/**
+ * Converts the events one by one, because one revision may have very many. `listedAt`: they are no history, but lead to the
+ * state at this revision.
+ */
+export function* eventsOf(events: readonly Event[], listedAt?: number): Generator<WatchEvent> {
+  const revisionOfKey = ({ modRevision }: KeyValue): number => listedAt ?? Number(modRevision);
+  let following = events[0]?.kv;
+  for (let place = 0; following; place++) {
+    const kv: KeyValue = following;
+    following = events[place + 1]?.kv;
+    const [keyBytes, key, revision] = [kv.key, kv.key.toString(), revisionOfKey(kv)];
+    const last = following === undefined || revisionOfKey(following) !== revision;
+    yield events[place]!.type === EventType.PUT
+      ? { type: 'put', key, keyBytes, revision, last, entry: new StoredEntry(kv) }
       : { type: 'delete', key, keyBytes, revision, last, entry: undefined };
-  });
+  }
 }

@@ -22,7 +22,7 @@ export class Watches {
     given: AbortSignal | undefined,
     begin: (signal: AbortSignal) => Promise<Listing>,
     source: (listing: Listing, signal: AbortSignal) => AsyncIterable<Batch>,
-    itemsOf: (batch: Batch) => readonly T[],
+    itemsOf: (batch: Batch) => Iterable<T>,
   ): AsyncIterableIterator<T> {
     const [closing, controller] = [this.#closing, new AbortController()];
     const { signal } = controller;

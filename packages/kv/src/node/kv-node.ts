@@ -11,7 +11,10 @@ import { importLevel, type Command, type LoggedMethod } from '../store/commands.
 import { KvMachine } from '../store/kv-machine.js';
 import { rangeInSlices, refuseRange } from '../store/reads.js';
 import { Revisions } from '../store/revisions.js';
+import { emptyState, readSnapshot } from '../store/state.js';
 import { validateKey, validatePut, validateRange, validateSize, validateTxn } from '../store/validate.js';
+import { safeStoreBytes } from './heap-limit.js';
+import { OffHeap } from './off-heap.js';
 import { Upkeep, type UpkeepOptions } from './upkeep.js';
 import { WatchIndex } from './watch-index.js';
 import { WatchStream } from './watch-stream.js';
@@ -20,6 +23,8 @@ import { WatchStream } from './watch-stream.js';
 export const etcdVersion = '3.5.13';
 /** A read gives other requests a turn after about so many keys. A write of more keys counts as a stall. */
 const sliceKeys = 2_048;
+/** How often a server logs that a small heap makes it refuse writes. */
+const refusalLogMs = 60_000;
 
 type Result = ReturnType<KvMachine['apply']>;
 /** `beforeRead` delays a range or a read-only transaction once the state is current. */
@@ -44,17 +49,25 @@ export class KvNode implements Omit<Backend, 'close'> {
   readonly machine = new KvMachine();
   readonly index = new WatchIndex(this.machine.state.store);
   readonly clock: KvClock;
+  /** The limit of this server's heap. */
+  readonly heapBytes: number;
+  /** What the clients of all its watch streams have not taken yet. */
+  readonly unreadEvents = { bytes: 0 };
   /** Where clients reach this server. It is recorded in the store, so that every server can list it. */
   clientUrl: string | undefined;
   readonly #options: KvNodeOptions;
   readonly #upkeep: Upkeep;
+  readonly #offHeap: OffHeap;
   readonly #ids: Pick<pb.ResponseHeader, 'clusterId' | 'memberId'>;
   #replica!: Replica<Command, Result>;
+  #refusalLoggedAt = -Infinity;
 
   constructor(options: KvNodeOptions) {
     this.#options = options;
     this.clock = options.clock ?? realClock;
+    this.heapBytes = options.heapBytes ?? Infinity;
     this.#upkeep = new Upkeep(this, options);
+    this.#offHeap = new OffHeap(safeStoreBytes(this.heapBytes));
     this.#ids = { clusterId: this.#idOf(''), memberId: this.#idOf(options.id) };
     this.#sweepInSlices();
   }
@@ -67,6 +80,11 @@ export class KvNode implements Omit<Backend, 'close'> {
     return this.#replica;
   }
 
+  /** The size of the store above which writes through this server are refused now. */
+  get quotaBytes(): number {
+    return this.#upkeep.quota.bytes;
+  }
+
   attach(replica: Replica<Command, Result>): void {
     this.#replica = replica;
     this.#upkeep.start(replica);
@@ -74,7 +92,12 @@ export class KvNode implements Omit<Backend, 'close'> {
 
   readonly apply = (command: Command, position: FullPosition): Result => {
     if (command.type === 'compact') this.index.notify();
+    const { store } = this.machine.state;
+    const logged = store.log.length;
     const result = command.type === 'put' ? this.machine.apply(command, position) : this.#applyTimed(command, position);
+    const isReplaying = this.#replica === undefined;
+    if (isReplaying) this.#offHeap.moveWritten(store, logged);
+    else this.#offHeap.moveReplaced(store, logged);
     if (command.type === 'compact' && typeof result !== 'string') this.index.compacted();
     if (command.type === 'import' && this.index.store !== this.machine.state.store) this.#storeReplaced();
     this.#upkeep.applied(command, position.index);
@@ -85,7 +108,9 @@ export class KvNode implements Omit<Backend, 'close'> {
   readonly snapshot = (): AsyncIterable<Uint8Array> => this.machine.snapshot();
 
   readonly restore = async (data: AsyncIterable<Uint8Array>): Promise<void> => {
-    await this.machine.restore(data);
+    const state = emptyState();
+    this.machine.state = await readSnapshot(this.#offHeap.whileReading(data, state.store), state);
+    this.#upkeep.heaps.restored();
     this.#storeReplaced();
   };
 
@@ -100,7 +125,7 @@ export class KvNode implements Omit<Backend, 'close'> {
   }
 
   async call<M extends Method>(method: M, request: Request<M>, options: NodeOptions<M>): Promise<Response<M>> {
-    validateSize(method, request, this.#options.quotaBytes);
+    validateSize(method, request, this.quotaBytes);
     this.#upkeep.expireAfterStall(this.#replica);
     // A write follows these expiries in the log, but a read would overtake them.
     const { expiring } = this.#upkeep;
@@ -129,7 +154,9 @@ export class KvNode implements Omit<Backend, 'close'> {
       stream.create({ ...request, fragment: false });
       while (!signal.aborted) {
         if (queue.length === 0) await new Promise<void>((resolve) => (wake = resolve));
-        for (const [{ canceled, cancelReason, compactRevision, events }, taken] of queue.splice(0)) {
+        // One at a time, so that a reader who stops keeps only the responses that count as unread.
+        while (queue.length > 0) {
+          const [{ canceled, cancelReason, compactRevision, events }, taken] = queue.shift()!;
           if (canceled) throw compactRevision ? new EtcdError('compacted') : new SynodError('refused', cancelReason);
           if (events.length > 0) yield events;
           taken();
@@ -289,8 +316,24 @@ export class KvNode implements Omit<Backend, 'close'> {
   }
 
   #submit<M extends LoggedMethod>(type: M, request: Request<M>, options: CallOptions): Promise<Response<M>> {
-    const command = { type, request, quotaBytes: this.#options.quotaBytes } as Command;
-    return this.#replica.submit(command, options).then((result) => accepted(result as Response<M> | Refusal));
+    // A client's own compaction would fail behind a later one.
+    if (type !== 'compact') this.#upkeep.makeRoom(this.#replica);
+    const command = { type, request, quotaBytes: this.quotaBytes } as Command;
+    return this.#replica.submit(command, options).then((result) => {
+      if (result === 'noSpace' && this.#upkeep.quota.isLowered) throw this.#refusalForHeap();
+      return accepted(result as Response<M> | Refusal);
+    });
+  }
+
+  /** The client port must send etcd's exact text, so the log has the figures too. */
+  #refusalForHeap(): EtcdError {
+    const { advice } = this.#upkeep.quota;
+    const now = this.clock.now();
+    if (now - this.#refusalLoggedAt >= refusalLogMs) {
+      this.#refusalLoggedAt = now;
+      this.#replica.log('warn', 'store-full', `writes are refused; ${advice}`);
+    }
+    return new EtcdError('noSpace', 'synod', true, advice);
   }
 
   #idOf(server: string): bigint {

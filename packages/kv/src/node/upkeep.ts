@@ -1,16 +1,21 @@
-import type { Replica } from '@synod/replica';
+import type { Replica, ReplicaStatus } from '@synod/replica';
 import { every, type KvClock } from '../clock.js';
 import { knownLevel, type Command } from '../store/commands.js';
 import type { KvMachine } from '../store/kv-machine.js';
+import { dueCompaction, isHistoryTooLarge } from './compaction.js';
+import { HeapPoll } from './heap-poll.js';
 import { LeaseClock } from './lease-clock.js';
 import { LevelPoll } from './level-poll.js';
+import { Quota, type QuotaOptions } from './quota.js';
 
 const [everyMs, timeoutMs, expiriesAtOnce] = [100, 5_000, 1_000];
 
-export interface UpkeepOptions {
+export interface UpkeepOptions extends QuotaOptions {
   readonly id: string;
-  readonly quotaBytes: number;
-  readonly keepRevisions: number;
+  /** The limit of this server's heap. Without it, the server neither reports a heap nor heeds one, like release 0.4.0. */
+  readonly heapBytes?: number | undefined;
+  /** Gets the warnings about the heap, which are also logged. */
+  readonly onWarning?: ((message: string) => void) | undefined;
   /** The highest level of commands that this server admits to. A simulation lowers it to play an earlier release. */
   readonly level?: number;
 }
@@ -21,14 +26,19 @@ interface Server {
   readonly clientUrl: string | undefined;
 }
 
-/** The commands that a server submits by itself: its address, the level, the leases' ages and ends, and compactions. */
+/** The commands that a server submits by itself: its address and heap, the level, the leases' ages and ends, and compactions. */
 export class Upkeep {
   readonly leaseClock: LeaseClock;
+  readonly heaps: HeapPoll;
+  readonly quota: Quota;
   readonly #server: Server;
   readonly #options: UpkeepOptions;
   readonly #poll: LevelPoll;
   #leadsSince: number | undefined;
   #isBusy = false;
+  #isCompacting = false;
+  /** What was last logged about the quota. */
+  #notice: string | undefined;
   /** When the timer last ran, or a request stood in for it. */
   #awakeAt = Infinity;
   #expiring: Promise<void> | undefined;
@@ -37,6 +47,8 @@ export class Upkeep {
     this.#server = server;
     this.#options = options;
     this.leaseClock = new LeaseClock(server.clock);
+    this.heaps = new HeapPoll({ server: options.id, bytes: options.heapBytes ?? Infinity });
+    this.quota = new Quota(options, this.heaps);
     this.#poll = new LevelPoll(server.clock, options.level ?? knownLevel);
   }
 
@@ -44,6 +56,7 @@ export class Upkeep {
   start(replica: Replica<Command, unknown>): void {
     this.leaseClock.setRunning(replica.status().hasMajority);
     replica.on('majority', ({ hasMajority }) => this.leaseClock.setRunning(hasMajority));
+    this.#reviewQuota(replica, replica.status());
     this.#awakeAt = this.#server.clock.now();
     const stop = every(this.#server.clock, everyMs, () => this.#submitDue(replica), { background: true });
     void replica.ended.then(stop);
@@ -55,8 +68,15 @@ export class Upkeep {
     if (command.type === 'leaseGrant' || command.type === 'leaseKeepAlive') {
       const lease = leases.get(command.request.ID);
       if (lease?.renewal === index) this.leaseClock.renewed(lease);
-    } else if (command.type === 'advertise') this.#poll.applied(command, index, this.#options.id);
-    else if (agedAt === index) this.leaseClock.aged();
+    } else if (command.type === 'advertise') {
+      this.#poll.applied(command, index, this.#options.id);
+      if (command.heap && this.#knowsHeaps) this.heaps.applied(command.server, command.heap);
+    } else if (agedAt === index) this.leaseClock.aged();
+  }
+
+  /** Call it before each write, because a fast writer fills a small quota between two runs of the timer. */
+  makeRoom(replica: Replica<Command, unknown>): void {
+    if (isHistoryTooLarge(this.#server.machine, this.quota.bytes)) this.#compact(replica);
   }
 
   /**
@@ -92,17 +112,22 @@ export class Upkeep {
   #submitDue(replica: Replica<Command, unknown>): void {
     this.expireAfterStall(replica);
     this.#awakeAt = this.#server.clock.now();
+    const status = replica.status();
+    this.#reviewQuota(replica, status);
     if (this.#isBusy || this.#expiring) return;
     const { id: self } = this.#options;
     const { machine, clock, clientUrl: url = '' } = this.#server;
-    const { leader, hasMajority, members } = replica.status();
+    const { leader, hasMajority, members } = status;
     this.#leadsSince = leader === self ? (this.#leadsSince ?? clock.now()) : undefined;
     if (!hasMajority) return;
+    this.#compact(replica);
+    const hasPeersToTell = this.#knowsHeaps && members.length > 1;
     const own = { type: 'advertise', server: self, url } as const;
     const commands = [
       (machine.state.clientUrls.get(self) ?? '') !== url && own,
       this.#poll.due(own, machine.state.level ?? 1, leader === self ? members.map(({ id }) => id) : undefined),
-      ...(leader === self ? [...this.#expiries(), this.#ageing(), this.#compaction()] : []),
+      hasPeersToTell && this.heaps.due(own),
+      ...(leader === self ? [...this.#expiries(), this.#ageing()] : []),
       ...(leader === self ? this.#withdrawals(members) : []),
     ].filter((command) => !!command);
     if (commands.length === 0) return;
@@ -131,15 +156,50 @@ export class Upkeep {
     return ms > 0 ? { type: 'age', since, ms } : undefined;
   }
 
-  #compaction(): Command | undefined {
-    const { quotaBytes, keepRevisions } = this.#options;
-    const { store } = this.#server.machine.state;
-    if (keepRevisions === Infinity) return undefined;
-    // History may take half of the room that the current keys leave.
-    const isTooLarge = store.bytes - store.liveBytes > Math.max(0, quotaBytes - store.liveBytes) / 2;
-    const kept = store.revision - Math.max(store.compacted, 0);
-    if (!isTooLarge && kept <= keepRevisions * 1.1) return undefined;
-    const revision = BigInt(store.revision - Math.min(keepRevisions, isTooLarge ? Math.floor(kept / 2) : kept));
-    return { type: 'compact', request: { revision, physical: false }, quotaBytes };
+  get #knowsHeaps(): boolean {
+    return this.#options.heapBytes !== undefined;
+  }
+
+  /** Lets the quota follow the members, and logs each change in how their heaps bear on it. */
+  #reviewQuota(replica: Replica<Command, unknown>, { members }: ReplicaStatus): void {
+    this.heaps.keepOnly(members.map(({ id }) => id));
+    const { warning, isLowered, reason } = this.quota;
+    const notice = warning ?? (isLowered ? reason : undefined);
+    if (notice === this.#notice) return;
+    this.#notice = notice;
+    if (warning) {
+      replica.log('warn', 'heap-too-small', warning);
+      this.#options.onWarning?.(warning);
+    } else if (isLowered) {
+      replica.log('info', 'quota-lowered', reason);
+    }
+  }
+
+  /** Submits a compaction if one is due, and this server is to do it. */
+  #compact(replica: Replica<Command, unknown>): void {
+    const { keepRevisions } = this.#options;
+    if (this.#isCompacting || keepRevisions === Infinity) return;
+    const status = replica.status();
+    // A server that is alone takes its first writes before it has elected itself.
+    const isAlone = status.members.length === 1 && status.members[0]!.id === status.id;
+    const leads = isAlone || status.leader === status.id;
+    if (!leads && !this.#standsInForLeader(status)) return;
+    const quotaBytes = this.quota.bytes;
+    const revision = dueCompaction(this.#server.machine, quotaBytes, leads ? keepRevisions : Infinity);
+    if (revision === undefined) return;
+    this.#isCompacting = true;
+    const request = { revision: BigInt(revision), physical: false };
+    const done = (): void => void (this.#isCompacting = false);
+    replica.submit({ type: 'compact', request, quotaBytes }, { timeoutMs }).then(done, done);
+  }
+
+  /**
+   * A leader of release 0.4.0 knows nothing of a lowered quota, and would let the history fill it. A learner never stands in,
+   * because its `keepRevisions` has no say in how much the cluster keeps.
+   */
+  #standsInForLeader({ id: self, leader, members }: ReplicaStatus): boolean {
+    const isVoter = members.some(({ id, role }) => id === self && role === 'voter');
+    const isLeaderUnaware = leader !== undefined && !this.heaps.hasReported(leader);
+    return this.quota.isLowered && isVoter && isLeaderUnaware;
   }
 }

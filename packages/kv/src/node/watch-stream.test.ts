@@ -11,9 +11,12 @@ import { WatchStream } from './watch-stream.js';
 const { put, compact } = commands;
 const large = 'x'.repeat(600_000);
 
+function newNode(heapBytes?: number): KvNode {
+  return new KvNode({ cluster: 'c', id: 'S1', quotaBytes: Infinity, keepRevisions: Infinity, heapBytes });
+}
+
 /** A node without a replica, and a client that takes its responses only when the test says so. */
-function setUp() {
-  const node = new KvNode({ cluster: 'c', id: 'S1', quotaBytes: Infinity, keepRevisions: Infinity });
+function setUp(node = newNode()) {
   const sent: pb.WatchResponse[] = [];
   const unread: (() => void)[] = [];
   const stream = new WatchStream(node, {
@@ -225,4 +228,35 @@ test('a progress request that has waited for a slow watcher is dropped if a late
   watch('b', { startRevision: 100n });
   await read();
   expect(sent.filter(({ watchId }) => watchId === -1n)).toEqual([]);
+});
+
+test('streams that read nothing share a part of a small heap, and leave it to the others when they close', async () => {
+  const node = newNode(16 << 20);
+  const [first, ...others] = Array.from({ length: 10 }, () => setUp(node));
+  await first!.commit(...Array.from({ length: 4_000 }, (_, i) => put(`k${i}`, '')));
+  for (const { watch } of [first!, ...others]) watch('k', { startRevision: 1n });
+  expect(first!.events().length).toBeGreaterThan(2_000);
+  for (const { events } of others) expect(events().length).toBeLessThan(50);
+  await others[0]!.read();
+  expect(others[0]!.events()).toHaveLength(4_000);
+  for (const { stream } of [first!, ...others]) stream.close();
+  await first!.read();
+  expect(node.unreadEvents.bytes).toBe(0);
+});
+
+test('a revision with very many changes gives each event with its previous value', async () => {
+  const { commit, watch, sent, events } = setUp();
+  await commit(...Array.from({ length: 5_000 }, (_, i) => put(`k${i}`, `v${i}`)));
+  watch('k', { prevKv: true });
+  await commit(commands.delete('k', true));
+  expect([events().length, events()[0]]).toEqual([5_000, 'delete k0 5002']);
+  expect(String(sent.at(-1)!.events.at(-1)!.prevKv!.value)).toBe('v999');
+});
+
+test('a port takes fewer watchers in a small heap', () => {
+  const reasons: string[] = [];
+  const send = ({ cancelReason }: pb.WatchResponse): void => void reasons.push(cancelReason);
+  const stream = new WatchStream(newNode(1 << 20), { watchers: { bytes: 0 }, send });
+  for (let count = 0; count < 200; count++) stream.create(pb.WatchCreateRequest.create(keysOf('k')));
+  expect([reasons[100], reasons[199]]).toEqual(['', 'etcdserver: too many requests']);
 });

@@ -1,5 +1,5 @@
 import type { Clock } from '@synod/kernel';
-import { EventType, includes, pb, spanOf, type Event } from '../protocol.js';
+import { EventType, includes, pb, spanOf, type Event, type KeyValue } from '../protocol.js';
 import { sizeOf, toKeyValue, type Change } from '../store/revisions.js';
 import type { Subscriber, WatchIndex } from './watch-index.js';
 
@@ -14,10 +14,18 @@ const limits = {
   scannedChanges: 100_000,
   /** The most that a stream may leave unread while other streams have too much unread. */
   pressedBytes: 2 << 10,
+  /** The share of the heap that all streams of a server may leave unread. An event takes up to four times what it counts. */
+  unreadShare: 1 / 32,
+  /** The size of a response beyond that share. */
+  pressedResponseBytes: 8 << 10,
+  /** Only one large revision gives more events at once. They are then made as they are read. */
+  eagerEvents: 4_096,
   /** The memory of all watchers of a port. Those with long keys get only a part, so that they cannot keep others out. */
   watcherBytes: 80 << 20,
   longWatcherBytes: 32 << 20,
   longKeyBytes: 1 << 10,
+  /** In a heap below this size, both bounds for watchers shrink in proportion. */
+  fullHeapBytes: 640 << 20,
 };
 /** The bytes that are counted for a watcher in addition to its keys. */
 const watcherOverhead = 768;
@@ -43,6 +51,9 @@ export interface WatchSink {
 export interface WatchSource {
   readonly index: WatchIndex;
   readonly clock: Clock;
+  readonly heapBytes: number;
+  /** What the clients of all its streams have not taken yet. */
+  readonly unreadEvents: { bytes: number };
   header(revision: number): pb.ResponseHeader;
 }
 
@@ -80,6 +91,8 @@ export class WatchStream {
   #isWaiting = false;
   /** Whether something is to be sent once the client has read more. */
   #wasFull = false;
+  /** A closed stream no longer counts in the server's `unreadEvents`. */
+  #isClosed = false;
 
   constructor(source: WatchSource, sink: WatchSink) {
     this.#source = source;
@@ -88,7 +101,8 @@ export class WatchStream {
 
   /** Whether the client has too much to read, so that its requests should wait too. */
   get isFull(): boolean {
-    return this.#unreadBytes >= (this.#sink.isPressed?.() ? limits.pressedBytes : limits.unreadBytes);
+    const isPressed = this.#isHeapPressed || this.#sink.isPressed?.();
+    return this.#unreadBytes >= (isPressed ? limits.pressedBytes : limits.unreadBytes);
   }
 
   get isEmpty(): boolean {
@@ -116,7 +130,8 @@ export class WatchStream {
     const { watchers } = this.#sink;
     if (watchers) {
       const limit = keyBytes > 2 * limits.longKeyBytes ? limits.longWatcherBytes : limits.watcherBytes;
-      if (watchers.bytes + bytes > limit) return this.refuse('etcdserver: too many requests');
+      const scale = Math.min(1, this.#source.heapBytes / limits.fullHeapBytes);
+      if (watchers.bytes + bytes > limit * scale) return this.refuse('etcdserver: too many requests');
       watchers.bytes += bytes;
     }
     index.notify();
@@ -184,6 +199,14 @@ export class WatchStream {
   close(): void {
     for (const watcher of this.#watchers.values()) this.#remove(watcher);
     this.#progressRequests = 0;
+    if (!this.#isClosed) this.#source.unreadEvents.bytes -= this.#unreadBytes;
+    this.#isClosed = true;
+  }
+
+  /** Whether all streams of the server together have left more unread than its heap should hold. */
+  get #isHeapPressed(): boolean {
+    const { unreadEvents, heapBytes } = this.#source;
+    return unreadEvents.bytes >= heapBytes * limits.unreadShare;
   }
 
   readonly #flush = (): void => {
@@ -220,10 +243,11 @@ export class WatchStream {
     const { log } = store;
     const [start, end] = [store.placeOf(watcher.next), store.placeOf(revision + 1)];
     const parts = [{ changes: [] as [Change, Change | undefined][], bytes: 0 }];
+    const enoughBytes = this.#isHeapPressed ? limits.pressedResponseBytes : limits.responseBytes;
     let [at, total] = [start, 0];
     for (; at < end; at++) {
       const change = log[at]!;
-      const isEnough = total >= limits.responseBytes || at - start >= limits.scannedChanges;
+      const isEnough = total >= enoughBytes || at - start >= limits.scannedChanges;
       if (isEnough && change.mod !== log[at - 1]!.mod) break;
       if (!wants(watcher, change)) continue;
       const { prevKv, fragment } = watcher.request;
@@ -246,8 +270,10 @@ export class WatchStream {
     if (at < end) this.#behind.add(watcher);
     if (total === 0) return at - start;
     watcher.isIdle = false;
+    const count = parts.reduce((sum, { changes }) => sum + changes.length, 0);
+    const eventOf = count > limits.eagerEvents ? toLazyEvent : (this.#sink.toEvent ?? toEvent);
     for (const part of parts) {
-      const events = part.changes.map(([change, previous]) => (this.#sink.toEvent ?? toEvent)(change, previous));
+      const events = part.changes.map(([change, previous]) => eventOf(change, previous));
       this.#send(reached, { watchId: watcher.id, events, fragment: part !== parts.at(-1) }, part.bytes);
     }
     return at - start;
@@ -255,15 +281,20 @@ export class WatchStream {
 
   #send(revision: number, fields: Partial<pb.WatchResponse>, eventBytes = 0): void {
     const bytes = eventBytes + responseOverhead;
-    this.#unreadBytes += bytes;
+    this.#addUnread(bytes);
     const taken = (): void => {
-      this.#unreadBytes -= bytes;
+      this.#addUnread(-bytes);
       if (!this.#wasFull || this.isFull) return;
       this.#wasFull = false;
       this.#source.clock.soon(this.#flush);
     };
     const response = { ...noResponse, header: this.#source.header(revision), ...fields };
     this.#sink.send(response, taken, bytes);
+  }
+
+  #addUnread(bytes: number): void {
+    this.#unreadBytes += bytes;
+    if (!this.#isClosed) this.#source.unreadEvents.bytes += bytes;
   }
 
   #remove(watcher: Watcher): void {
@@ -288,8 +319,38 @@ export class WatchStream {
 }
 
 export function toEvent(change: Change, previous: Change | undefined): Event {
-  const type = change.version === 0 ? EventType.DELETE : EventType.PUT;
-  return { type, kv: toKeyValue(change), prevKv: previous && toKeyValue(previous) };
+  return { type: typeOf(change), kv: toKeyValue(change), prevKv: previous && toKeyValue(previous) };
+}
+
+/** An event that takes a tenth of the memory, because it copies its key and value only when they are read. */
+class LazyEvent implements Event {
+  readonly #change: Change;
+  readonly #previous: Change | undefined;
+
+  constructor(change: Change, previous: Change | undefined) {
+    this.#change = change;
+    this.#previous = previous;
+  }
+
+  get type(): Event['type'] {
+    return typeOf(this.#change);
+  }
+
+  get kv(): KeyValue {
+    return toKeyValue(this.#change);
+  }
+
+  get prevKv(): KeyValue | undefined {
+    return this.#previous && toKeyValue(this.#previous);
+  }
+}
+
+function toLazyEvent(change: Change, previous: Change | undefined): Event {
+  return new LazyEvent(change, previous);
+}
+
+function typeOf({ version }: Change): Event['type'] {
+  return version === 0 ? EventType.DELETE : EventType.PUT;
 }
 
 function wants({ span, request }: Watcher, change: Change): boolean {

@@ -6,6 +6,8 @@ import { EtcdServices } from './etcd-services.js';
 
 /** etcd's clients keep a stream open for each watch, and expect the server to take them all. */
 const limits = { maxConcurrentStreams: 65_536, maxCalls: 65_536, maxSessionMemoryMiB: 512 };
+/** An open call takes about 13 KiB of the heap, so all of them take less than half of it. */
+const heapBytesPerCall = 32 << 10;
 /** How long a stop waits for the calls of clients. */
 const graceMs = 1_000;
 /** How often health is checked, because neither catching up nor an import causes an event. */
@@ -28,7 +30,14 @@ export async function openEtcdPort(node: KvNode, scheme: string, place: Place): 
     whyClosed: whyClosed(node)?.message,
     isLearner: replica.status().members.some((member) => member.id === id && member.role !== 'voter'),
   });
-  const host = { services: etcd.services, backlog: etcd.backlog, limits, etcdVersion, probedState };
+  const maxCalls = Math.min(limits.maxCalls, Math.floor(node.heapBytes / heapBytesPerCall));
+  const host = {
+    services: etcd.services,
+    backlog: etcd.backlog,
+    limits: { ...limits, maxCalls },
+    etcdVersion,
+    probedState,
+  };
   const port = await openClientPort({ ...place, ...host, id, events }).catch((error: unknown) => {
     etcd.close();
     throw error;

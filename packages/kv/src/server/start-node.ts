@@ -10,7 +10,8 @@ import { alone } from '@synod/server/internal/alone';
 import { gaugeSources } from '@synod/server/internal/gauges';
 import { instanceIdIn } from '@synod/server/internal/instance-store';
 import { isInUse, listenOnSocket } from '@synod/server/internal/shared-directory';
-import { KvNode } from '../node/kv-node.js';
+import { ownHeapLimit } from '../node/heap-limit.js';
+import { KvNode, type KvNodeOptions } from '../node/kv-node.js';
 import { clusterOptionNames, defaults, memoryOptionNames } from '../options.js';
 import type { EmbeddedOptions, MemoryOptions } from '../options.js';
 import { commandCodec, format } from '../store/commands.js';
@@ -28,9 +29,17 @@ export interface StartedNode {
   readonly stop: () => Promise<void>;
 }
 
-async function startInMemory(options: NodeOptions, sizes: typeof defaults): Promise<StartedNode> {
+/** The options that bound a node's memory. */
+function sizesOf(options: NodeOptions): Omit<KvNodeOptions, 'cluster' | 'id'> {
+  const { quotaBytes, keepRevisions = defaults.keepRevisions } = options;
+  const showsLog = Boolean(options.logger) || Boolean(options.console);
+  const warnProcess = (message: string): void => process.emitWarning(message, { code: 'SYNOD_HEAP_TOO_SMALL' });
+  return { quotaBytes, keepRevisions, heapBytes: ownHeapLimit(), onWarning: showsLog ? undefined : warnProcess };
+}
+
+async function startInMemory(options: NodeOptions): Promise<StartedNode> {
   const id = 'memory';
-  const node = new KvNode({ ...sizes, cluster: alone.cluster, id });
+  const node = new KvNode({ ...sizesOf(options), cluster: alone.cluster, id });
   const { apply, snapshot, restore } = node;
   const replica: KvNode['replica'] = await startMemoryReplica({
     id,
@@ -45,24 +54,18 @@ async function startInMemory(options: NodeOptions, sizes: typeof defaults): Prom
 /** Starts the replica, and serves the client port and a shared store's `socket`. Rejects as `startReplica` does. */
 export async function startNode(options: NodeOptions, socket?: string): Promise<StartedNode> {
   checkOwnOptions(options);
-  const { dataDirectory, discover, quotaBytes = defaults.quotaBytes, keepRevisions = defaults.keepRevisions } = options;
-  if (isInMemory(options)) return startInMemory(options, { quotaBytes, keepRevisions });
+  const { dataDirectory, discover } = options;
+  if (isInMemory(options)) return startInMemory(options);
   const namesItself = isAlone(options) || discover !== undefined;
   const id = namesItself ? (options.id ?? (await instanceIdIn(dataDirectory))) : options.id;
   const place = replicaOptionsOf(options, id);
-  const node = new KvNode({
-    cluster: place.cluster,
-    id,
-    dataDirectory: resolve(dataDirectory),
-    quotaBytes,
-    keepRevisions,
-  });
+  const node = new KvNode({ ...sizesOf(options), cluster: place.cluster, id, dataDirectory: resolve(dataDirectory) });
   const { apply, snapshot, restore } = node;
   const replica = await startReplica({ ...place, apply, snapshot, restore }).catch(async (error: unknown) => {
     throw await withSharingAdvice(error, dataDirectory);
   });
   node.attach(replica);
-  gaugeSources.set(replica, () => storeGauges(node, quotaBytes));
+  gaugeSources.set(replica, () => storeGauges(node));
   return serve(node, options, socket);
 }
 

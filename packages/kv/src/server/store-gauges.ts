@@ -3,7 +3,7 @@ import type { KvNode } from '../node/kv-node.js';
 import { Revisions } from '../store/revisions.js';
 
 /** The metrics of this server's copy of the store. Their cost does not depend on its size. */
-export function storeGauges({ machine, index }: KvNode, quotaBytes: number): Gauge[] {
+export function storeGauges({ machine, index, quotaBytes }: KvNode): Gauge[] {
   const { store, leases } = machine.state;
   return [
     { name: 'kv_used_bytes', help: 'The size of the keys, their history and the leases', value: machine.bytes },

@@ -28,6 +28,9 @@ const requests = [
 /** A put is packed by hand, because the generated code allocates several buffers for each. */
 const [putType, expireType, advertiseType, enableType, bindType, ageType, importType] = [6, 7, 8, 9, 10, 11, 12];
 
+/** A heap report follows a poll. Without one it follows this question, which no log reaches, so that 0.4.0 ignores both. */
+const noPoll: Poll = { question: Number.MAX_SAFE_INTEGER, level: 0 };
+
 export type LoggedMethod = 'put' | 'import' | (typeof requests)[number][0];
 
 /** A client's request. It carries the quota of the server that took it, so that all servers judge it alike. */
@@ -44,7 +47,14 @@ export type Command =
    * Records where clients reach a server. Level 1 ignores `poll`: in it a leader asks for the servers' levels, or a
    * server answers the question that has the index `question`.
    */
-  | { readonly type: 'advertise'; readonly server: string; readonly url: string; readonly poll?: Poll | undefined }
+  | {
+      readonly type: 'advertise';
+      readonly server: string;
+      readonly url: string;
+      readonly poll?: Poll | undefined;
+      /** @internal The state machine ignores it, and so does release 0.4.0. */
+      readonly heap?: HeapReport | undefined;
+    }
   /** Permits the commands of a level, which all members know, and binds the leases of earlier writes with `ttl`. */
   | { readonly type: 'enable'; readonly level: number }
   /** Level 2: the lease ends when its last key leaves it, and from level 4 on some time after that. */
@@ -57,6 +67,22 @@ interface Poll {
   readonly question: number;
   readonly level: number;
 }
+
+/** @internal The limit of a server's heap. */
+export interface Heap {
+  readonly server: string;
+  readonly bytes: number;
+}
+
+/** @internal A server tells the limit of its heap, and the smallest that it knows of. */
+export interface HeapReport {
+  readonly bytes: number;
+  /** Whether all other members are to report theirs. */
+  readonly asks: boolean;
+  readonly smallest: Heap;
+}
+
+type Advertise = Extract<Command, { type: 'advertise' }>;
 
 /** The stored form of commands. */
 export const commandCodec: Codec<Command> = {
@@ -77,11 +103,7 @@ export const commandCodec: Codec<Command> = {
     if (command.type === 'expire') {
       return writer.number(expireType).uint64(BigInt.asUintN(64, command.id)).number(command.renewal).finish();
     }
-    if (command.type === 'advertise') {
-      const { server, url, poll } = command;
-      writer.number(advertiseType).text(server).text(url);
-      return (poll ? writer.number(poll.question).number(poll.level) : writer).finish();
-    }
+    if (command.type === 'advertise') return writeAdvertise(writer, command).finish();
     if (command.type === 'enable') return writer.number(enableType).number(command.level).finish();
     if (command.type === 'bind') return writer.number(bindType).uint64(BigInt.asUintN(64, command.id)).finish();
     if (command.type === 'age') return writer.number(ageType).number(command.since).number(command.ms).finish();
@@ -99,10 +121,7 @@ export const commandCodec: Codec<Command> = {
     if (type === putType) return readPut(reader, bytes);
     if (type === expireType)
       return { type: 'expire', id: BigInt.asIntN(64, reader.uint64()), renewal: reader.number() };
-    if (type === advertiseType) {
-      const command = { type: 'advertise', server: reader.text(), url: reader.text() } as const;
-      return reader.hasMore ? { ...command, poll: { question: reader.number(), level: reader.number() } } : command;
-    }
+    if (type === advertiseType) return readAdvertise(reader);
     if (type === enableType) return { type: 'enable', level: reader.number() };
     if (type === bindType) return { type: 'bind', id: BigInt.asIntN(64, reader.uint64()) };
     if (type === ageType) return { type: 'age', since: reader.number(), ms: reader.number() };
@@ -112,6 +131,27 @@ export const commandCodec: Codec<Command> = {
     return { type: name, quotaBytes, request: message.decode(bytes.subarray(reader.at)) } as Command;
   },
 };
+
+function writeAdvertise(writer: ByteWriter, { server, url, poll, heap }: Advertise): ByteWriter {
+  writer.number(advertiseType).text(server).text(url);
+  if (!poll && !heap) return writer;
+  const { question, level } = poll ?? noPoll;
+  writer.number(question).number(level);
+  if (!heap) return writer;
+  return writer.number(heap.bytes).boolean(heap.asks).text(heap.smallest.server).number(heap.smallest.bytes);
+}
+
+function readAdvertise(reader: ByteReader): Advertise {
+  const plain: Advertise = { type: 'advertise', server: reader.text(), url: reader.text() };
+  if (!reader.hasMore) return plain;
+  const poll = { question: reader.number(), level: reader.number() };
+  const command = poll.question === noPoll.question ? plain : { ...plain, poll };
+  if (!reader.hasMore) return command;
+  const bytes = reader.number();
+  const asks = reader.boolean();
+  const smallest = { server: reader.text(), bytes: reader.number() };
+  return { ...command, heap: { bytes, asks, smallest } };
+}
 
 function readPut(reader: ByteReader, bytes: Uint8Array): Command {
   const quotaBytes = reader.number();

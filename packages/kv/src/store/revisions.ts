@@ -64,6 +64,12 @@ export class Revisions {
     return store.log.length - length;
   }
 
+  /** The size of the history that a compaction at a revision would leave. */
+  static historyBytesAfter(store: Revisions, revision: number): number {
+    const freedBytes = store.#freedUpTo[store.placeOf(revision + 1) - 1] ?? store.#freedBytes;
+    return store.bytes - store.liveBytes - (freedBytes - store.#freedBytes);
+  }
+
   /** What `capture` would return now. It can be read while the store changes. */
   static view(store: Revisions): Iterable<Change> {
     const { compacted, log } = store;

@@ -127,9 +127,8 @@ function writeLatin1(writer: ByteWriter, bytes: string): void {
   else writer.bytes(Buffer.from(bytes, 'latin1'));
 }
 
-/** Throws `SynodError` `config` if the data is not a whole snapshot in this format. */
-export async function readSnapshot(data: AsyncIterable<Uint8Array>): Promise<State> {
-  const state = emptyState();
+/** Throws `SynodError` `config` if the data is not a whole snapshot in this format. `state`: an empty one to fill. */
+export async function readSnapshot(data: AsyncIterable<Uint8Array>, state: State = emptyState()): Promise<State> {
   let rest = Buffer.alloc(0);
   let last: number | undefined;
   for await (const chunk of data) {
@@ -191,7 +190,8 @@ function readRecord(reader: ByteReader, state: State): number {
     const id = BigInt.asIntN(64, reader.uint64());
     const lease = { id, ttl: reader.number(), renewal: reader.number(), keys: new Set<string>() };
     const [ageMs, isBound] = type === records.agedLease ? [reader.number(), reader.boolean()] : [0, false];
-    leases.set(id, { ...lease, ageMs, isBound });
+    // A spread would give each lease a shape of its own, which takes more memory than the quota counts for it.
+    leases.set(id, Object.assign(lease, { ageMs, isBound }));
   } else if (type === records.emptied) {
     state.emptied ??= new Map();
     state.emptied.set(BigInt.asIntN(64, reader.uint64()), { index: reader.number(), ms: reader.number() });

@@ -1,0 +1,66 @@
+// Release 0.4.0 knows nothing of heaps. It must lead beside today's servers, and its data must open in a small heap.
+import { execFile, spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { freeAddresses } from '@synod/cluster';
+import { load } from '../compatibility/cluster.mjs';
+import { repository } from '../build/shipped.mjs';
+import { buildRelease } from './build.mjs';
+
+let directory = '';
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'synod-heap-'));
+});
+afterEach(() => rmSync(directory, { recursive: true }));
+
+/**
+ * Rewrites a key of 1 MB 200 times, in a heap of 128 MiB. The program prints the key's version after each write.
+ *
+ * @param {string} checkout
+ * @param {object} options of `openKv`
+ * @returns {string[]} the arguments of `sh`, which keeps an abort from writing a core file
+ */
+function rewriting(checkout, options) {
+  const program = `
+    import { writeSync } from 'node:fs';
+    import { openKv } from ${JSON.stringify(pathToFileURL(join(checkout, 'packages/kv/dist/index.js')).href)};
+    const kv = await openKv(${JSON.stringify(options)});
+    for (let count = 0; count < 200; count++) {
+      await kv.put('status', '.'.repeat(1_000_000));
+      writeSync(1, \`\${(await kv.get('status')).version}\\n\`);
+    }
+    await kv.close();`;
+  const node = [process.execPath, '--max-old-space-size=128', '--input-type=module', '-e', program];
+  return ['-c', 'ulimit -c 0; exec "$@"', 'sh', ...node];
+}
+
+const lastVersion = (/** @type {string} */ printed) => Number(printed.trim().split('\n').at(-1));
+
+test('a store that has exhausted the heap of 0.4.0 opens in the same heap, and takes writes', () => {
+  const options = { dataDirectory: directory };
+  const before = spawnSync('sh', rewriting(buildRelease('5a8709b2'), options), { encoding: 'utf8', timeout: 300_000 });
+  expect(before.stderr).toContain('out of memory');
+  const after = spawnSync('sh', rewriting(repository, options), { encoding: 'utf8', timeout: 300_000 });
+  expect({ status: after.status, stderr: after.stderr }).toEqual({ status: 0, stderr: '' });
+  expect(lastVersion(after.stdout)).toBeGreaterThanOrEqual(lastVersion(before.stdout) + 200);
+}, 900_000);
+
+test('a voter with a small heap rewrites a key under a leader of 0.4.0', async () => {
+  const { openKv } = await load(buildRelease('5a8709b2'), 'kv');
+  const [first, address] = await freeAddresses(2);
+  const servers = [{ id: 'S1', address: first }];
+  const leader = await openKv({ cluster: 'kv', id: 'S1', servers, dataDirectory: join(directory, 'S1') });
+  try {
+    await leader.put('before', '');
+    const options = { cluster: 'kv', id: 'S2', address, join: [first], dataDirectory: join(directory, 'S2') };
+    const { stdout } = await promisify(execFile)('sh', rewriting(repository, options), { timeout: 300_000 });
+    expect(lastVersion(stdout)).toBe(200);
+    expect((await leader.get('status', { stale: true })).version).toBe(200);
+  } finally {
+    await leader.close();
+  }
+}, 900_000);
