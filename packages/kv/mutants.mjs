@@ -283,7 +283,7 @@ export const mutants = [
     rule: 'the default quota fits the smallest heap',
     file: 'src/node/upkeep.ts',
     find: 'command.heap && this.#knowsHeaps',
-    replace: 'false',
+    replace: 'command.heap && !this.#knowsHeaps',
     killedBy: quota('follows the smallest heap'),
   },
   {

@@ -1,5 +1,6 @@
 // The quota that follows the members' heaps, and the compactions that keep the history within it.
 import { afterEach, describe, expect, test } from '@jest/globals';
+import { ByteReader } from '@synod/kernel';
 import { TestClock } from '@synod/kernel/testing';
 import { startTestCluster } from '@synod/replica/testing';
 import { commands } from '../../test/commands.js';
@@ -206,11 +207,10 @@ describe('a heap report', () => {
   });
 
   test('is neither a question nor an answer about the level for release 0.4.0', () => {
-    const bytes = commandCodec.encode({ ...plain, heap });
-    const unknownBytes = commandCodec.encode({ ...plain, poll: { question: 0, level: 0 }, heap }).length;
-    const heapBytes = unknownBytes - commandCodec.encode({ ...plain, poll: { question: 0, level: 0 } }).length;
+    const reader = new ByteReader(commandCodec.encode({ ...plain, heap }).subarray(commandCodec.encode(plain).length));
+    const asItReads = { ...plain, poll: { question: reader.number(), level: reader.number() } };
     const poll = new LevelPoll(new TestClock(), 4);
-    poll.applied(commandCodec.decode(bytes.subarray(0, -heapBytes)) as typeof plain, 5, 'S1');
+    poll.applied(asItReads, 5, 'S1');
     expect(poll.due({ ...plain, server: 'S1' }, 1, undefined)).toBeUndefined();
   });
 });
