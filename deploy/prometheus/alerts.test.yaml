@@ -266,6 +266,27 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, server: S1 }
             exp_annotations: { summary: The key-value store uses more than 80 % of the quota of S1 }
+  # S1 diverges after five minutes, and is rebuilt. S2 and S3 then differ.
+  - interval: 1m
+    input_series:
+      - { series: 'synod_state_diverged{server="S1"}', values: 0x4 1x4 0x10 }
+      - { series: 'synod_state_diverged{server="S2"}', values: 0x20 }
+      - { series: 'synod_state_disputed{server="S2"}', values: 0x14 1x5 }
+    alert_rule_test:
+      - { alertname: SynodStateDiverged, eval_time: 4m }
+      - alertname: SynodStateDiverged
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: critical, server: S1 }
+            exp_annotations: { summary: 'A majority contradicts the state of S1: rebuild it' }
+      - { alertname: SynodStateDiverged, eval_time: 13m }
+      - { alertname: SynodStateDisputed, eval_time: 14m }
+      - alertname: SynodStateDisputed
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: critical, server: S2 }
+            exp_annotations:
+              summary: S2 knows of servers whose states differ, and no majority says which is right
   # The CA of S1 enters its last 30 days after ten minutes. S2 has certificates for an hour, and renews them in time. S3 does not.
   - interval: 1m
     input_series:

@@ -22,6 +22,16 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.server }} has met a server of another history of its cluster'
+      - alert: SynodStateDiverged
+        expr: max_over_time(synod_state_diverged[2m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: 'A majority contradicts the state of {{ $labels.server }}: rebuild it'
+      - alert: SynodStateDisputed
+        expr: max_over_time(synod_state_disputed[2m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.server }} knows of servers whose states differ, and no majority says which is right'
       - alert: SynodPeerNotResponding
         expr: last_over_time(synod_peer_responding[2m]) == 0 or changes(synod_peer_responding[15m]) > 4
         for: 5m

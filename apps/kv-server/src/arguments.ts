@@ -21,6 +21,7 @@ export interface Arguments extends ServerFlags {
   readonly clientCertificate?: 'required' | 'optional';
   readonly quotaBytes?: number;
   readonly keepRevisions?: number;
+  readonly onDivergence?: 'refuse' | 'warn';
   readonly join?: boolean;
   readonly learner?: boolean;
   readonly replacement?: boolean;
@@ -81,6 +82,10 @@ export function parseArguments(argv: readonly string[]): Arguments | undefined {
         '--keep-revisions <count>',
         'history to keep; 0: never compact automatically (default: 100000)',
       ).argParser(wholeNumber),
+      new Option('--on-divergence <action>', 'if a majority contradicts its state (default: refuse)').choices([
+        'refuse',
+        'warn',
+      ]),
       new Option('--join', 'join a running cluster through the other servers in the configuration'),
       new Option('--learner', 'with --join: stay without a vote'),
       new Option(

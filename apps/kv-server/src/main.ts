@@ -10,10 +10,10 @@ export function main(argv: readonly string[]): Promise<number> {
   return runServer(program, async () => {
     const flags = parseArguments(argv);
     if (!flags) return undefined;
-    const { client, advertiseClient, clientCertificate, quotaBytes, keepRevisions } = flags;
+    const { client, advertiseClient, clientCertificate, quotaBytes, keepRevisions, onDivergence } = flags;
     const kv = await openKv({
       ...(await (flags.config === undefined ? fromFlags(flags) : fromFile(flags))),
-      ...{ client, advertiseClient, clientCertificate, quotaBytes },
+      ...{ client, advertiseClient, clientCertificate, quotaBytes, onDivergence },
       keepRevisions: keepRevisions === 0 ? Infinity : keepRevisions,
     });
     let fail!: (error: Error) => void;

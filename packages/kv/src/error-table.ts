@@ -70,6 +70,8 @@ const table = {
   notLeader:          [FAILED_PRECONDITION, 'not leader',                                                     'unavailable', 'none',     'member'],
   unhealthy:          [UNAVAILABLE,         'unhealthy cluster',                                              'unavailable', 'none',     'member'],
   watchCancelled:     [CANCELLED,           'watch canceled',                                                 'unavailable', 'none',     'member'],
+  // Only Synod has this one.
+  diverged:           [UNAVAILABLE,         'this member has diverged from the others',                       'unavailable', 'none',     'member'],
   // The member has stopped waiting for a request that it may have proposed.
   leaderChanged:      [UNAVAILABLE,         'leader changed',                                                 'unavailable', 'possible', 'member'],
   stopped:            [UNAVAILABLE,         'server stopped',                                                 'unavailable', 'possible', 'member'],
@@ -132,6 +134,7 @@ const advice: Partial<Record<ErrorName, string>> = {
   resultTooLarge: 'read less in one transaction',
   importing: 'wait for synod kv import, or run it again',
   oldMember: 'upgrade and start all servers',
+  diverged: 'its log has the remedy',
   notEmpty: 'import into a new cluster',
 };
 

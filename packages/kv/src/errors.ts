@@ -93,6 +93,7 @@ export function statusOf(error: unknown): { code: status; details: string } {
 export function refusalOf(error: SynodError): ErrorName {
   if (error instanceof EtcdError) return error.refusal;
   if (error.code === 'permission_denied') return 'permissionDenied';
+  if (error.code === 'diverged' && error.definite) return 'diverged';
   return error.definite ? 'noLeader' : 'timedOut';
 }
 

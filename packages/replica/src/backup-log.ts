@@ -10,6 +10,7 @@ import {
   type MultiRecord,
 } from '@synod/paxos/multi';
 import { corrupt, recordsIn, type Image } from '@synod/server/internal/backup';
+import type { StoreNoteFields } from './store-note.js';
 
 /** The ends of one server's log. */
 export interface Log extends Omit<MultiRecord<'log'>, 'type'>, Pick<MultiRecord<'snapshots'>, 'current' | 'first'> {
@@ -85,7 +86,9 @@ export async function* chunksOf({ image, current }: Log, from: number, to: numbe
 }
 
 /** The note about the whole store. Releases up to 0.2.0 wrote none. */
-export async function storeNoteOf({ image }: Log): Promise<MultiRecord<'note'> | undefined> {
-  for await (const [, record] of recordsIn(image, multiKeys.note(0), codec)) if (record.type === 'note') return record;
+export async function storeNoteOf({ image }: Log): Promise<StoreNoteFields | undefined> {
+  for await (const [, record] of recordsIn(image, multiKeys.note(0), codec)) {
+    if (record.type === 'note') return JSON.parse(record.text) as StoreNoteFields;
+  }
   return undefined;
 }

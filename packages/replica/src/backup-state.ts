@@ -26,8 +26,7 @@ interface Replayed<Command> {
 
 /** The version of the application that began the store. Undefined if a release up to 0.2.0 has written it. */
 export async function versionIn(images: readonly Image[]): Promise<VersionTag | undefined> {
-  const note = await storeNoteOf(await longestLog(images));
-  return note && (JSON.parse(note.text) as { readonly unnamed: VersionTag }).unnamed;
+  return (await storeNoteOf(await longestLog(images)))?.unnamed;
 }
 
 /** Brings an empty machine to the end of the log. Rejects with what the machine or the codec throws. */
@@ -65,7 +64,7 @@ export async function fillWithState(
   const hash = createHash('sha256');
   let chunks = 0;
   let bytes = 0;
-  const addAll = async (parts: AsyncIterable<Uint8Array>): Promise<void> => {
+  const addAll = async (parts: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void> => {
     for await (const part of parts) {
       for (let at = 0; at < part.length; at += chunkBytes) {
         const data = part.subarray(at, at + chunkBytes);
@@ -77,7 +76,8 @@ export async function fillWithState(
       }
     }
   };
-  await addAll(preludeOf(log, snapshot.version));
+  // The old comparison of states is left out: its digests would contradict the changed state.
+  await addAll([new Results().save(snapshot.version)]);
   const reserved = chunks;
   await addAll(snapshot.write());
 
@@ -86,14 +86,8 @@ export async function fillWithState(
   const first = head.height + 1;
   store.put(multiKeys.snapshots, { type: 'snapshots', current, lastId: snapshotId, first, garbage: [], drafts: [] });
   store.put(multiKeys.log, { type: 'log', head, promised: log.promised, accepted: undefined, applied: head.height });
-  const note = await storeNoteOf(log);
-  if (note) store.put(multiKeys.note(0), note);
-}
-
-/** The library's own part of a snapshot. */
-async function* preludeOf(log: Log, version: string): AsyncGenerator<Uint8Array> {
-  if (log.current) yield* chunksOf(log, 0, log.current.reserved);
-  else yield new Results().save(version);
+  const fields = await storeNoteOf(log);
+  if (fields) store.put(multiKeys.note(0), { type: 'note', text: JSON.stringify({ ...fields, library: undefined }) });
 }
 
 async function lastHeadOf(log: Log): Promise<Head> {

@@ -1,8 +1,9 @@
 import { loadCluster, type Cluster, type ClusterServer } from '@synod/cluster';
 import { advance, firstHead, multiKeys, multiRecordCodec as codec, type MultiRecord } from '@synod/paxos/multi';
 import { counted, type Image, type NewCluster, type NewStore, type System } from '@synod/server/internal/backup';
-import { inSession0, longestLog, readLog, recordsOf, renewed } from './backup-log.js';
+import { inSession0, longestLog, readLog, recordsOf, renewed, storeNoteOf } from './backup-log.js';
 import { fillWithState, type Snapshot } from './backup-state.js';
+import { diverged } from './comparison/findings.js';
 import { format } from './format.js';
 
 export { replayInto, versionIn, type Snapshot } from './backup-state.js';
@@ -51,6 +52,13 @@ export function planReplica(
 export async function votersIn(image: Image): Promise<string[]> {
   const { head } = await readLog(image);
   return head.config.members.filter(({ role }) => role === 'voter').map(({ id }) => id);
+}
+
+/** What a majority has found against the state of this store's server, if anything. */
+export async function divergenceIn(image: Image): Promise<string | undefined> {
+  const note = await storeNoteOf(await readLog(image));
+  const { verdict, isFinal } = note?.library?.comparison ?? {};
+  return verdict && isFinal ? diverged(image.server, verdict).message : undefined;
 }
 
 async function fill(

@@ -21,7 +21,7 @@ export function progressOf(
       problem ??
       (lag > maxReadyLag ? `${id} is catching up: it is ${lag} blocks behind` : undefined),
     warning: node.whyDiverged === undefined ? divergence?.message : undefined,
-    divergence: divergence?.verdict ?? 'none',
+    divergence: divergence ?? { verdict: 'none' },
     height,
     lag,
     rounds,

@@ -3,7 +3,7 @@ import type { SavedLibraryState } from './library-state.js';
 import type { Ports } from './ports.js';
 
 /** What a store notes about itself. Earlier releases keep the fields that they do not know. */
-interface Fields {
+export interface StoreNoteFields {
   /** The version of the commands and snapshots that name none, because an earlier release wrote them. */
   readonly unnamed?: VersionTag;
   /** The `after` of the store's first start. */
@@ -16,14 +16,14 @@ interface Fields {
 /** The note of block 0, which is about the store as a whole. */
 export class StoreNote {
   readonly isNew: boolean;
-  fields: Fields;
+  fields: StoreNoteFields;
   readonly #ports: Ports;
 
   constructor(ports: Ports) {
     const stored = ports.context.log.note(0);
     this.#ports = ports;
     this.isNew = stored === undefined;
-    this.fields = JSON.parse(stored ?? '{}') as Fields;
+    this.fields = JSON.parse(stored ?? '{}') as StoreNoteFields;
   }
 
   /** See `MultiOptions.storeNote`. */
@@ -32,12 +32,12 @@ export class StoreNote {
   }
 
   /** Changes fields during the recovery. The machine's first step stores them. */
-  prepare(changes: Fields): void {
+  prepare(changes: StoreNoteFields): void {
     this.fields = { ...this.fields, ...changes };
   }
 
   /** Changes fields with the next write. */
-  write(changes: Fields): void {
+  write(changes: StoreNoteFields): void {
     this.prepare(changes);
     this.#ports.invoke({ type: 'note', height: 0, text: this.text });
   }

@@ -111,7 +111,7 @@ export interface Progress {
   /** What needs an operator's attention although the server may get requests. */
   readonly warning?: string | undefined;
   /** Whether a majority contradicts its state (`diverged`), or servers differ without one (`disputed`). */
-  readonly divergence?: 'none' | 'disputed' | 'diverged';
+  readonly divergence?: { readonly verdict: 'none' | 'disputed' | 'diverged'; readonly message?: string };
   /** The number of its layout of registers, and whether the change to it is unfinished here. */
   readonly layout?: { readonly number: number; readonly isChanging: boolean };
   /** The last block that is committed here. */

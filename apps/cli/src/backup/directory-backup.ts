@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/kernel';
-import { replica, votersIn } from '@synod/replica/internal/backup';
+import { divergenceIn, replica, votersIn } from '@synod/replica/internal/backup';
 import type { Image } from '@synod/server/internal/backup';
 import { writeBackup, writeDisks, type Backup } from './backup-file.js';
 import type { TakenBackup } from './take-backup.js';
@@ -7,7 +7,7 @@ import { adviseOnDamage, checkBackup, readCopies, systemOf } from './verify.js';
 
 /**
  * Writes a backup from the data directory of a replica or a key-value store, whether its server runs or not. It changes
- * nothing there, and takes no lock. Rejects with `SynodError`, and writes no file, if the store is absent or damaged.
+ * nothing there, and takes no lock. Rejects with `SynodError`, and writes no file, if the store is absent, damaged or diverged.
  */
 export async function backUpDirectory(directory: string, path: string): Promise<TakenBackup> {
   let omissions: string[] = [];
@@ -31,6 +31,8 @@ async function omissionsOf(disk: Image, directory: string): Promise<string[]> {
     const advice = 'use --connect, or synod recover if the cluster has lost its majority';
     throw new SynodError('config', `${directory} holds only one server's part of the ${name}: ${advice}`);
   }
+  const divergence = await divergenceIn(disk);
+  if (divergence !== undefined) throw new SynodError('diverged', divergence);
   const voters = await votersIn(disk);
   if (voters.length === 0) {
     throw new SynodError('config', `${directory} holds no data: ${disk.server} has not joined its cluster yet`);

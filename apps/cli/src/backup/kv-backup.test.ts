@@ -59,6 +59,10 @@ describe('a backup has every acknowledged write, and is restored without a confi
       const kv = await openKv({ dataDirectory: at('data') });
       return { kv, backUp: () => kv.backup(file) };
     },
+    async 'of a store in memory'() {
+      const kv = await openKv({ memory: true });
+      return { kv, backUp: () => kv.backup(file) };
+    },
     async 'of a shared store, by a process that does not own it'() {
       opened(await openKv({ dataDirectory: at('data'), shared: true }));
       const kv = await openKv({ dataDirectory: at('data'), shared: true });
@@ -308,3 +312,55 @@ test('servers with the same bump have one state, and refuse a server with anothe
   });
   expect(await refusal).toBe('refused');
 });
+
+test('a server that has diverged gives no backup, at its port or from its directory, and `synod status` names it', async () => {
+  const servers = await serversOf('prod', 3);
+  const start = async ({ id }: Server) => {
+    const apply = (): void => {
+      if (id === 'S3') throw new Error('database is locked');
+    };
+    const replica = await startReplica({ cluster: 'prod', servers, id, dataDirectory: at(id), apply });
+    opened({ close: () => replica.stop() });
+    return replica;
+  };
+  const [first, , wrong] = await Promise.all(servers.map(start));
+  await wrong!.sync();
+  const found = new Promise((resolve) => wrong!.once('divergence', resolve));
+  await first!.submit('word');
+  await found;
+  const status = await runMain('status', '--config', at('prod.yaml'));
+  expect(status.stdout).toContain('S3 has diverged');
+  expect(status.code).not.toBe(0);
+  const elsewhere = await runMain('backup', '--out', file, '--connect', servers[2]!.address);
+  expect([elsewhere.code, elsewhere.stdout + elsewhere.stderr]).toEqual([
+    0,
+    expect.stringContaining('S3 has diverged'),
+  ]);
+  await wrong!.stop();
+  const { code, stderr } = await runMain('backup', '--out', at('wrong.backup'), '--data', at('S3'));
+  expect(stderr).toContain('S3 has diverged');
+  expect([code === 0, existsSync(at('wrong.backup'))]).toEqual([false, false]);
+}, 30_000);
+
+test('after a bump, the digests of the old state make no server take itself for diverged', async () => {
+  const servers = await serversOf('prod', 3);
+  const old = await Promise.all(servers.map(({ id }) => openServer('prod', servers, id)));
+  const { replica } = old[0]!;
+  await old[0]!.put('key', 'value');
+  // Idle servers add only their reports, which are blocks without commands.
+  let idleFrom = replica.status();
+  while (replica.status().height < idleFrom.height + 2) {
+    await replica.sync();
+    if (replica.status().index > idleFrom.index) idleFrom = replica.status();
+  }
+  await replica.takeSnapshot();
+  await old[0]!.put('key', 'later');
+  await old[0]!.backup(file);
+  await Promise.all(old.map((kv) => kv.close()));
+
+  const staged = await serversOf('staging', 3);
+  for (const { id } of staged) await restoreServer('staging', id, '--rename', '--bump-revision', '1000');
+  const restored = await Promise.all(staged.map(({ id }) => openServer('staging', staged, id)));
+  for (const kv of restored) await kv.put('key', 'other');
+  expect(restored.map((kv) => kv.replica.status().divergence)).toEqual([undefined, undefined, undefined]);
+}, 30_000);

@@ -135,8 +135,10 @@ export class RemoteCall<M extends Method> {
     if (error instanceof SynodError) this.#definite &&= error.definite || this.#readOnly;
     if (hasCode(error, 'cancelled')) return this.#giveUp(error as SynodError);
     if (!mayRetry) return this.#refused(error);
-    this.#failure = error as SynodError;
-    if (this.#clock.now() >= this.#deadline || !(this.#definite || this.#mayRepeat)) this.#giveUp(this.#failure);
+    // The deadline cuts the last attempt short, which must not hide that a server has diverged.
+    const hasDiverged = this.#failure instanceof EtcdError && this.#failure.refusal === 'diverged';
+    if (!hasDiverged || !hasCode(error, 'deadline')) this.#failure = error as SynodError;
+    if (this.#clock.now() >= this.#deadline || !(this.#definite || this.#mayRepeat)) this.#giveUp(this.#failure!);
     else if (link === this.#latest) {
       this.#stopTicks();
       void endpoints.pause(++this.#failures).then(() => this.#retry());

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { SynodError, type Random } from '@synod/kernel';
+import { nothingDone } from '@synod/kernel/internal/error-fields';
 import { realTime } from '@synod/kernel/internal/real-time';
-import type { CallOptions, FullPosition, Replica } from '@synod/replica';
+import type { CallOptions, FullPosition, Replica, ReplicaOptions, ReplicaStatus } from '@synod/replica';
 import { waitWithin } from '../client/signals.js';
 import { nextTurn, realClock, type KvClock } from '../clock.js';
 import { EtcdError, type Refusal } from '../errors.js';
@@ -23,15 +24,13 @@ import { WatchStream } from './watch-stream.js';
 export const etcdVersion = '3.5.13';
 /** A read gives other requests a turn after about so many keys. A write of more keys counts as a stall. */
 const sliceKeys = 2_048;
-/** How often a server logs that a small heap makes it refuse writes. */
-const refusalLogMs = 60_000;
 
 type Result = ReturnType<KvMachine['apply']>;
 /** `beforeRead` delays a range or a read-only transaction once the state is current. */
 type NodeOptions<M extends Method> = BackendOptions<M> & { readonly beforeRead?: () => Promise<void> };
 type Handlers = { readonly [M in Method]: (request: Request<M>, options: NodeOptions<M>) => Promise<Response<M>> };
 
-export interface KvNodeOptions extends UpkeepOptions {
+export interface KvNodeOptions extends UpkeepOptions, Pick<ReplicaOptions<never, never>, 'onDivergence'> {
   readonly cluster: string;
   /** A store in memory has none. */
   readonly dataDirectory?: string;
@@ -42,8 +41,8 @@ export interface KvNodeOptions extends UpkeepOptions {
 }
 
 /**
- * One server of the store. Pass `apply`, `snapshot` and `restore` to a replica, and the replica to `attach`. Writes go
- * through its log, and reads follow a `sync`.
+ * One server of the store. Pass `apply`, `snapshot`, `restore` and `digest` to a replica, and the replica to `attach`.
+ * Writes go through its log, and reads follow a `sync`.
  */
 export class KvNode implements Omit<Backend, 'close'> {
   readonly machine = new KvMachine();
@@ -55,12 +54,15 @@ export class KvNode implements Omit<Backend, 'close'> {
   readonly unreadEvents = { bytes: 0 };
   /** Where clients reach this server. It is recorded in the store, so that every server can list it. */
   clientUrl: string | undefined;
+  /** Why it refuses all calls but `status`, if a majority has contradicted its state. */
+  whyDiverged: string | undefined;
+  /** Called when it begins to refuse for that reason. */
+  readonly onDiverged = new Set<() => void>();
   readonly #options: KvNodeOptions;
   readonly #upkeep: Upkeep;
   readonly #offHeap: OffHeap;
   readonly #ids: Pick<pb.ResponseHeader, 'clusterId' | 'memberId'>;
   #replica!: Replica<Command, Result>;
-  #refusalLoggedAt = -Infinity;
 
   constructor(options: KvNodeOptions) {
     this.#options = options;
@@ -85,8 +87,16 @@ export class KvNode implements Omit<Backend, 'close'> {
     return this.#upkeep.quota.bytes;
   }
 
+  /** How to get more room, if a small heap has lowered the quota. */
+  get heapAdvice(): string | undefined {
+    const { quota } = this.#upkeep;
+    return quota.isLowered ? quota.advice : undefined;
+  }
+
   attach(replica: Replica<Command, Result>): void {
     this.#replica = replica;
+    this.#followDivergence(replica.status());
+    replica.on('status', (status) => this.#followDivergence(status));
     this.#upkeep.start(replica);
   }
 
@@ -107,6 +117,8 @@ export class KvNode implements Omit<Backend, 'close'> {
 
   readonly snapshot = (): AsyncIterable<Uint8Array> => this.machine.snapshot();
 
+  readonly digest = (): string => this.machine.digest();
+
   readonly restore = async (data: AsyncIterable<Uint8Array>): Promise<void> => {
     const state = emptyState();
     this.machine.state = await readSnapshot(this.#offHeap.whileReading(data, state.store), state);
@@ -118,6 +130,18 @@ export class KvNode implements Omit<Backend, 'close'> {
     return this.machine.state.import?.copy !== undefined;
   }
 
+  #followDivergence({ divergence }: ReplicaStatus): void {
+    const refuses = divergence?.verdict === 'diverged' && this.#options.onDivergence !== 'warn';
+    const begins = refuses && this.whyDiverged === undefined;
+    this.whyDiverged = refuses ? divergence.message : undefined;
+    if (begins) this.onDiverged.forEach((listener) => listener());
+  }
+
+  /** The replica refuses by itself, but stale reads and watches do not ask it. */
+  #refuseIfDiverged(): void {
+    if (this.whyDiverged !== undefined) throw nothingDone('diverged', this.whyDiverged);
+  }
+
   #storeReplaced(): void {
     this.#sweepInSlices();
     this.#upkeep.leaseClock.restored();
@@ -125,6 +149,7 @@ export class KvNode implements Omit<Backend, 'close'> {
   }
 
   async call<M extends Method>(method: M, request: Request<M>, options: NodeOptions<M>): Promise<Response<M>> {
+    if (method !== 'status') this.#refuseIfDiverged();
     validateSize(method, request, this.quotaBytes);
     this.#upkeep.expireAfterStall(this.#replica);
     // A write follows these expiries in the log, but a read would overtake them.
@@ -142,20 +167,22 @@ export class KvNode implements Omit<Backend, 'close'> {
   async *watch(request: pb.WatchCreateRequest, signal: AbortSignal): AsyncGenerator<Event[]> {
     const queue: [pb.WatchResponse, () => void][] = [];
     let wake = (): void => {};
-    const onAbort = (): void => wake();
+    const onEnd = (): void => wake();
     const stream = new WatchStream(this, {
       send: (response, taken) => {
         queue.push([response, taken]);
         wake();
       },
     });
-    signal.addEventListener('abort', onAbort);
+    signal.addEventListener('abort', onEnd);
+    this.onDiverged.add(onEnd);
     try {
       stream.create({ ...request, fragment: false });
       while (!signal.aborted) {
+        this.#refuseIfDiverged();
         if (queue.length === 0) await new Promise<void>((resolve) => (wake = resolve));
         // One at a time, so that a reader who stops keeps only the responses that count as unread.
-        while (queue.length > 0) {
+        while (queue.length > 0 && this.whyDiverged === undefined) {
           const [{ canceled, cancelReason, compactRevision, events }, taken] = queue.shift()!;
           if (canceled) throw compactRevision ? new EtcdError('compacted') : new SynodError('refused', cancelReason);
           if (events.length > 0) yield events;
@@ -163,7 +190,8 @@ export class KvNode implements Omit<Backend, 'close'> {
         }
       }
     } finally {
-      signal.removeEventListener('abort', onAbort);
+      signal.removeEventListener('abort', onEnd);
+      this.onDiverged.delete(onEnd);
       stream.close();
     }
   }
@@ -267,7 +295,9 @@ export class KvNode implements Omit<Backend, 'close'> {
       return { header: undefined, leases: [...this.machine.state.leases.keys()].map((ID) => ({ ID })) };
     },
     status: async () => {
-      const { id, leader, index, members } = this.#replica.status();
+      const { id, leader, index, members, divergence } = this.#replica.status();
+      const errors = leader === undefined ? ['etcdserver: no leader'] : [];
+      if (divergence) errors.push(divergence.message);
       const bytes = BigInt(Math.max(1, this.machine.bytes)); // etcdctl divides by it
       return {
         header: undefined,
@@ -278,7 +308,7 @@ export class KvNode implements Omit<Backend, 'close'> {
         raftIndex: BigInt(index),
         raftAppliedIndex: BigInt(index),
         raftTerm: this.#term,
-        errors: leader === undefined ? ['etcdserver: no leader'] : [],
+        errors,
         isLearner: members.some((member) => member.id === id && member.role !== 'voter'),
       };
     },
@@ -320,20 +350,9 @@ export class KvNode implements Omit<Backend, 'close'> {
     if (type !== 'compact') this.#upkeep.makeRoom(this.#replica);
     const command = { type, request, quotaBytes: this.quotaBytes } as Command;
     return this.#replica.submit(command, options).then((result) => {
-      if (result === 'noSpace' && this.#upkeep.quota.isLowered) throw this.#refusalForHeap();
+      if (result === 'noSpace' && this.heapAdvice) throw new EtcdError('noSpace', 'synod', true, this.heapAdvice);
       return accepted(result as Response<M> | Refusal);
     });
-  }
-
-  /** The client port must send etcd's exact text, so the log has the figures too. */
-  #refusalForHeap(): EtcdError {
-    const { advice } = this.#upkeep.quota;
-    const now = this.clock.now();
-    if (now - this.#refusalLoggedAt >= refusalLogMs) {
-      this.#refusalLoggedAt = now;
-      this.#replica.log('warn', 'store-full', `writes are refused; ${advice}`);
-    }
-    return new EtcdError('noSpace', 'synod', true, advice);
   }
 
   #idOf(server: string): bigint {

@@ -7,8 +7,9 @@ import type { Port } from './serve-request.js';
 
 const catchingUp = new StatusError(status.UNAVAILABLE, 'this server has not caught up with the cluster yet');
 
-/** Why clients must not see the node's state yet, if so. */
+/** Why clients must not see the node's state, if so. */
 export function whyClosed(node: KvNode): Error | undefined {
+  if (node.whyDiverged) return new EtcdError('diverged');
   if (node.isJoining) return catchingUp;
   return node.isImporting ? new EtcdError('importing') : undefined;
 }

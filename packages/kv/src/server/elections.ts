@@ -30,6 +30,11 @@ export class Elections {
         if (kind === 'observer' && lacksLeader(port, each.call)) each.end(new EtcdError('noLeader'));
       }
     });
+    port.node.onDiverged.add(() => {
+      for (const [each, kind] of this.#open) {
+        if (kind !== 'brief') each.end(new EtcdError('diverged'));
+      }
+    });
   }
 
   readonly lock: UntypedServiceImplementation = {

@@ -26,10 +26,14 @@ export async function openEtcdPort(node: KvNode, scheme: string, place: Place): 
   const { id } = replica;
   const etcd = new EtcdServices(node, scheme);
   const events = { add: replica.log.bind(replica) };
-  const probedState: ClientPortOptions['probedState'] = () => ({
-    whyClosed: whyClosed(node)?.message,
-    isLearner: replica.status().members.some((member) => member.id === id && member.role !== 'voter'),
-  });
+  const probedState: ClientPortOptions['probedState'] = () => {
+    const { members, divergence } = replica.status();
+    return {
+      whyClosed: whyClosed(node)?.message,
+      isLearner: members.some((member) => member.id === id && member.role !== 'voter'),
+      whyDiverged: divergence?.verdict === 'diverged' ? divergence.message : undefined,
+    };
+  };
   const maxCalls = Math.min(limits.maxCalls, Math.floor(node.heapBytes / heapBytesPerCall));
   const host = {
     services: etcd.services,

@@ -50,6 +50,9 @@ export class EtcdServices {
       for (const call of this.#streams.keys())
         if (lacksLeader(this.#port, call)) this.#fail(call, new EtcdError('noLeader'));
     });
+    node.onDiverged.add(() => {
+      for (const call of this.#streams.keys()) this.#fail(call, new EtcdError('diverged'));
+    });
     const reportProgress = (): void => this.#streams.forEach((stream) => stream?.reportProgress());
     this.#stopProgress = every(node.clock, progressMs, reportProgress, { background: true });
     const memberList: handleUnaryCall<pb.MemberListRequest, pb.MemberListResponse> = ({ request }, respond) => {

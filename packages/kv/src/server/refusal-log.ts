@@ -23,7 +23,7 @@ export function logRefusals(node: KvNode): void {
     seen = refusal;
     // A store stays full while nobody tries to write, until it shrinks. A delete alone makes it grow.
     const isStillFull = full.isOpen && refusal !== undefined && machine.bytes >= refusal.bytes;
-    if (refusal && (isNew || isStillFull)) full.note(describe(refusal), 'full');
+    if (refusal && (isNew || isStillFull)) full.note(describe(refusal, node.heapAdvice), 'full');
     if (node.isImporting) importing.note('the store refuses requests until `synod kv import` has finished');
   };
   const stop = every(node.clock, checkEveryMs, check, { background: true });
@@ -34,7 +34,9 @@ export function logRefusals(node: KvNode): void {
   });
 }
 
-function describe({ bytes, cost, quotaBytes }: QuotaRefusal): string {
+/** The client port must send etcd's exact text, so only the log tells a remote client's operator of the heap. */
+function describe({ bytes, cost, quotaBytes }: QuotaRefusal, heapAdvice: string | undefined): string {
   const finding = `the store holds ${bytes} bytes, and has refused a write of ${cost} more for its quota of ${quotaBytes}`;
-  return `${finding}. Puts, leases and locks fail while they do not fit: delete keys and compact, or raise the quota`;
+  const effect = `${finding}. Puts, leases and locks fail while they do not fit`;
+  return heapAdvice ? `${effect}; ${heapAdvice}` : `${effect}: delete keys and compact, or raise the quota`;
 }

@@ -43,7 +43,7 @@ async function startInMemory(options: NodeOptions): Promise<StartedNode> {
   const { apply, snapshot, restore } = node;
   const replica: KvNode['replica'] = await startMemoryReplica({
     id,
-    machine: { apply, snapshot, restore, codec: commandCodec },
+    machine: { apply, snapshot, restore, codec: commandCodec, version: format },
     quorumTimeoutMs: 60_000,
     logger: options.logger,
   });
@@ -59,9 +59,10 @@ export async function startNode(options: NodeOptions, socket?: string): Promise<
   const namesItself = isAlone(options) || discover !== undefined;
   const id = namesItself ? (options.id ?? (await instanceIdIn(dataDirectory))) : options.id;
   const place = replicaOptionsOf(options, id);
-  const node = new KvNode({ ...sizesOf(options), cluster: place.cluster, id, dataDirectory: resolve(dataDirectory) });
-  const { apply, snapshot, restore } = node;
-  const replica = await startReplica({ ...place, apply, snapshot, restore }).catch(async (error: unknown) => {
+  const { cluster, onDivergence } = place;
+  const node = new KvNode({ ...sizesOf(options), cluster, id, onDivergence, dataDirectory: resolve(dataDirectory) });
+  const { apply, snapshot, restore, digest } = node;
+  const replica = await startReplica({ ...place, apply, snapshot, restore, digest }).catch(async (error: unknown) => {
     throw await withSharingAdvice(error, dataDirectory);
   });
   node.attach(replica);

@@ -49,6 +49,12 @@ export class Disturbances {
       this.#clockErrors.push({ from: now, to, gainedMs: (fault.rate - 1) * fault.forMs });
   }
 
+  /** A server halts, and is started again at once. */
+  ofHalt(): void {
+    const { now } = this.#simulation;
+    this.#all.push({ cause: 'a fault of the servers', from: now, to: now });
+  }
+
   ofClient(process: ClientProcess, forMs: number): void {
     const { now } = this.#simulation;
     this.#all.push({ cause: 'a fault of the client', from: now, to: now + forMs, process });

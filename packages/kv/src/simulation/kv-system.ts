@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { invariant, type Clock, type NodeId, type Random } from '@synod/kernel';
-import type { Replica } from '@synod/replica';
+import { HaltError, type Replica } from '@synod/replica';
 import { OperatedCluster, replicaSystem } from '@synod/replica/simulation';
 import { drawIndex, seededRandom } from '@synod/simulator';
 import type { Fault, Probe, RunningSystem, Schedule, System } from '@synod/simulator';
@@ -37,6 +37,8 @@ type Machine = ConstructorParameters<typeof OperatedCluster<Command>>[1]['machin
 const lockKey = /^(run-once\/)?lock\//;
 /** The keys that must all be gone once the clients have closed. */
 const temporaryKey = /^(lock|run-once\/(job-)?lock|ttl|service)/;
+/** The share of commands at which a server halts, in one run of three. */
+const haltRate = 0.0005;
 /** With these, a queue of a few contenders makes a client sleep, and read further windows. */
 const shortQueues: QueueLimits = { windows: [3, 5], near: 1, wakeAhead: 2 };
 
@@ -64,6 +66,7 @@ export const kvSystem: System = {
       'failed',
       'restored',
       'enabled',
+      'halted',
     ],
     ...['held', 'shared', 'released', 'busy', 'lost', 'guarded', 'fenced', 'ran', 'skipped'],
     ...['mirrored', 'observed'],
@@ -102,6 +105,8 @@ class Run implements RunningSystem<Operation> {
   readonly #jobs: JobWorkers;
   /** The index of the first command that enabled a level. */
   #enabledAt = Infinity;
+  readonly #haltRandom: Random;
+  #mayHalt = false;
 
   constructor(schedule: Schedule<Operation>, probe?: Probe) {
     const application = {
@@ -119,7 +124,9 @@ class Run implements RunningSystem<Operation> {
     this.#random = simulation.random('clients');
     this.#clock = clockOf(simulation);
     this.#remote = Array.from({ length: remoteClients }, (_, i) => this.#connect(i));
+    this.#haltRandom = simulation.random('halts');
     this.#cluster.start();
+    this.#mayHalt = this.#haltRandom() < 1 / 3;
     this.#jobs = new JobWorkers(simulation, this.#workload, (index) => this.#connect(index));
     // A swap crashes its server without asking, even if it then finds no disk that it may mount.
     for (const fault of schedule.faults.filter(({ kind }) => kind === 'swapped-disk')) {
@@ -174,6 +181,7 @@ class Run implements RunningSystem<Operation> {
   async settle(): Promise<void> {
     const workload = this.#workload;
     const janitor = this.#connect(0);
+    this.#mayHalt = false;
     for (const { process } of this.#remote) process.heal();
     this.#jobs.heal();
     let intact: NodeId[] = [];
@@ -341,7 +349,9 @@ class Run implements RunningSystem<Operation> {
     return {
       codec: commandCodec,
       snapshot: node.snapshot,
+      ...(!isEarlierRelease && { digest: node.digest }),
       apply: (command, position) => {
+        this.#haltSometimes();
         const { truth } = this.#workload;
         const result = node.apply(command, position);
         if (command.type === 'enable' && command.level > truth.level)
@@ -360,6 +370,13 @@ class Run implements RunningSystem<Operation> {
       },
     };
   };
+
+  #haltSometimes(): void {
+    if (!this.#mayHalt || this.#haltRandom() >= haltRate) return;
+    this.#workload.count('halted');
+    this.#workload.disturbances.ofHalt();
+    throw new HaltError('the disk is full');
+  }
 
   readonly #started = (address: NodeId, replica: Replica<Command, unknown>): void => {
     const server = this.#servers.get(address)!;

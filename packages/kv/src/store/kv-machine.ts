@@ -160,6 +160,12 @@ export class KvMachine {
     return refusal ?? { ...this.#run(plan, store.revision + 1), header: headerAt(store.revision) };
   }
 
+  /** What servers compare. Its cost does not depend on the size of the store. */
+  digest(): string {
+    const { store, leases } = this.state;
+    return [store.revision, store.compacted, leases.size, Revisions.checksumOf(store)].join(' ');
+  }
+
   snapshot(): AsyncIterable<Uint8Array> {
     return writeSnapshot(this.state);
   }

@@ -1,3 +1,4 @@
+import { checksumOf } from './checksum.js';
 import { noBytes, spanOf, type KeyValue, type Span } from '../protocol.js';
 import { countUpTo, deletionOf, liveAt, outlasts, type Change, type History } from './history.js';
 import { KeyIndex } from './key-index.js';
@@ -44,9 +45,15 @@ export class Revisions {
   /** For each place in `log`, what `#freedBytes` is after a compaction that includes it. */
   #freedUpTo: number[] = [];
   #freedBytes = 0;
+  #checksum = 0;
 
   static indexOf(store: Revisions): KeyIndex {
     return store.#index;
+  }
+
+  /** The sum of the checksums of the current keys. It does not depend on how the store came to hold them. */
+  static checksumOf(store: Revisions): number {
+    return store.#checksum;
   }
 
   /** Deletes the keys of a span, and passes each to `visit`, which must not use the store. Returns their number. */
@@ -140,6 +147,8 @@ export class Revisions {
   #log(change: Change, last: Change | undefined): void {
     this.liveBytes += (change.version ? sizeOf(change) : 0) - (last?.version ? sizeOf(last) : 0);
     this.bytes += sizeOf(change);
+    if (change.version) this.#checksum = (this.#checksum + checksumOf(change)) | 0;
+    if (last?.version) this.#checksum = (this.#checksum - checksumOf(last)) | 0;
     this.log.push(change);
     this.#freedUpTo.push(this.#freedBytes + this.bytes - this.liveBytes);
     this.revision = Math.max(this.revision, change.mod);

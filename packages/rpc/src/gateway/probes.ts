@@ -6,14 +6,16 @@ export interface ProbedState {
   /** Why the server does not serve even stale reads, if so. */
   readonly whyClosed: string | undefined;
   readonly isLearner: boolean;
+  /** What a majority has found against the server's state, if anything. */
+  readonly whyDiverged?: string | undefined;
 }
 
 /** Returns the problem, if there is one. `isServing` is gRPC's health status. */
 type Check = (state: ProbedState, isServing: boolean) => string | undefined;
 
 const readinessChecks: Readonly<Record<string, Check>> = {
-  // A server that finds damaged data stops, so one that answers knows of none.
-  data_corruption: () => undefined,
+  // A server that finds its files damaged stops, so only a comparison of states can fail this check.
+  data_corruption: ({ whyDiverged }) => whyDiverged,
   serializable_read: ({ whyClosed }) => whyClosed,
   linearizable_read: ({ whyClosed }, isServing) =>
     isServing ? undefined : (whyClosed ?? 'this server has no majority, or is not ready'),

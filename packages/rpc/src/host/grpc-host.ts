@@ -59,7 +59,11 @@ export interface GrpcHostOptions {
   /** Also serves etcd's HTTP interface, which announces this version. It implies `acceptsUrlAuthority`. */
   readonly etcdVersion?: string;
   /** For the checks of etcd's `/readyz`: why the server serves no stale reads, if so, and whether it has no vote. */
-  readonly probedState?: () => { readonly whyClosed: string | undefined; readonly isLearner: boolean };
+  readonly probedState?: () => {
+    readonly whyClosed: string | undefined;
+    readonly isLearner: boolean;
+    readonly whyDiverged?: string | undefined;
+  };
 }
 
 /** How long clients get to acknowledge that their connections are closing. */

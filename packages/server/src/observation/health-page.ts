@@ -9,7 +9,7 @@ import type { Observation } from './monitor.js';
 /** Limits the number of connections and their time to send a request, to leave file descriptors for the store. */
 const most = { connections: 64, headersMs: 5_000 };
 
-type Probe = 'alive' | 'admitted' | 'ready' | 'voter';
+type Probe = 'alive' | 'admitted' | 'ready' | 'voter' | 'intact';
 
 /** What the page shows. */
 interface Shown {
@@ -84,6 +84,11 @@ async function serve(shown: Shown, request: IncomingMessage, response: ServerRes
   } else if (probe === 'voter') {
     const { isLearner } = (await status()).progress;
     answer(response, isLearner ? 503 : 200, isLearner ? 'learner\n' : 'voter\n');
+  } else if (probe === 'intact') {
+    // A server that finds its files damaged stops, so only a comparison of states can fail this probe.
+    const { verdict, message = '' } = (await status()).progress.divergence ?? {};
+    if (verdict === 'diverged') answer(response, 503, `${escapeLine(message)}\n`);
+    else answer(response, 200, 'alive\n');
   } else if (probe === 'admitted') {
     const isReady = await ready().catch(() => false); // it is starting, or stopping
     answer(response, isReady ? 200 : 503, healthText(isReady, isReady && !isVerbose ? [] : missing()));
@@ -98,8 +103,9 @@ function probeFor(path: string | undefined, query: URLSearchParams): Probe | und
   switch (path) {
     case '/livez':
     case '/livez/serializable_read':
-    case '/readyz/data_corruption': // a server that finds damaged data stops
       return 'alive';
+    case '/readyz/data_corruption':
+      return 'intact';
     case '/health':
       return query.get('serializable') === 'true' ? 'alive' : 'admitted';
     case '/readyz':

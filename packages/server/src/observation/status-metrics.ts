@@ -9,7 +9,7 @@ type Value = number | boolean | undefined;
 /** A server's status as metrics. What does not apply to its application is left out. */
 export function statusMetrics(self: NodeId, observation: Observation, gauges: readonly Gauge[] = []): MetricFamily[] {
   const { problem, hasMajority, peers, commonVersion, progress, founding, otherHistoryPeers } = observation;
-  const { height, lag, rounds, leader, members = {}, snapshots, layout } = progress;
+  const { height, lag, rounds, leader, members = {}, snapshots, layout, divergence } = progress;
   const one = (value: Value, labels = {}): MetricFamily['values'] =>
     value === undefined ? [] : [{ labels, value: Number(value) }];
   const byPeer = (valueOf: (state: PeerState) => Value): MetricFamily['values'] =>
@@ -27,6 +27,16 @@ export function statusMetrics(self: NodeId, observation: Observation, gauges: re
     ['snapshots_total', 'Snapshots that this server has stored', one(snapshots?.count)],
     ['snapshot_height', 'The height of the last snapshot', one(snapshots?.height)],
     ['snapshot_bytes', 'The size of the last snapshot', one(snapshots?.bytes)],
+    [
+      'state_diverged',
+      "Whether a majority of the voters contradicts this server's state",
+      one(divergence && divergence.verdict === 'diverged'),
+    ],
+    [
+      'state_disputed',
+      'Whether servers differ in their states, and no majority says which one is right',
+      one(divergence && divergence.verdict === 'disputed'),
+    ],
     ['layout', 'The number of the layout of registers that this server has', one(layout?.number)],
     [
       'layout_changing',

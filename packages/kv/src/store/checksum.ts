@@ -1,0 +1,28 @@
+// The checksum of a key, from which the digest of a store is summed up.
+import { crc32 } from 'node:zlib';
+import type { Change } from './history.js';
+
+/** Up to this length, a loop is quicker than a call of zlib. */
+const shortLength = 128;
+
+/** 32 bits over all that a reader sees of a key. Servers compare sums of it, so it must never change. */
+export function checksumOf({ key, value, create, mod, version, lease }: Change): number {
+  let hash = mixText(mixText(0, key), value);
+  hash = mix(hash, create);
+  hash = mix(hash, mod);
+  hash = mix(hash, version);
+  return lease === 0n ? hash : mix(hash, Number(BigInt.asIntN(32, lease ^ (lease >> 32n))));
+}
+
+function mixText(start: number, text: string): number {
+  let hash = mix(start, text.length);
+  if (text.length > shortLength) return mix(hash, crc32(text));
+  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01_00_01_93);
+  return hash;
+}
+
+/** Spreads each bit over the others, so that two changes are unlikely to cancel out in a sum. */
+function mix(hash: number, value: number): number {
+  const product = Math.imul(hash ^ value, 0x85_eb_ca_6b);
+  return Math.imul(product ^ (product >>> 15), 0xc2_b2_ae_35) ^ (product >>> 13);
+}
