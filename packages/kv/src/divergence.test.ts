@@ -22,7 +22,7 @@ async function startServers(options: Partial<NodeOptions> = {}) {
   const start = async ({ id }: { id: string }) => {
     const place = { cluster: 'test', servers, id, dataDirectory: join(folder, id), client: '127.0.0.1:0' };
     const { node, clientAddress, stop } = await startNode({ ...place, ...options });
-    const kv = opened(new KvClient(node.backend(stop)));
+    const kv = opened(new KvClient(node.backend(stop), undefined));
     return { node, kv, address: clientAddress! };
   };
   const [right, , wrong] = await Promise.all(servers.map(start));

@@ -121,7 +121,10 @@ describe('a process with a small heap (large)', () => {
     const keys = await putTinyKeys(kv);
     for (let connection = 0; connection < 20; connection++) await stallWatches(server.endpoint, 50);
     let events = 0;
-    for await (const _ of kv.watch('k', { prefix: true, fromRevision: 1 })) if (++events === keys) break;
+    for await (const { type } of kv.watch('k', { prefix: true, fromRevision: 1 })) {
+      if (type === 'put') events++;
+      if (events === keys) break;
+    }
     await kv.delete('k', { prefix: true });
     await server.stop();
     expect(events).toBe(keys);
@@ -168,7 +171,7 @@ describe('a learner with a small heap beside a leader with a large one (large)',
       const learner = await serve({ cluster: 'test', id: 'S2', address, dataDirectory, join: [first], learner: true });
       const kv = opened(await openKv({ endpoints: learner.endpoint, timeoutMs: 120_000 }));
       await kv.revision();
-      return { kv, stop: () => kv.close().then(learner.stop) };
+      return { kv, stop: () => kv.close().then(() => learner.stop()) };
     };
     return { node: leader.node, startLearner };
   }

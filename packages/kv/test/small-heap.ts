@@ -40,7 +40,9 @@ function start(program: string, options: object) {
     return errors;
   });
   ended.catch(() => {});
-  const printed = once(createInterface(child.stdout), 'line').then(([line]) => JSON.parse(line));
+  const printed = once(createInterface(child.stdout), 'line').then(
+    ([line]) => JSON.parse(line as string) as Record<string, unknown>,
+  );
   return { child, ended, printed: Promise.race([printed, ended.then(() => printed)]) };
 }
 
@@ -59,5 +61,5 @@ export async function serve(options: object): Promise<{ endpoint: string; stop()
     child.stdin.end();
     return ended;
   };
-  return { endpoint, stop };
+  return { endpoint: endpoint as string, stop };
 }

@@ -5,9 +5,10 @@ import { SynodError } from '@synod/kernel';
 import { advance, firstHead, multiKeys, type Head, type MultiRecord } from '@synod/paxos/multi';
 import type { Image, NewStore } from '@synod/server/internal/backup';
 import { chunksOf, longestLog, recordsOf, renewed, storeNoteOf, type Log } from './backup-log.js';
-import { unpackBatch, type VersionTag } from './commands.js';
+import { unpackBatch } from './commands.js';
 import type { Codec } from './options.js';
 import { Results } from './results.js';
+import type { VersionTag } from './version-tag.js';
 
 const chunkBytes = 512 << 10;
 const snapshotId = 1;

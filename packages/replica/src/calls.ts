@@ -1,10 +1,11 @@
 import { Alarm, invariant, SynodError, type Clock, type Time } from '@synod/kernel';
 import { nothingDone, outcomeError, outcomes } from '@synod/kernel/internal/error-fields';
 import type { Change } from '@synod/paxos/multi';
-import type { Encoded, VersionTag } from './commands.js';
+import type { Encoded } from './commands.js';
 import type { CallOptions } from './options.js';
 import type { Settle } from './ports.js';
 import type { Outcome } from './results.js';
+import type { VersionTag } from './version-tag.js';
 
 /** Deadlines are checked at most this often, because a check looks at every open call. */
 const sweepMs = 10;

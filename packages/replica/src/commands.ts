@@ -5,6 +5,7 @@ import type { Batch } from '@synod/paxos/multi';
 import type { Notice } from './notices.js';
 import type { Codec } from './options.js';
 import { messageOf } from './thrown.js';
+import type { VersionTag } from './version-tag.js';
 
 const maxCommandBytes = 1.5 * 2 ** 20;
 
@@ -23,9 +24,6 @@ export const structuredCodec = {
   encode: (value: unknown): Uint8Array => serialize(value),
   decode: <T>(bytes: Uint8Array): T => deserialize(bytes) as T,
 };
-
-/** The application's `version` as text, or null if it has none. */
-export type VersionTag = string | null;
 
 /** A command on its way into a batch: JSON, or the bytes of a codec. */
 export interface Encoded {

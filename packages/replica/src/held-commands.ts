@@ -1,9 +1,10 @@
 import { SynodError } from '@synod/kernel';
 import type { Call, Calls } from './calls.js';
-import { encodeCommand, type Encoded, type VersionTag } from './commands.js';
+import { encodeCommand, type Encoded } from './commands.js';
 import type { Codec } from './options.js';
-import { tagOf, type StateMachine } from './provenance.js';
+import type { StateMachine } from './provenance.js';
 import type { Submissions } from './submissions.js';
+import { tagOf, type VersionTag } from './version-tag.js';
 import type { Versions } from './versions.js';
 
 /** Holds the commands of a new `version` back until that is in force, unless an older version is sufficient for them. */

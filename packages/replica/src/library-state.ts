@@ -1,39 +1,19 @@
 import type { Batch, Block } from '@synod/paxos/multi';
-import type { Decoded, VersionTag } from './commands.js';
-import { Comparer, type ComparedMachine, type SavedComparer } from './comparison/comparer.js';
+import type { Decoded } from './commands.js';
+import { Comparer, type ComparedMachine } from './comparison/comparer.js';
+import type { Host } from './library-host.js';
 import type { Notice, NoticePort } from './notices.js';
 import type { Ports } from './ports.js';
+import type { SavedLibraryState } from './saved-library-state.js';
 import type { StoreNote } from './store-note.js';
-import { Versions, type PeerVersions, type VersionedMachine, type VersionHistory } from './versions.js';
-
-export interface SavedLibraryState {
-  /** The last block that it includes. */
-  readonly height: number;
-  readonly versions: VersionHistory;
-  readonly comparison: SavedComparer;
-}
+import type { VersionTag } from './version-tag.js';
+import { Versions, type PeerVersions, type VersionedMachine } from './versions.js';
 
 export interface LibraryOwner extends NoticePort {
   /** Whether the application's state includes every block that is committed here. */
   isAtHead(): boolean;
   readonly peerVersions: PeerVersions | undefined;
   /** The version in force or a finding of the comparison has changed. */
-  onChange(): void;
-}
-
-/** What the parts of the library's state need from it. */
-export interface Host {
-  readonly height: number;
-  readonly isLive: boolean;
-  readonly hasEnded: boolean;
-  readonly isAtHead: boolean;
-  /** The state has reached a height that the whole log had after this process started. */
-  readonly hasCaughtUp: boolean;
-  /** Asks the cluster for such a height, unless a call has brought one. */
-  catchUp(): void;
-  /** As {@link NoticePort.announce}. The version defaults to one that all members have. */
-  announce(notice: Notice, done: () => void, version?: VersionTag): (() => void) | undefined;
-  save(): void;
   onChange(): void;
 }
 

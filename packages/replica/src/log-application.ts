@@ -7,16 +7,15 @@ import type { Application, Instruments } from '@synod/server/embed';
 import { isAlone, whenDamagedAlone } from '@synod/server/internal/alone';
 import { gaugeSources } from '@synod/server/internal/gauges';
 import type { CheckedOptions } from './check-options.js';
-import type { VersionTag } from './commands.js';
 import { addressesOf, hostOf } from './discover.js';
 import { format } from './format.js';
 import { fromReplica1 } from './migration.js';
 import type { ExactOptions } from './options.js';
 import { progressOf } from './progress.js';
-import { tagOf } from './provenance.js';
 import { ReplicaNode } from './replica-node.js';
 import type { Replica } from './replica.js';
 import { restoreFrom } from './restore-from.js';
+import { tagOf, type VersionTag } from './version-tag.js';
 
 /** So many of the last events are searched for why peers refuse this server. */
 const refusalsAmong = 1_000;

@@ -1,7 +1,7 @@
 // Notices are the library's own entries in the log. Each is a batch without commands, so `apply` never sees one, and
 // releases up to 0.4.0 skip it.
-import type { VersionTag } from './commands.js';
 import type { Report } from './comparison/evidence.js';
+import type { VersionTag } from './version-tag.js';
 
 /** What a server has computed, for the others to compare. */
 export interface ReportNotice {

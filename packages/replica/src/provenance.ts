@@ -1,8 +1,8 @@
 import { SynodError } from '@synod/kernel';
-import type { VersionTag } from './commands.js';
 import type { ExactOptions } from './options.js';
 import type { Ports } from './ports.js';
 import type { StoreNote } from './store-note.js';
+import { tagOf, type VersionTag } from './version-tag.js';
 
 /** The application's state machine, as the applier drives it. */
 export interface StateMachine<Command> extends Pick<
@@ -28,11 +28,6 @@ export interface StateMachine<Command> extends Pick<
 
 /** The functions that read the commands and snapshots of one version. */
 export type Reader<Command> = Pick<StateMachine<Command>, 'apply' | 'restore' | 'codec'>;
-
-/** The form in which a `version` option is stored and compared. */
-export function tagOf(version: string | number | undefined): VersionTag {
-  return version === undefined ? null : String(version);
-}
 
 /**
  * Checks that the application's state and functions fit the log. Each command is applied by the version that submitted

@@ -5,17 +5,17 @@ import type { Change, MultiOptions, MultiOutput, MultiPaxos, MultiProtocol } fro
 import type { Findings, LogState } from '@synod/server/internal/discovery/model';
 import { Applier, type StateMachine } from './applier.js';
 import { Calls, type Call, type CallListener, type CallRequest } from './calls.js';
-import { encodeCommand, type VersionTag } from './commands.js';
+import { encodeCommand } from './commands.js';
 import { HeldCommands } from './held-commands.js';
 import type { CallOptions, SubmitOptions } from './options.js';
 import type { Ports, Settle } from './ports.js';
 import { overridden } from './overridden.js';
 import { isSoleVoter, neededVoteWarning } from './problems.js';
-import { tagOf } from './provenance.js';
 import { isRemoval } from './rejoin.js';
 import { StatusTracker, type StatusOwner } from './status-tracker.js';
 import type { ReplicaStatus } from './status.js';
 import { Submissions, type Sender } from './submissions.js';
+import { tagOf, type VersionTag } from './version-tag.js';
 import type { PeerVersions } from './versions.js';
 
 const maxIdLength = 256;

@@ -2,11 +2,12 @@ import { isNativeError } from 'node:util/types';
 import { DefaultDeserializer, DefaultSerializer, deserialize, serialize } from 'node:v8';
 import { Fifo, SynodError } from '@synod/kernel';
 import { withFields } from '@synod/kernel/internal/error-fields';
-import type { Decoded, VersionTag } from './commands.js';
+import type { Decoded } from './commands.js';
 import { HaltError } from './halt-error.js';
-import type { SavedLibraryState } from './library-state.js';
 import type { ExactOptions, FullPosition } from './options.js';
+import type { SavedLibraryState } from './saved-library-state.js';
 import { isPromise } from './snapshot-writer.js';
+import type { VersionTag } from './version-tag.js';
 
 /** How many ids are remembered. Every server must forget the same ones, so this is not an option. */
 const window = 100_000;

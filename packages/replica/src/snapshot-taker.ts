@@ -1,10 +1,10 @@
 import { SynodError } from '@synod/kernel';
 import type { Head } from '@synod/paxos/multi';
-import type { VersionTag } from './commands.js';
 import type { Ports } from './ports.js';
-import { tagOf, type StateMachine } from './provenance.js';
+import type { StateMachine } from './provenance.js';
 import type { Outcome } from './results.js';
 import { SnapshotWriter, type SnapshotFunction } from './snapshot-writer.js';
+import { tagOf, type VersionTag } from './version-tag.js';
 import type { Versions } from './versions.js';
 
 /** Without `snapshotEvery`, the log grows by at least this much between snapshots. */

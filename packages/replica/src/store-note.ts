@@ -1,6 +1,6 @@
-import type { VersionTag } from './commands.js';
-import type { SavedLibraryState } from './library-state.js';
 import type { Ports } from './ports.js';
+import type { SavedLibraryState } from './saved-library-state.js';
+import type { VersionTag } from './version-tag.js';
 
 /** What a store notes about itself. Earlier releases keep the fields that they do not know. */
 export interface StoreNoteFields {

@@ -1,9 +1,10 @@
 import type { Batch, Change } from '@synod/paxos/multi';
 import type { Call, Calls } from './calls.js';
-import { packBatch, packNotice, type Encoded, type VersionTag } from './commands.js';
+import { packBatch, packNotice, type Encoded } from './commands.js';
 import type { Notice, NoticePort } from './notices.js';
 import type { Ports } from './ports.js';
 import type { Outcome } from './results.js';
+import type { VersionTag } from './version-tag.js';
 
 /** A batch is full at this size, and no further one is sent while `window` bytes are in flight. */
 const limits = { batchBytes: 512 << 10, commandOverhead: 16, window: 4 << 20 };

@@ -1,10 +1,11 @@
 import { Alarm, type NodeId, type Time } from '@synod/kernel';
 import { isMajority } from '@synod/paxos/multi';
-import type { VersionTag } from './commands.js';
-import type { Host } from './library-state.js';
+import type { Host } from './library-host.js';
 import type { SwitchNotice } from './notices.js';
 import type { Ports } from './ports.js';
-import { tagOf, type StateMachine } from './provenance.js';
+import type { StateMachine } from './provenance.js';
+import type { VersionHistory } from './saved-library-state.js';
+import { tagOf, type VersionTag } from './version-tag.js';
 
 /** A server that waits for its version looks this often whether it leads, and may switch. */
 const pollMs = 100;
@@ -12,13 +13,6 @@ const pollMs = 100;
 const absentMs = 1_000;
 /** So many earlier versions are remembered, so that a late command of one does not put it in force again. */
 const maxPast = 16;
-
-/** The versions that a log has had. */
-export interface VersionHistory {
-  /** Absent until the first command or switch. */
-  readonly inForce?: VersionTag | undefined;
-  readonly past: readonly VersionTag[];
-}
 
 /** Whether the process of a linked peer can run a version. */
 export type PeerVersions = (peer: NodeId, version: VersionTag) => boolean;

@@ -12,7 +12,7 @@ export interface Counter {
   fails?: 'throwing' | 'silently' | 'halting' | undefined;
 }
 
-type Machine = StateMachine<string>;
+export type Machine = StateMachine<string>;
 /** Changes the state machine of a node's next starts. */
 type Variant = (counter: Counter, usual: Machine) => Partial<Machine>;
 

@@ -1,12 +1,14 @@
 import { isUint8Array } from 'node:util/types';
 import { Alarm, type NodeId, type Time } from '@synod/kernel';
 import type { Block } from '@synod/paxos/multi';
-import type { Host } from '../library-state.js';
+import type { Host } from '../library-host.js';
 import type { Ports } from '../ports.js';
-import { tagOf, type StateMachine } from '../provenance.js';
+import type { StateMachine } from '../provenance.js';
+import type { LastChange, SavedComparer } from '../saved-library-state.js';
 import type { Divergence } from '../status.js';
 import { messageOf } from '../thrown.js';
-import { Comparison, comparisonFrom, type SavedComparison, type Self } from './comparison.js';
+import { tagOf } from '../version-tag.js';
+import { Comparison, comparisonFrom, type Self } from './comparison.js';
 import type { Range, Report } from './evidence.js';
 import { disputed, diverged } from './findings.js';
 
@@ -18,15 +20,6 @@ const period = { ms: 1_000, blocks: 8_192 };
 const behindMs = 10_000;
 /** A difference is a dispute if the other voters have not decided it within this time. */
 const disputeMs = 3_000;
-
-/** The height and the time of the last block with commands. The height is 0 if that is not known. */
-type LastChange = Pick<Block, 'height' | 'time'>;
-
-export interface SavedComparer extends SavedComparison {
-  /** The disk that has computed all this. */
-  readonly disk: string;
-  readonly lastChange: LastChange;
-}
 
 export type ComparedMachine = Pick<StateMachine<never>, 'digest' | 'version' | 'after' | 'acceptChangedOutcomes'>;
 

@@ -1,6 +1,7 @@
 // The rules by which servers compare their states.
 import { describe, expect, test } from '@jest/globals';
-import { Counters, type Counter } from '../../test/counters.js';
+import { Counters, type Counter, type Machine } from '../../test/counters.js';
+import type { FullPosition } from '../options.js';
 
 const withDigest = (counter: Counter) => ({ digest: () => counter.total });
 const allWell = { S1: 'none', S2: 'none', S3: 'none' };
@@ -257,9 +258,9 @@ describe('a copy of a right state', () => {
 });
 
 describe('a healthy server is not taken for diverged', () => {
-  const skipUpTo = (index: number, total: number) => (counter: Counter, usual: { apply: Function }) => {
+  const skipUpTo = (index: number, total: number) => (counter: Counter, usual: Machine) => {
     counter.total = total;
-    const apply = (command: string, position: { index: number }) =>
+    const apply = (command: string, position: FullPosition) =>
       position.index <= index ? undefined : usual.apply(command, position);
     return { apply, ...withDigest(counter) };
   };
@@ -305,10 +306,10 @@ describe('a healthy server is not taken for diverged', () => {
     c.s.simulation.crash('S3');
     for (const command of ['-1', '200']) c.submit('S1', command);
     c.s.run(settleMs);
-    const stricter = (acceptChangedOutcomes: boolean) => (counter: Counter, usual: { apply: Function }) => ({
+    const stricter = (acceptChangedOutcomes: boolean) => (counter: Counter, usual: Machine) => ({
       ...withDigest(counter),
       acceptChangedOutcomes,
-      apply: (command: string) => usual.apply(command === '200' ? 'too much' : command),
+      apply: (command: string, at: FullPosition) => usual.apply(command === '200' ? 'too much' : command, at),
     });
     for (const node of ['S1', 'S2', 'S3']) c.start(node, stricter(true));
     c.s.run(settleMs);
@@ -322,7 +323,7 @@ describe('a healthy server is not taken for diverged', () => {
 
   test('if its `digest` throws, which is logged once', () => {
     const c = new Counters(3, withDigest);
-    c.start('S3', () => ({ digest: () => JSON.parse('{') }));
+    c.start('S3', () => ({ digest: () => JSON.parse('{') as string }));
     for (let i = 0; i < 3; i++) {
       c.submit('S1', '1');
       c.s.run(2_000);

@@ -193,7 +193,7 @@ describe('the switch', () => {
   test('follows a full stop at once, for a version without a name too', () => {
     const c = new Counters(3);
     c.submit('S1', '1');
-    for (const node of ['S1', 'S2', 'S3']) c.start(node, second({ version: undefined } as object));
+    for (const node of ['S1', 'S2', 'S3']) c.start(node, second({ version: undefined }));
     c.s.run(10);
     expect(c.submit('S2', '10', { timeoutMs: 900 }).value).toBe(21);
   });
