@@ -213,8 +213,8 @@ export class Applier<Command> implements Progress {
         return this.#ports.clock.soon(this.#resume);
       }
       const next = this.height + 1;
-      const lastIncluded = Math.min(this.#after, this.#library.height, last);
-      // The state includes the blocks up to `after`. Skip them, unless their ids or the library's state need them.
+      const lastIncluded = Math.min(this.#after, this.#library.height, this.#check.recordedUpTo, last);
+      // The state includes the blocks up to `after`. Skip them, unless their ids, the library's state or the record of outcomes need them.
       const maySkip = !this.#head.hasIds && lastIncluded > next;
       const block = log.block(maySkip ? lastIncluded : next);
       this.#applyBlock(block);
@@ -265,7 +265,8 @@ export class Applier<Command> implements Progress {
         if (call) answer(call, outcome);
       }
     }
-    if (!isIncluded) this.#check.end();
+    if (isIncluded) this.#check.skip(height, count);
+    else this.#check.end();
     results.trim();
     this.height = height;
     this.index = block.index + count;

@@ -7,8 +7,8 @@ import { messageOf, Thrown } from './thrown.js';
 const storedMessageLength = 200;
 
 /**
- * The commands of one block for which `apply` threw, by their place in the block, with the message. Null: it threw on
- * replay, and what it did the first time is unknown. Stored as the block's note; a block without throws has none.
+ * The commands of one block for which `apply` threw, by their place in the block, with the message. Null: what it did
+ * the first time is unknown. Stored as the block's note; a block without throws has none.
  */
 type Throws = [place: number, message: string | null][];
 
@@ -36,6 +36,11 @@ export class ReplayCheck {
     this.#ports = ports;
     this.#thrown = new Thrown(ports);
     this.#acceptsChanges = acceptsChanges;
+  }
+
+  /** No block up to this height needs `skip`. */
+  get recordedUpTo(): number {
+    return Math.max(this.#ports.context.log.applied, this.#skipped);
   }
 
   begin(height: number, isReplay: boolean): void {
@@ -74,6 +79,18 @@ export class ReplayCheck {
     const text = this.#throws.length > 0 ? JSON.stringify(this.#throws) : undefined;
     if (text !== this.#note) this.#ports.invoke({ type: 'note', height, text });
     if (height > this.#ports.context.log.applied) this.#ports.invoke({ type: 'applied', height });
+  }
+
+  /**
+   * The state includes this block. If a crash has lost the record of its outcomes, they are noted as unknown. Otherwise a
+   * later block would vouch for it, and a replay in full would take its throws for new ones.
+   */
+  skip(height: number, commands: number): void {
+    const { log } = this.#ports.context;
+    const isOnRecord = height <= this.recordedUpTo || log.note(height) !== undefined;
+    if (isOnRecord || commands === 0) return;
+    const unknown: Throws = Array.from({ length: commands }, (_, place) => [place, null]);
+    this.#ports.invoke({ type: 'note', height, text: JSON.stringify(unknown) });
   }
 
   /** The places of the commands that are known to have thrown when a block was first applied. */

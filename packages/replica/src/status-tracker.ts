@@ -9,7 +9,9 @@ import type { ReplicaEventName, ReplicaStatus } from './status.js';
 const problemMs = 3_000;
 
 /** The last block and the last command that the application's state includes, and what follows from the log up to there. */
-type Applied = Pick<ReplicaStatus, 'height' | 'index' | 'version' | 'divergence'>;
+type Applied = Pick<ReplicaStatus, 'height' | 'index' | 'version' | 'divergence'> & {
+  readonly whyDiverged: string | undefined;
+};
 
 export interface StatusOwner extends Pick<Ports, 'clock' | 'report'> {
   readonly isStopping: () => boolean;
@@ -85,16 +87,16 @@ export class StatusTracker {
     const isLossRecent = isLossUnannounced || this.#owner.clock.now() - this.#leaderLostAt < tuning.electionMs;
     const isElecting = !this.#owner.hasEnded() && isLossRecent;
     const { current } = snapshots;
-    const { version, divergence } = this.#applier;
+    const { version, divergence, whyDiverged } = this.#applier;
     const hasMajority = leader !== undefined || (isElecting && isMajority(this.#config.members, isConnected));
-    const ready = hasMajority && this.#log.isReady;
+    const ready = hasMajority && this.#log.isReady && whyDiverged === undefined;
     return {
       id: self,
       leader,
       hasMajority,
       ...(context.options.instance && {
         ready,
-        problem: ready ? undefined : whyNotReady(this.#log, hasMajority, this.discoveryProblem),
+        problem: ready ? undefined : (whyDiverged ?? whyNotReady(this.#log, hasMajority, this.discoveryProblem)),
       }),
       members,
       height,

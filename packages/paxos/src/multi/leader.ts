@@ -40,6 +40,8 @@ export class Leader {
   /** The last height that an earlier leader may have chosen. */
   readonly #inherited: number;
   #queue: Body<'forward'>[] = [];
+  /** The batches that have overtaken their predecessor, by its key. */
+  readonly #early = new Map<string, { readonly message: Body<'forward'>; readonly at: Time }>();
   #proposal: Proposal | undefined;
   #round = 0;
   readonly #reads: { readonly round: number; readonly done: (height: number) => void }[] = [];
@@ -148,6 +150,7 @@ export class Leader {
     this.#heartbeat();
     this.#progress.tick(this.#round);
     this.reconfiguration.tick();
+    this.#dropEarlyBatches();
     const proposal = this.#proposal;
     if (proposal && now >= proposal.resendAt) {
       proposal.resendAt = now + Math.min(now - proposal.at, this.#context.timeoutMs);
@@ -208,21 +211,43 @@ export class Leader {
 
   /** Takes each batch at most once, and those of one server in their order. The origin sends again what is dropped. */
   #takeBatches(): Batch[] {
-    const { log, tuning } = this.#context;
+    const { log, now, tuning } = this.#context;
     const batches: Batch[] = [];
     let taken = 0;
     for (let bytes = 0; taken < this.#queue.length && bytes < tuning.blockBytes; taken++) {
-      const { batch, previous } = this.#queue[taken]!;
+      const message = this.#queue[taken]!;
+      const { batch, previous } = message;
       const isItsOrigin = ({ origin }: Pick<Batch, 'origin'>): boolean => origin === batch.origin;
       const last = batches.findLast(isItsOrigin) ?? log.head.watermarks.find(isItsOrigin);
       if (last && last.session > batch.session) continue;
       const sequence = last?.session === batch.session ? last.sequence : 0;
-      if (batch.sequence <= sequence || previous > sequence) continue;
+      if (batch.sequence <= sequence) continue;
+      if (previous > sequence) {
+        this.#early.set(keyOf(batch, previous), { message, at: now });
+        continue;
+      }
       batches.push(batch);
       bytes += batch.data.length;
+      if (this.#early.size > 0) this.#queueSuccessorOf(batch);
     }
     this.#queue = this.#queue.slice(taken);
     return batches;
+  }
+
+  /** Without this, each batch that the network has reordered would cost its origin a timeout. */
+  #queueSuccessorOf(batch: Batch): void {
+    const key = keyOf(batch, batch.sequence);
+    const successor = this.#early.get(key);
+    this.#early.delete(key);
+    if (successor) this.forward(successor.message);
+  }
+
+  /** After a timeout, the origin has sent them again, or has given them up. */
+  #dropEarlyBatches(): void {
+    const { now, timeoutMs } = this.#context;
+    for (const [key, { at }] of this.#early) {
+      if (now - at > timeoutMs) this.#early.delete(key);
+    }
   }
 
   #propose(block: Block): void {
@@ -268,4 +293,8 @@ export class Leader {
     const open = this.#reads.findIndex(({ round }) => !isConfirmed(round));
     for (const { done } of this.#reads.splice(0, open < 0 ? Infinity : open)) done(log.head.height);
   }
+}
+
+function keyOf({ origin, session }: Batch, sequence: number): string {
+  return `${origin}/${session}/${sequence}`;
 }

@@ -258,6 +258,24 @@ describe('a copy of a right state', () => {
 });
 
 describe('a healthy server is not taken for diverged', () => {
+  test('nor refused by a replay in full, if a crash lost the record of a throw that `after` then skipped', () => {
+    const c = new Counters(3);
+    const [, follower] = c.s.roles;
+    c.submit(follower, '1');
+    c.s.run(settleMs);
+    c.begin(follower, '-5');
+    c.s.until(() => c.events.includes(`${follower} apply-threw`));
+    const after = c.s.status(follower).height;
+    c.start(follower, () => ({ after }));
+    c.counters.get(follower)!.total = 1;
+    c.s.run(settleMs);
+    c.submit(follower, '2');
+    c.s.run(settleMs);
+    c.start(follower, () => ({}));
+    c.s.run(settleMs);
+    expect([c.totals, c.verdicts]).toEqual([[3, 3, 3], allWell]);
+  });
+
   const skipUpTo = (index: number, total: number) => (counter: Counter, usual: Machine) => {
     counter.total = total;
     const apply = (command: string, position: FullPosition) =>

@@ -202,6 +202,15 @@ describe('a leader', () => {
     expect(proposed(s)).toMatchObject([{ batches: [{ sequence: 1 }] }]);
   });
 
+  test('keeps a batch that has overtaken its predecessor, and proposes both in their order', () => {
+    const s = new LoneServer();
+    s.lead();
+    s.receive('S2', { type: 'forward', batch: batch('b', { sequence: 2 }), since: 0, previous: 1 });
+    expect(proposed(s)).toEqual([]);
+    forward(s);
+    expect(proposed(s)).toMatchObject([{ batches: [{ sequence: 1 }, { sequence: 2 }] }]);
+  });
+
   test('drops a committed batch after a change of membership and after a restart of its origin', () => {
     const s = new LoneServer();
     s.learn({ batches: [batch('a')] });

@@ -238,9 +238,14 @@ class Run implements RunningSystem<Operation> {
 
   get #isFormed(): boolean {
     const { cluster, addresses, voters } = this.#fleet;
-    const isServing = (node: NodeId): boolean =>
-      cluster.replica(node)?.status().ready === true && cluster.memberAt(node)?.address === addresses.get(node);
-    return this.#nodes.every(isServing) && voters.length === this.#voters;
+    const hasStarted = (node: NodeId): boolean => {
+      const replica = cluster.replica(node);
+      // An instance that has diverged is never ready, and is replaced afterwards.
+      return replica?.status().ready === true || replica?.whyDiverged !== undefined;
+    };
+    const isInPlace = (node: NodeId): boolean =>
+      hasStarted(node) && cluster.memberAt(node)?.address === addresses.get(node);
+    return this.#nodes.every(isInPlace) && voters.length === this.#voters;
   }
 
   /** The platform replaces an instance that is no longer ready, which then starts on an empty disk. */
