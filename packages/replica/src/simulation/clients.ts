@@ -84,9 +84,11 @@ export class Clients {
       // A call may still fail in the aftermath of the last fault.
       wait(`every member takes ${kind}`, () => {
         const isWaiting = (node: NodeId): boolean => this.#openCalls.some((open) => open.node === node);
-        const due = nodes.filter((node) => !served.has(node) && !isWaiting(node) && this.#cluster.replica(node));
+        // A change of voters can decide a dispute. The cluster checks that only a wrong state gets that verdict.
+        const serving = nodes.filter((node) => this.#cluster.replica(node)?.whyDiverged === undefined);
+        const due = serving.filter((node) => !served.has(node) && !isWaiting(node) && this.#cluster.replica(node));
         for (const node of due) call(node, (isAnswered) => isAnswered && served.add(node));
-        return served.size === nodes.length;
+        return served.size > 0 && serving.every((node) => served.has(node));
       });
     }
     wait('every call has ended', () => this.#openCalls.length === 0);
