@@ -102,11 +102,11 @@ describe('on a disk whose syncs take the given times', () => {
 
   /** Numbers of the writes that blocked the event loop. Time passes only in a sync, while the loop is blocked or idle. */
   async function blocking(writes: number, msOf: (write: number) => number): Promise<number[]> {
-    let [now, ms, readings] = [0, 0, 0];
+    let [now, ms, readings, idleReadings] = [0, 0, 0, 0];
     jest.spyOn(realTime, 'now').mockImplementation(() => (readings++ === 0 ? now : now + ms));
     const idle = {
       get idleTime() {
-        return readings++ === 1 ? now : now + ms;
+        return idleReadings++ === 0 ? now : now + ms;
       },
     };
     Object.defineProperty(performance, 'nodeTiming', { configurable: true, value: idle });
@@ -114,9 +114,9 @@ describe('on a disk whose syncs take the given times', () => {
     const blocked: number[] = [];
     try {
       for (let write = 0; write < writes; write++, now += ms) {
-        [ms, readings] = [msOf(write), 0];
+        [ms, readings, idleReadings] = [msOf(write), 0, 0];
         await file.write(Buffer.from('a'), 0);
-        if (readings === 2) blocked.push(write); // off the loop the idle time is read twice
+        if (idleReadings === 0) blocked.push(write); // the idle time is read only around a sync off the loop
       }
     } finally {
       Reflect.deleteProperty(performance, 'nodeTiming');
