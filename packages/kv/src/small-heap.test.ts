@@ -70,6 +70,11 @@ describe('a process with a small heap (large)', () => {
     },
   );
 
+  test('is refused further leases before their renewal fills the heap', async () => {
+    const { refusal } = await run('renewedLeases', { memory: true });
+    expect(refusal).toMatch(/renews \d+ leases, and its heap is limited/);
+  });
+
   test('hears of the heap in the refusal of a shared store', async () => {
     const { refusal } = await run('largeValues', { dataDirectory: await newDirectory(), shared: true });
     expect(refusal).toMatch(/a small heap/);

@@ -49,6 +49,14 @@ const programs = {
   },
   tinyKeys: fillWithTinyKeys,
   largeValues: () => fill(4, (count) => kv.put(`k${count}`, '.'.repeat(megabyte))),
+  /** A lease that is revoked makes room for the next. */
+  async renewedLeases() {
+    const first = await kv.lease({ ttl: 3_600 });
+    const result = await fill(100, () => kv.lease({ ttl: 3_600 }));
+    await first.revoke();
+    await kv.lease();
+    return result;
+  },
   keysWithTtl: () => fill(500, (count) => kv.put(`k${count.toString(36)}`, 'ab', { ttl: 3_600 })),
 
   /** 500 watchers take one event of a full store's history and stop, and another reads it all. */

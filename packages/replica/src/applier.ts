@@ -310,7 +310,8 @@ export class Applier<Command> implements Progress {
   }
 
   #snapshotIfDue(): void {
-    if (!this.#isAtHead || this.whyDiverged !== undefined || !this.#snapshots.isDue(this.#head)) return;
+    if (!this.#isAtHead || this.whyDiverged !== undefined) return;
+    if (!this.#snapshots.isDue(this.#head, this.#library.comparer.hasOpenDifference)) return;
     this.#isPaused = true;
     this.#snapshots.take(this.#head);
   }

@@ -10,6 +10,7 @@ import {
   type MultiRecord,
 } from '@synod/paxos/multi';
 import { corrupt, recordsIn, type Image } from '@synod/server/internal/backup';
+import { diverged } from './comparison/findings.js';
 import type { StoreNoteFields } from './store-note.js';
 
 /** The ends of one server's log. */
@@ -61,10 +62,26 @@ export async function* recordsOf(log: Log): AsyncGenerator<[string, MultiRecord]
   }
 }
 
+/** Of logs that are equally long, it prefers one whose server has not diverged. */
 export async function longestLog(images: readonly Image[]): Promise<Log> {
   const logs = await Promise.all(images.map(readLog));
-  logs.sort((a, b) => b.head.height - a.head.height || compareBallots(b.accepted ?? noBallot, a.accepted ?? noBallot));
-  return logs[0]!;
+  logs.sort((a, b) => compareLength(b, a));
+  const [first] = logs as [Log];
+  for (const log of logs) {
+    if (compareLength(log, first) === 0 && (await divergenceIn(log)) === undefined) return log;
+  }
+  return first;
+}
+
+function compareLength(a: Log, b: Log): number {
+  return a.head.height - b.head.height || compareBallots(a.accepted ?? noBallot, b.accepted ?? noBallot);
+}
+
+/** What a majority has found against the state of this store's server, if anything. */
+export async function divergenceIn(log: Pick<Log, 'image'>): Promise<string | undefined> {
+  const note = await storeNoteOf(log);
+  const { verdict, isFinal } = note?.library?.comparison ?? {};
+  return verdict && isFinal ? diverged(log.image.server, verdict).message : undefined;
 }
 
 export async function readLog(image: Image): Promise<Log> {
@@ -86,7 +103,7 @@ export async function* chunksOf({ image, current }: Log, from: number, to: numbe
 }
 
 /** The note about the whole store. Releases up to 0.2.0 wrote none. */
-export async function storeNoteOf({ image }: Log): Promise<StoreNoteFields | undefined> {
+export async function storeNoteOf({ image }: Pick<Log, 'image'>): Promise<StoreNoteFields | undefined> {
   for await (const [, record] of recordsIn(image, multiKeys.note(0), codec)) {
     if (record.type === 'note') return JSON.parse(record.text) as StoreNoteFields;
   }

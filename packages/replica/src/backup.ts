@@ -1,11 +1,21 @@
 import { loadCluster, type Cluster, type ClusterServer } from '@synod/cluster';
+import { SynodError } from '@synod/kernel';
 import { advance, firstHead, multiKeys, multiRecordCodec as codec, type MultiRecord } from '@synod/paxos/multi';
 import { counted, type Image, type NewCluster, type NewStore, type System } from '@synod/server/internal/backup';
-import { inSession0, longestLog, readLog, recordsOf, renewed, storeNoteOf } from './backup-log.js';
+import {
+  divergenceIn,
+  inSession0,
+  longestLog,
+  readLog,
+  recordsOf,
+  renewed,
+  storeNoteOf,
+  type Log,
+} from './backup-log.js';
 import { fillWithState, type Snapshot } from './backup-state.js';
-import { diverged } from './comparison/findings.js';
 import { format } from './format.js';
 
+export { divergenceIn } from './backup-log.js';
 export { replayInto, versionIn, type Snapshot } from './backup-state.js';
 
 /**
@@ -25,7 +35,13 @@ export const replica: System<MultiRecord> = {
       if (record.type !== 'block') continue;
       commands = record.block.batches.reduce((sum, { count }) => sum + count, record.block.index);
     }
-    return { summary: counted(commands, 'command'), omissions: [] };
+    const doubts = await doubtsAbout(log, images);
+    return { summary: counted(commands, 'command'), omissions: [], ...(doubts.length > 0 && { doubts }) };
+  },
+
+  async findFaults(image) {
+    const message = await divergenceIn({ image });
+    return message === undefined ? [] : [{ kind: 'diverged', isMended: false, message, names: [] }];
   },
 
   async plan(images, configFile) {
@@ -54,11 +70,22 @@ export async function votersIn(image: Image): Promise<string[]> {
   return head.config.members.filter(({ role }) => role === 'voter').map(({ id }) => id);
 }
 
-/** What a majority has found against the state of this store's server, if anything. */
-export async function divergenceIn(image: Image): Promise<string | undefined> {
-  const note = await storeNoteOf(await readLog(image));
-  const { verdict, isFinal } = note?.library?.comparison ?? {};
-  return verdict && isFinal ? diverged(image.server, verdict).message : undefined;
+/**
+ * Why the state that goes with the longest log may be wrong. Rejects with `SynodError` `diverged` if it is known to be, and
+ * another of the stores could take its place.
+ */
+async function doubtsAbout(log: Log, images: readonly Image[]): Promise<string[]> {
+  const { server } = log.image;
+  const note = await storeNoteOf(log);
+  if (note?.library?.comparison.isDisputed) {
+    return [`the state of ${server} may be wrong: servers differed, and no majority said which one is right`];
+  }
+  if ((await divergenceIn(log)) === undefined) return [];
+  const problem = `${server} has diverged from the other servers`;
+  const verdicts = await Promise.all(images.map((image) => divergenceIn({ image })));
+  if (!verdicts.includes(undefined)) return [`${problem}, so its state is probably wrong`];
+  const advice = 'Leave its directory out, which loses the last commands that only it has, or name it alone';
+  throw new SynodError('diverged', `${problem}, but has the longest log, so all would get its state. ${advice}`);
 }
 
 async function fill(

@@ -24,4 +24,6 @@ export interface SavedComparer extends SavedComparison {
   /** The disk that has computed all this. */
   readonly disk: string;
   readonly lastChange: LastChange;
+  /** A difference has lasted without a majority to decide it. */
+  readonly isDisputed?: boolean;
 }

@@ -9,6 +9,11 @@ import type { Versions } from './versions.js';
 
 /** Without `snapshotEvery`, the log grows by at least this much between snapshots. */
 const leastLogBytes = 4 << 20;
+/**
+ * While states differ, the log is kept up to this size. A peer that was down can then go on with its own state, which may be
+ * the only right one, where it would otherwise have to take a snapshot.
+ */
+const disputedLogBytes = 256 << 20;
 
 type Machine = Pick<StateMachine<never>, 'snapshot' | 'snapshotEvery' | 'chunkBytes'> & {
   readonly earlierVersions?: readonly Pick<StateMachine<never>, 'version' | 'snapshot'>[] | undefined;
@@ -62,11 +67,12 @@ export class SnapshotTaker {
   }
 
   /** Also answers the requests that need no snapshot, or cannot get one. */
-  isDue({ index }: Head): boolean {
+  isDue({ index }: Head, isDisputed: boolean): boolean {
     if (this.#writer) return false;
     if (this.#requests.length > 0) this.#answerRequests();
     if (!this.#function) return false;
     if (this.#requests.length > 0) return true;
+    if (isDisputed && this.#logBytes < disputedLogBytes) return false;
     const { snapshotEvery } = this.#machine;
     if (snapshotEvery !== undefined) return index - this.#index >= snapshotEvery;
     return this.#logBytes >= Math.max(leastLogBytes, this.#ports.context.snapshots.current?.bytes ?? 0);

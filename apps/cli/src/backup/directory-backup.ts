@@ -31,7 +31,7 @@ async function omissionsOf(disk: Image, directory: string): Promise<string[]> {
     const advice = 'use --connect, or synod recover if the cluster has lost its majority';
     throw new SynodError('config', `${directory} holds only one server's part of the ${name}: ${advice}`);
   }
-  const divergence = await divergenceIn(disk);
+  const divergence = await divergenceIn({ image: disk });
   if (divergence !== undefined) throw new SynodError('diverged', divergence);
   const voters = await votersIn(disk);
   if (voters.length === 0) {

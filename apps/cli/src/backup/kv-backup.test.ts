@@ -313,7 +313,7 @@ test('servers with the same bump have one state, and refuse a server with anothe
   expect(await refusal).toBe('refused');
 });
 
-test('a server that has diverged gives no backup, at its port or from its directory, and `synod status` names it', async () => {
+test('a server that has diverged gives no backup, and `synod status`, `verify` and `recover` name it', async () => {
   const servers = await serversOf('prod', 3);
   const start = async ({ id }: Server) => {
     const apply = (): void => {
@@ -323,7 +323,7 @@ test('a server that has diverged gives no backup, at its port or from its direct
     opened({ close: () => replica.stop() });
     return replica;
   };
-  const [first, , wrong] = await Promise.all(servers.map(start));
+  const [first, second, wrong] = await Promise.all(servers.map(start));
   await wrong!.sync();
   const found = new Promise((resolve) => wrong!.once('divergence', resolve));
   await first!.submit('word');
@@ -336,10 +336,22 @@ test('a server that has diverged gives no backup, at its port or from its direct
     0,
     expect.stringContaining('S3 has diverged'),
   ]);
+  await second!.stop();
+  await first!.submit('only S1 and S3 have this');
+  await first!.stop();
   await wrong!.stop();
   const { code, stderr } = await runMain('backup', '--out', at('wrong.backup'), '--data', at('S3'));
   expect(stderr).toContain('S3 has diverged');
   expect([code === 0, existsSync(at('wrong.backup'))]).toEqual([false, false]);
+  expect(await runMain('verify', at('S3'))).toMatchObject({ code: 1, stdout: expect.stringContaining('has diverged') });
+  const recover = (...ids: string[]) =>
+    runMain('recover', ...ids.map(at), '--config', at('prod.yaml'), '--out', at(ids.join('')), '--yes');
+  expect((await recover('S2', 'S3')).stderr).toContain(
+    'S3 has diverged from the other servers, but has the longest log',
+  );
+  expect(existsSync(at('S2S3'))).toBe(false);
+  const alone = await runMain('recover', at('S3'), '--config', at('prod.yaml'), '--out', at('alone'), '--yes');
+  expect(alone).toMatchObject({ code: 0, stderr: expect.stringContaining('its state is probably wrong') });
 }, 30_000);
 
 test('after a bump, the digests of the old state make no server take itself for diverged', async () => {

@@ -3,7 +3,8 @@ import { parseUint64 } from '@synod/tokens/vocabulary';
 
 /** Parses a non-negative integer. */
 export function wholeNumber(text: string): number {
-  if (!/^\d{1,15}$/.test(text)) throw new InvalidArgumentError('Expected a whole number.');
+  if (!/^\d+$/.test(text)) throw new InvalidArgumentError('Expected a whole number.');
+  if (text.length > 15) throw new InvalidArgumentError('Expected a whole number of at most 15 digits.');
   return Number(text);
 }
 

@@ -49,6 +49,7 @@ export function addBackup(program: Command, end: (code: ExitCode) => void): void
       `wrote backup ${taken.id} to ${out}: ${describe(taken)}`,
       ...taken.skipped.map((reason) => `skipped ${reason}`),
       ...taken.omissions.map((omission) => `not in the backup: ${omission}`),
+      ...describeDoubts(taken),
     ];
     const take = async (): Promise<void> => {
       const taken = await backUp(choices);
@@ -71,6 +72,7 @@ export function addBackup(program: Command, end: (code: ExitCode) => void): void
     const render = (restored: Restored): string[] => [
       `restored ${id} in ${data} from backup ${restored.id} of ${restored.time}: ${describe(restored)}`,
       ...restored.omissions.map((omission) => `not in the backup: ${omission}`),
+      ...describeDoubts(restored),
       ...describeChanges(restored),
     ];
     await writeFound(await restore(file, data, choices), { json, render });
@@ -105,9 +107,14 @@ export function addBackup(program: Command, end: (code: ExitCode) => void): void
     const verdict = `${path} ${isSound ? 'is sound' : 'needs mending'}: ${describe(report)}`;
     // A disk of registers omits something only while it copies, and must not pass for a whole one then.
     const omissions = report.system === 'registers' ? report.omissions.map((omission) => `not in it: ${omission}`) : [];
-    await writeFound(report, { json, render: () => [verdict, ...omissions, ...findings.map(describeFinding)] });
+    const lines = [verdict, ...omissions, ...findings.map(describeFinding), ...describeDoubts(report)];
+    await writeFound(report, { json, render: () => lines });
     if (!isSound) end(exitCodes.failed);
   });
+}
+
+function describeDoubts({ doubts = [] }: Pick<Report, 'doubts'>): string[] {
+  return doubts.map((doubt) => `warning: ${doubt}`);
 }
 
 function backUp({ connect, data, out, timeout }: BackupChoices): Promise<TakenBackup> {
@@ -163,6 +170,7 @@ function describe({ system, cluster, summary, servers }: Report): string {
 
 async function confirm(report: Report, yes: boolean): Promise<void> {
   writeErr(`found: ${describe(report)}\n${report.omissions.map((loss) => `may be lost: ${loss}\n`).join('')}`);
+  for (const doubt of describeDoubts(report)) writeErr(`${doubt}\n`);
   if (yes) return;
   if (!process.stdin.isTTY)
     throw new SynodError('invalid_argument', 'nothing was done: pass --yes to accept this loss');

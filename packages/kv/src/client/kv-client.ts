@@ -11,6 +11,7 @@ import { pb, type Backend, type BackendOptions, type Method, type Request, type 
 import { WriteOrder, type Place } from '../write-order.js';
 import { Cleanups } from './cleanups.js';
 import type { ClientContext } from './context.js';
+import { takeRoomForLease } from './lease-room.js';
 import { RenewedLease } from './lease.js';
 import { elect, lock } from './lock.js';
 import { OwnValues } from './own-value.js';
@@ -269,10 +270,15 @@ export class KvClient implements api.FullKv {
   async lease(options: api.LeaseOptions = {}): Promise<api.Lease> {
     check.lease(options);
     const lease = new RenewedLease(this.#context, options.ttl);
+    const freeRoom = takeRoomForLease();
     const revoke = (): void => void lease.revoke().catch(() => {});
     const unfollow = follow({ abort: revoke }, this.#closing.signal);
     // A lease that is given up must not leave its keys behind.
-    lease.signal.addEventListener('abort', () => (unfollow(), realTime.queueMicrotask(revoke)));
+    lease.signal.addEventListener('abort', () => {
+      unfollow();
+      freeRoom();
+      realTime.queueMicrotask(revoke);
+    });
     try {
       await lease.start({ signal: options.signal, timeoutMs: options.timeoutMs });
       return lease;

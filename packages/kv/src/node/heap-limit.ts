@@ -5,7 +5,7 @@ import { resourceLimits } from 'node:worker_threads';
 
 export const MiB: number = 1 << 20;
 /** What a server needs beside its store: its code, and the requests in flight. */
-const reservedBytes = 48 * MiB;
+export const reservedBytes: number = 48 * MiB;
 /** The heap that a counted byte takes at worst, which is in a store of leases. Keys and history take 0.7 to 1.2. */
 const heapPerCountedByte = 1.9;
 /** A server that installs a snapshot keeps its old store until the new one is whole. */

@@ -71,11 +71,18 @@ export class Comparer {
     this.#comparison = new Comparison(this.#self, isOwn ? saved : comparisonFrom(Math.max(log.head.height, after)));
     this.#comparison.addGap(this.#startGap);
     if (saved) this.#lastChange = saved.lastChange;
+    if (isOwn && saved.isDisputed) this.#disputedSince = -Infinity;
     this.finding = this.#find();
   }
 
   get saved(): SavedComparer {
-    return { ...this.#comparison.saved, disk: this.#self.disk, lastChange: this.#lastChange };
+    const isDisputed = this.finding?.verdict === 'disputed';
+    return { ...this.#comparison.saved, disk: this.#self.disk, lastChange: this.#lastChange, isDisputed };
+  }
+
+  /** Whether this server knows of a difference that no majority has decided, however new it is. */
+  get hasOpenDifference(): boolean {
+    return this.#comparison.dispute !== undefined;
   }
 
   /** Whether the state just before this block is one that all servers compare. */
@@ -147,6 +154,7 @@ export class Comparer {
     const before = this.#comparison;
     this.#lastChange = saved?.lastChange ?? { height: 0, time: 0 };
     if (!isRestored) return before.skipTo(height);
+    if (this.finding && saved?.disk !== this.#self.disk) this.#warnOfReplacement(height);
     const wasAppliedHere = height <= this.#startGap.from;
     const verdict = wasAppliedHere ? { verdict: before.verdict, isFinal: before.isFinal } : {};
     this.#comparison = new Comparison(this.#self, saved ?? { ...comparisonFrom(height), ...verdict });
@@ -244,6 +252,12 @@ export class Comparer {
   #log({ verdict, message, firstHeight, lastHeight }: Divergence): void {
     const fields = { from: String(firstHeight), to: String(lastHeight) };
     this.#ports.report(verdict === 'diverged' ? 'error' : 'warn', `state-${verdict}`, message, fields);
+  }
+
+  #warnOfReplacement(height: number): void {
+    const problem = `a peer's snapshot of block ${height} has replaced the state of ${this.#self.id}, which was in doubt`;
+    const message = `${problem}. If the servers now agree, that does not show their state to be right`;
+    this.#ports.report('error', 'doubted-state-replaced', message, { height: String(height) });
   }
 
   #warnOfPeers(): void {

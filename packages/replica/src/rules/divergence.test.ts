@@ -159,6 +159,26 @@ describe('a server that a majority contradicts', () => {
 });
 
 describe('without a majority against one server', () => {
+  test('the log is kept, so that a right server which was down keeps its state and its dispute', () => {
+    const c = new Counters(3, (counter) => ({ ...withDigest(counter), snapshotEvery: 2 }));
+    c.s.simulation.crash('S3');
+    c.s.run(settleMs);
+    c.fail('S2', 'silently');
+    c.submit('S1', '1');
+    c.submit('S1', '1');
+    c.s.run(settleMs);
+    c.s.simulation.crash('S1');
+    c.start('S3');
+    c.s.run(settleMs);
+    for (let i = 0; i < 10; i++) c.submit('S2', '1');
+    c.s.run(settleMs);
+    c.start('S1');
+    c.s.run(10);
+    expect(c.verdicts['S1']).toBe('disputed');
+    c.s.run(settleMs);
+    expect([c.totals, c.verdicts['S1']]).toEqual([[12, 13, 13], 'disputed']);
+  });
+
   test('all warn and go on serving, until the third voter returns and decides', () => {
     const c = new Counters(3);
     c.s.simulation.crash('S3');

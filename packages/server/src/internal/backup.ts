@@ -42,11 +42,13 @@ export interface Contents {
   readonly summary: string;
   /** What a restore from it leaves out, one line each. */
   readonly omissions: readonly string[];
+  /** Why the state in them may be wrong. Absent if nothing suggests that. */
+  readonly doubts?: readonly string[];
 }
 
 /** A fault in a data directory that its server mends by itself, or has mended. */
 export interface Finding {
-  readonly kind: 'old-values' | 'statement-index';
+  readonly kind: 'old-values' | 'statement-index' | 'diverged';
   readonly isMended: boolean;
   readonly message: string;
   /** The keys or accounts that it concerns, if they are known. */
