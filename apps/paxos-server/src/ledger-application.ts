@@ -69,8 +69,8 @@ export function ledgerApplication(
     },
     ready: async () => (await gate.status()).ready,
     async progress() {
-      const { height } = await gate.status();
-      return { height, lag: Math.max(0, observer.peerHeight - height), rounds: observer.rounds };
+      const { height, time: chainTime = 0 } = await gate.status();
+      return { height, chainTime, lag: Math.max(0, observer.peerHeight - height), rounds: observer.rounds };
     },
     recovered: () => recovered(gate),
   };

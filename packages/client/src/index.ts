@@ -56,6 +56,7 @@ export {
   type ReadSource,
   type ServerAddress,
   type StatementOptions,
+  type StatementSummary,
   type StatementWarning,
   type TransferOptions,
   type TransferRequest,

@@ -39,4 +39,5 @@ export const statementOptions: OptionNames<StatementOptions> = {
   limit: true,
   onWarning: true,
   onOpeningBalance: true,
+  onSummary: true,
 };

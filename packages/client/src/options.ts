@@ -1,5 +1,5 @@
 import type { NodeId } from '@synod/kernel';
-import type { AccountId, Durability, ShortPolicy } from '@synod/ledger';
+import type { AccountId, Durability, ShortPolicy, Transfer } from '@synod/ledger';
 import type { TlsOptions } from '@synod/transport/client';
 
 /** The address of one server. */
@@ -138,6 +138,24 @@ export interface StatementOptions extends AccountReadOptions {
    * release up to 0.3.0.
    */
   readonly onOpeningBalance?: (balance: bigint) => void;
+  /** Gets what is known about the statement as a whole, after its last movement. */
+  readonly onSummary?: (summary: StatementSummary) => void;
+}
+
+/** What follows the movements of a statement. */
+export interface StatementSummary {
+  /**
+   * The statement will never change, and its closing balance opens the next period. That takes a committed block that is
+   * dated at or after `until`, and a `limit` that has not cut the statement short.
+   */
+  readonly final: boolean;
+  /** `limit` has ended the statement before the end of its period. */
+  readonly isCutShort: boolean;
+  /**
+   * What the account had paid at the call in transfers that no block held, whatever the period: the oldest 1,000, and the
+   * sum of all. They are no movements yet. Undefined if the home runs a release up to 0.4.0.
+   */
+  readonly uncommitted: { readonly transfers: readonly Transfer[]; readonly amount: bigint } | undefined;
 }
 
 /** Why a statement may not be what was asked for. */
@@ -145,7 +163,15 @@ export interface StatementWarning {
   /**
    * `SYNOD_STATEMENT_INCOMPLETE`: no majority confirmed it, so it may lack the latest transfers.
    * `SYNOD_STATEMENT_UNDATED`: movements without a time may lie on either side of a bound of the period.
+   * `SYNOD_STATEMENT_NOT_FINAL`: the period has ended, but a block may still fall into it.
+   * `SYNOD_STATEMENT_UNCOMMITTED`: the account may have made payments in the period that are in no block yet.
+   * `SYNOD_STATEMENT_TIME_AHEAD`: the ledger's time is ahead of a clock, so transfers may be dated too late.
    */
-  readonly code: 'SYNOD_STATEMENT_INCOMPLETE' | 'SYNOD_STATEMENT_UNDATED';
+  readonly code:
+    | 'SYNOD_STATEMENT_INCOMPLETE'
+    | 'SYNOD_STATEMENT_UNDATED'
+    | 'SYNOD_STATEMENT_NOT_FINAL'
+    | 'SYNOD_STATEMENT_UNCOMMITTED'
+    | 'SYNOD_STATEMENT_TIME_AHEAD';
   readonly message: string;
 }

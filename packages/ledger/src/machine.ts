@@ -110,7 +110,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     this.#inspection = new Inspection(self, this.#state, this.#consensus);
     const context = { self, accounts: this.#state.accounts, consensus: this.#consensus };
     this.#waiters = new AccountWaiters({ ...context, run: (id, command, at) => this.#run(id, command, at) });
-    this.#statements = new Statements({ ...context, reader });
+    this.#statements = new Statements({ ...context, reader, timeOfDay: () => this.timeOfDay() });
     this.#reads = new MajorityReads(this.#consensus);
     this.#upgrade = new Upgrade('openings', options.allUpgraded, reader);
     this.#timesUpgrade = new Upgrade('times', options.allReadTimes, reader);
@@ -150,6 +150,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
   recovered(now: Time): this {
     this.#consensus.recovered();
     this.#state.accounts.recovered();
+    this.#statements.recovered();
     this.#commitTimer.update(this.#consensus.log.length > 0, now);
     return this;
   }

@@ -101,6 +101,24 @@ export interface StatementPage {
   readonly openingBalance?: bigint;
   /** How many movements have no time and may lie on either side of a bound of the period. They count as the earliest. */
   readonly undated?: number;
+  /** A committed block is dated at or after `until`, so the period will never change. Only on a first page. */
+  readonly final?: boolean | undefined;
+  /** The time of the server's last block, if it has one. Only on a first page. */
+  readonly chainTime?: number | undefined;
+  /** The server's time of day. Only on a first page. */
+  readonly serverTime?: number | undefined;
+  /** Only on a first page, and only if there are any. */
+  readonly uncommitted?: UncommittedPayments | undefined;
+}
+
+/** What an account had paid when its statement was asked for, in transfers that no block held. */
+export interface UncommittedPayments {
+  /** The oldest 1,000, in the order of their execution. */
+  readonly transfers: readonly Transfer[];
+  /** The sum of all of them. */
+  readonly amount: bigint;
+  /** All of them were executed after a block with this time was committed. Absent if none is known to precede them. */
+  readonly executedAfter?: number | undefined;
 }
 
 /** A committed transfer, as the statement of one of its two accounts shows it. */
@@ -231,6 +249,8 @@ export interface LedgerStatus {
   readonly height: number;
   /** Hash of the last block, or of the genesis. */
   readonly hash: string;
+  /** The time of the last block, if it has one. A server does not send it to clients. */
+  readonly time?: number | undefined;
   readonly promised: Ballot;
   /** The round this server leads now, if any, and its phase. */
   readonly round: { readonly ballot: Ballot; readonly phase: 'prepare' | 'accept' } | undefined;

@@ -185,3 +185,16 @@ test('movements without a time are the earliest, and are reported only if a boun
   expect(readPage(home, { until: 101 }).undated).toBe(0);
   expect(readPage(home, {}).undated).toBe(0);
 });
+
+test('a statement lists the oldest 1,000 payments that no block holds, and sums up all of them', () => {
+  const home = new LoneHome({ accounts });
+  for (let i = 1; i <= 1_002; i++) home.transfer(`p${i}`, '2 to S3');
+  home.block('S2', [], [transfer('p1', '2 to S3')]);
+  home.restart();
+  home.ask({ type: 'statement', account: 'S1', after: 0, limit: 10, waitMs: 0 });
+  home.wait(100);
+  const { movements, uncommitted } = home.last as StatementPage;
+  expect(movements.map(({ id }) => id)).toEqual(['p1']);
+  expect(uncommitted).toMatchObject({ amount: 2_002n, executedAfter: undefined });
+  expect(uncommitted!.transfers.map(({ id }) => id)).toEqual(Array.from({ length: 1_000 }, (_, i) => `p${i + 2}`));
+});

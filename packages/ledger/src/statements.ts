@@ -1,11 +1,19 @@
 import { SynodError, type Effects, type OperationId, type Time } from '@synod/kernel';
-import type { LedgerProtocol, LedgerResult, StatementCommand } from './protocol.js';
+import type { LedgerProtocol, LedgerResult, StatementCommand, StatementPage } from './protocol.js';
 import { StatementIndex, type IndexContext } from './state/statement-index.js';
+import { Uncommitted } from './state/uncommitted.js';
 
 /** How long the index lags behind a new block while nobody waits, so that many small blocks share one write. */
 const lagMs = 200;
 /** The pause between two slices, in which the server does its other work. */
 const pauseMs = 1;
+
+interface StatementContext extends IndexContext {
+  readonly timeOfDay: () => number | undefined;
+}
+
+/** What a first page says about its statement as a whole. */
+type Standing = Pick<StatementPage, 'final' | 'chainTime' | 'serverTime' | 'uncommitted'>;
 
 interface Request {
   readonly id: OperationId;
@@ -14,6 +22,8 @@ interface Request {
   readonly height: number;
   /** A majority has confirmed that no higher block was committed before the call. */
   readonly confirmed: boolean;
+  /** As of that height, so that each executed payment is either in a block that the answer covers, or listed here. */
+  readonly standing: Standing;
   /** Since it arrived, the index has agreed with the account's balance. */
   isChecked: boolean;
 }
@@ -23,14 +33,20 @@ interface Request {
  * first opened account, so that a ledger without either does not pay for it.
  */
 export class Statements {
-  readonly #context: IndexContext;
+  readonly #context: StatementContext;
   readonly #index: StatementIndex;
+  readonly #uncommitted: Uncommitted;
   #requests: Request[] = [];
   #dueAt: Time = Number.POSITIVE_INFINITY;
 
-  constructor(context: IndexContext) {
+  constructor(context: StatementContext) {
     this.#context = context;
     this.#index = new StatementIndex(context);
+    this.#uncommitted = new Uncommitted(context.accounts, context.consensus);
+  }
+
+  recovered(): void {
+    this.#uncommitted.update();
   }
 
   /** When `wake` has work to do; infinity if it has none. */
@@ -40,7 +56,9 @@ export class Statements {
 
   /** A later step answers, because this one may have indexed a slice that cannot be read yet. */
   ask(id: OperationId, command: StatementCommand, confirmed: boolean, now: Time): void {
-    this.#requests.push({ id, command, height: this.#context.consensus.height, confirmed, isChecked: false });
+    const { height } = this.#context.consensus;
+    const standing = command.isLaterPage ? {} : this.#standingOf(command);
+    this.#requests.push({ id, command, height, confirmed, standing, isChecked: false });
     this.#dueAt = Math.min(this.#dueAt, now);
   }
 
@@ -54,10 +72,19 @@ export class Statements {
 
   /** Called after every step, which may have added or filled in blocks. */
   update(now: Time): void {
+    this.#uncommitted.update();
     if (this.#dueAt !== Number.POSITIVE_INFINITY) return;
     const isBegun = this.#index.height > 0 || this.#context.accounts.openedCount > 0;
     const isBehind = isBegun && this.#index.canAdvance;
     if (isBehind || this.#index.isOfEarlierRelease) this.#dueAt = now + lagMs;
+  }
+
+  /** Times never fall, so no block can join a period once a later one is committed. That needs no clock and no majority. */
+  #standingOf({ account, until }: StatementCommand): Standing {
+    const { consensus, timeOfDay } = this.#context;
+    const chainTime = consensus.time;
+    const final = until !== undefined && chainTime !== undefined && chainTime >= until;
+    return { final, chainTime, serverTime: timeOfDay(), uncommitted: this.#uncommitted.of(account) };
   }
 
   #work(effects: Effects<LedgerProtocol>): void {
@@ -89,7 +116,7 @@ export class Statements {
   }
 
   /** Below a gap in the chain it answers only with full pages, so that no statement seems to end there. */
-  #answer({ command, confirmed }: Request, isCovered: boolean): LedgerResult {
+  #answer({ command, confirmed, standing }: Request, isCovered: boolean): LedgerResult {
     const { account, after, last, limit, since, until } = command;
     const index = this.#index;
     const end = until === undefined ? index.count(account) : index.countBefore(account, until);
@@ -100,7 +127,8 @@ export class Statements {
     if (isCovered || (more && last === undefined)) {
       const movements = index.read(account, start, Math.min(limit, end - start));
       const openingBalance = index.balanceAfter(account, start);
-      return { type: 'statement', movements, more, confirmed, openingBalance, undated: this.#undated(command) };
+      const undated = this.#undated(command);
+      return { type: 'statement', movements, more, confirmed, openingBalance, undated, ...standing };
     }
     const { self, consensus } = this.#context;
     const gap = `blocks ${consensus.missing?.from} to ${consensus.missing?.to}`;

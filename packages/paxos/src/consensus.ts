@@ -117,6 +117,11 @@ export class Consensus<T> {
     return this.#chain.height;
   }
 
+  /** The time of the last block, if it has one. No later block can be dated before it. */
+  get time(): number | undefined {
+    return this.#chain.time;
+  }
+
   /** Hash of the last block, or of the genesis. */
   get hash(): string {
     return this.#chain.hash;

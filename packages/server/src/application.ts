@@ -116,6 +116,8 @@ export interface Progress {
   readonly layout?: { readonly number: number; readonly isChanging: boolean };
   /** The last block that is committed here. */
   readonly height?: number;
+  /** The time of that block, or 0 if it has none. With it, the server warns of clocks that differ. */
+  readonly chainTime?: number;
   /** How many committed blocks it knows of and has not applied. */
   readonly lag?: number;
   /** The Paxos rounds (phase 1) that this server has started. */

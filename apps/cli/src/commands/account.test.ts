@@ -6,6 +6,7 @@ import { temporaryCluster, type TemporaryCluster } from '@synod/lab/internal/clu
 import { runMain } from '../../test/run-main.js';
 import { exitCodes } from '../exit-codes.js';
 import { csvRow } from './answers/account-answers.js';
+import { Zone } from './iso-date.js';
 
 let bank: TemporaryCluster;
 let config: string;
@@ -43,7 +44,7 @@ test('an account is opened, paid, looked up and stated from the shell, with its 
   expect(await json('account', 'statement', 'S2')).toMatchObject({ movements: [{ amount: -45, balance: 55, memo }] });
   expect((await synod('account', 'statement', 'cy')).stdout).toContain('=1+1\\u001b[2J\\u000a\n');
   expect((await synod('account', 'statement', 'cy', '--csv')).stdout).toMatch(
-    /,"gift","S2",45,45,"'=1\+1.*",[\dT:.-]+Z\r\n$/,
+    /,"gift","S2",45,45,"'=1\+1.*",[\dT:.-]+Z,[\d-]+ [\d:]+\r\n$/,
   );
   expect((await synod('account', 'list')).stdout).toMatch(/^ {2}cy +S2 +45$/m);
 });
@@ -57,7 +58,7 @@ test('a statement of a period has its movements with their times, between two ba
   expect(await synod('account', 'statement', 'may', '--since', time, '--until', later, '--require-majority')).toEqual({
     code: exitCodes.done,
     stdout: expect.stringMatching(`^opening balance: 0\\n.*\\n +${time} .* paid .*\\nclosing balance: 4\\n$`),
-    stderr: '',
+    stderr: expect.stringMatching(`^warning: the statement of may is not final: .* dated ${later} or later.*\\n$`),
   });
   const empty = (balance: number) => ({
     movements: [],
@@ -73,6 +74,59 @@ test('a statement of a period has its movements with their times, between two ba
   });
 });
 
+test('a payment that no block holds stands apart, and its period becomes final with a later block', async () => {
+  await synod('account', 'open', 'june', '--home', 'S2');
+  await synod('transfer', 'S3', 'june', '9', '--durability', 'committed');
+  await synod('account', 'balance', 'june', '--require-majority');
+  await synod('transfer', 'june', 'S3', '2', '--id', 'rent');
+  const { movements } = (await json('account', 'statement', 'june')) as { movements: [{ time: number }] };
+  const period = ['account', 'statement', 'june', '--until', new Date(movements[0].time + 1).toISOString()];
+  expect(await json(...period)).toMatchObject({
+    final: false,
+    closingBalance: 9,
+    uncommitted: { amount: 2, transfers: [{ id: 'rent', to: 'S3', amount: 2 }] },
+    warnings: [{ code: 'SYNOD_STATEMENT_NOT_FINAL' }, { code: 'SYNOD_STATEMENT_UNCOMMITTED' }],
+  });
+  expect((await synod(...period)).stdout).toMatch(/balance: 9\n\npaid, but in no block yet.*: 2\n.*\n +rent +S3 +2\n$/);
+  expect((await synod(...period, '--csv')).stdout).not.toContain('rent');
+
+  await synod('transfer', 'june', 'S3', '2', '--id', 'rent', '--durability', 'committed');
+  await synod('transfer', 'june', 'S3', '1', '--id', 'later');
+  expect(await json(...period)).toMatchObject({
+    final: true,
+    closingBalance: 9,
+    uncommitted: { amount: 1 },
+    warnings: [],
+  });
+  expect((await synod(...period)).stdout).toContain('final: this period will not change');
+});
+
+test('a statement that `--limit` cuts short is not final, and an empty period is pointed out', async () => {
+  await synod('account', 'open', 'july', '--home', 'S2');
+  for (const id of ['a', 'b', 'c']) await synod('transfer', 'S3', 'july', '1', '--id', id, '--durability', 'committed');
+  const { movements } = (await json('account', 'statement', 'july')) as { movements: { time: number }[] };
+  const period = ['account', 'statement', 'july', '--until', new Date(movements[2]!.time).toISOString()];
+  const cutShort = { final: false, warnings: [{ code: 'SYNOD_STATEMENT_CUT_SHORT' }] };
+  expect(await json(...period, '--limit', '1')).toMatchObject(cutShort);
+  expect(await json(...period, '--limit', '2')).toMatchObject({ final: true, warnings: [] });
+  const sameDay = await synod('account', 'statement', 'july', '--since', '2020-05-01', '--until', '2020-05-01');
+  expect(sameDay).toMatchObject({ code: exitCodes.done, stderr: expect.stringContaining('the period is empty') });
+});
+
+test('`--zone` applies to the bounds and to the times, except for the released column of the CSV', async () => {
+  await synod('account', 'open', 'august', '--home', 'S2');
+  await synod('transfer', 'S3', 'august', '1', '--id', 'd', '--durability', 'committed');
+  const { movements } = (await json('account', 'statement', 'august')) as { movements: [{ time: number }] };
+  const { time } = movements[0];
+  const inIndia = new Date(time + 5.5 * 3_600_000).toISOString().replace('Z', '');
+  const inZone = ['account', 'statement', 'august', '--since', inIndia, '--zone', 'Asia/Kolkata'];
+  expect((await synod(...inZone)).stdout).toContain(`${inIndia}+05:30`);
+  const times = `${new Date(time).toISOString()},${inIndia.replace('T', ' ').slice(0, 19)}\r\n`;
+  expect((await synod(...inZone, '--csv')).stdout).toMatch(/,memo,time,local_time\r\n/);
+  expect((await synod(...inZone, '--csv')).stdout).toContain(times);
+  expect(await json('account', 'statement', 'august', '--since', inIndia)).toMatchObject({ movements: [] });
+});
+
 test.each([new Date('no date'), Number.NaN, Infinity, '2026-05-01', null])('the bound %p is refused', async (since) => {
   const stream = bank.local.ledger.statement('S1', { since: since as number });
   await expect(stream.next()).rejects.toMatchObject({ code: 'invalid_argument' });
@@ -80,6 +134,7 @@ test.each([new Date('no date'), Number.NaN, Infinity, '2026-05-01', null])('the 
 
 test.each([
   [['account', 'statement', 'S1', '--since', '2026-06', '--until', '2026-05'], exitCodes.usage, 'must not be after'],
+  [['account', 'statement', 'S1', '--zone', 'Europe/Berlim'], exitCodes.usage, 'the name of a time zone'],
   [['transfer', 'S1', 'nobody', '1'], exitCodes.refused, 'there is no account "nobody"'],
   [['account', 'statement', 'nobody'], exitCodes.refused, "there is no account 'nobody'"],
   [['account', 'open', 'a/b', '--home', 'S1'], exitCodes.usage, 'is not a name for an account'],
@@ -90,8 +145,11 @@ test.each([
 });
 
 test.each(['=1', '+1', '-1', '@a', '\t=1', '\r=1', ' =1', '007', '1-1'])('the text %j stays text in CSV', (text) => {
-  const row = csvRow({ number: 1, height: 1, id: text, other: text, amount: -1n, balance: 0n, memo: text });
-  expect(row).toMatch(/^1,1,"'[^"]+","'[^"]+",-1,0,"'[^"]+",\r\n$/);
+  const row = csvRow(
+    { number: 1, height: 1, id: text, other: text, amount: -1n, balance: 0n, memo: text },
+    new Zone('UTC'),
+  );
+  expect(row).toMatch(/^1,1,"'[^"]+","'[^"]+",-1,0,"'[^"]+",,\r\n$/);
 });
 
 test('accounts and statements come in pages, and a new client finds any home (large)', async () => {
@@ -159,7 +217,7 @@ test('without a majority a statement warns within its time limit, and reads that
     runMain('account', ...args, '--timeout', '1.5', '--connect', local.addresses[0]!.address);
   expect(await read('statement', 'S1', '--csv')).toEqual({
     code: exitCodes.done,
-    stdout: expect.stringContaining('memo,time\r\n'),
+    stdout: expect.stringContaining('memo,time,local_time\r\n'),
     stderr: expect.stringMatching(/^warning: the statement of S1 may be incomplete/),
   });
   for (const args of [

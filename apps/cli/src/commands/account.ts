@@ -1,21 +1,15 @@
 import { Option, type Command } from 'commander';
-import { connect, type LedgerClient, type StatementWarning } from '@synod/client';
-import { escapeLine, SynodError } from '@synod/kernel';
+import { connect, type LedgerClient } from '@synod/client';
+import { SynodError } from '@synod/kernel';
 import { exitCodeHelp, type ExitCode } from '../exit-codes.js';
-import {
-  csvHeader,
-  csvRow,
-  renderAccounts,
-  renderBalances,
-  renderStatement,
-  renderTransfer,
-} from './answers/account-answers.js';
+import { renderAccounts, renderBalances, renderTransfer } from './answers/account-answers.js';
 import { amount, countOf, milliseconds, wholeNumber } from './arguments.js';
-import { isoDate } from './iso-date.js';
+import { isoDate, Zone } from './iso-date.js';
 import { request } from './request.js';
+import { statement } from './statement.js';
 import { namedIn, type ClusterChoices } from './target-options.js';
 import { committing, pending, transfer, withdraw } from './transfers.js';
-import { writeErr, writeFound, writeOut } from './write-out.js';
+import { writeFound } from './write-out.js';
 
 type End = (code: ExitCode) => void;
 
@@ -28,18 +22,6 @@ interface Choices extends ClusterChoices {
 interface ReadChoices extends Choices {
   readonly requireMajority?: true;
 }
-
-interface StatementChoices extends ReadChoices {
-  readonly since?: Date;
-  readonly until?: Date;
-  readonly after?: number;
-  readonly last?: number;
-  readonly limit?: number;
-  readonly csv?: true;
-}
-
-/** Characters of CSV per write. */
-const csvChunk = 1 << 16;
 
 /** `synod account …` and `synod transfer`: requests to a running ledger. */
 export function addAccount(program: Command, end: End): void {
@@ -57,8 +39,13 @@ export function addAccount(program: Command, end: End): void {
     .command('statement')
     .description('list the committed movements of an account')
     .argument('<account>', 'name of the account')
-    .option('--since <date>', 'start of the period, included: an ISO date, in UTC unless it has an offset', isoDate)
+    .option('--since <date>', 'start of the period, included: an ISO date, such as 2026 or 2026-05-31', isoDate)
     .option('--until <date>', 'end of the period, not included', isoDate)
+    .option(
+      '--zone <name>',
+      'time zone of dates and times, such as Europe/Berlin (default: UTC)',
+      (name) => new Zone(name),
+    )
     .option('--after <number>', 'leave out the movements up to this number', wholeNumber)
     .option('--last <n>', 'only the latest movements', countOf('movements'))
     .option('--limit <n>', 'at most this many movements', countOf('movements'))
@@ -169,42 +156,6 @@ async function list(ledger: LedgerClient, { json }: Choices): Promise<void> {
 async function balance(ledger: LedgerClient, { json, requireMajority }: ReadChoices, account: string): Promise<void> {
   const found = await ledger.balance(account, { requireMajority });
   await writeFound(found, { json, render: () => renderBalances([found]) });
-}
-
-async function statement(ledger: LedgerClient, choices: StatementChoices, account: string): Promise<void> {
-  const { since, until, after, last, limit, requireMajority, csv, json } = choices;
-  const warnings: StatementWarning[] = [];
-  let openingBalance: bigint | undefined;
-  const stream = ledger.statement(account, {
-    since,
-    until,
-    after,
-    last,
-    limit,
-    requireMajority,
-    onWarning(warning) {
-      warnings.push(warning);
-      writeErr(`warning: ${escapeLine(warning.message)}\n`);
-    },
-    onOpeningBalance(balance) {
-      openingBalance = balance;
-    },
-  });
-  if (!csv) {
-    const movements = await collect(stream);
-    const closingBalance = movements.at(-1)?.balance ?? openingBalance;
-    const found = { account, openingBalance, closingBalance, movements, warnings };
-    return writeFound(found, { json, render: renderStatement });
-  }
-  // As bytes, because text output would escape the carriage returns that end the rows.
-  let text = csvHeader;
-  for await (const movement of stream) {
-    text += csvRow(movement);
-    if (text.length < csvChunk) continue;
-    await writeOut(Buffer.from(text));
-    text = '';
-  }
-  await writeOut(Buffer.from(text));
 }
 
 async function lookup(ledger: LedgerClient, choices: ReadChoices, account: string, id: string): Promise<void> {

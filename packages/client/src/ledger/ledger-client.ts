@@ -177,7 +177,8 @@ export class LedgerClient {
 
   /**
    * Streams an account's committed movements from its home, in block order. It holds every transfer that was committed
-   * before the call, or warns that it may be incomplete. Each page has the time limit to itself.
+   * before the call, or warns that it may be incomplete. That of an ended period is final, or warns too. Each page has the
+   * time limit to itself.
    *
    * @throws {@link SynodError} `not_ready` if the home caught up by a snapshot and still lacks the earlier blocks.
    */

@@ -1,12 +1,14 @@
 import { inspect, types } from 'node:util';
 import { SynodError } from '@synod/kernel';
 import type { AccountId, Movement } from '@synod/ledger';
+import { warningsOf } from '@synod/ledger/internal/statement-warnings';
 import type { LedgerConnection } from '@synod/transport/client';
-import type { StatementOptions, StatementWarning } from '../options.js';
+import type { StatementOptions, StatementSummary, StatementWarning } from '../options.js';
 import { mustBeWhole } from './must-be-whole.js';
 
 type PageRequest = Parameters<LedgerConnection['statement']>[1];
 type Page = Awaited<ReturnType<LedgerConnection['statement']>>;
+type Uncommitted = NonNullable<StatementSummary['uncommitted']>;
 
 /** Movements per request. */
 const pageSize = 1000;
@@ -17,22 +19,42 @@ export async function* readStatement(
   options: StatementOptions,
   fetchPage: (request: PageRequest) => Promise<Page>,
 ): AsyncGenerator<Movement> {
-  const { after = 0, last, limit, requireMajority, onWarning = emitWarning, onOpeningBalance } = options;
+  const { after = 0, last, limit, requireMajority, onWarning = emitWarning, onOpeningBalance, onSummary } = options;
   mustBeWhole('after', after, 0);
   mustBeWhole('last', last, 1);
   mustBeWhole('limit', limit, 1);
   const period = periodOf(options);
   let left = Math.min(limit ?? Infinity, last ?? Infinity);
-  let page = await fetchPage({ ...period, after, last, limit: Math.min(left, pageSize), requireMajority });
-  for (const warning of warningsOf(account, page, period.since !== undefined)) onWarning(warning);
+  const firstPage = await fetchPage({ ...period, after, last, limit: Math.min(left, pageSize), requireMajority });
+  let { uncommitted } = firstPage;
+  let page = firstPage;
+  for (const warning of warningsOf({ account, ...period, firstPage, now: Date.now() })) onWarning(warning);
   if (page.openingBalance !== undefined) onOpeningBalance?.(page.openingBalance);
   for (;;) {
     yield* page.movements;
+    uncommitted &&= withoutMovements(uncommitted, page.movements);
     left -= page.movements.length;
     const latest = page.movements.at(-1);
-    if (!page.more || !latest || left <= 0) return;
+    if (!page.more || !latest || left <= 0) break;
     page = await fetchPage({ ...period, after: latest.number, limit: Math.min(left, pageSize), isLaterPage: true });
   }
+  const isKnown = firstPage.final !== undefined;
+  const { transfers = [], amount = 0n } = uncommitted ?? {};
+  onSummary?.({
+    final: firstPage.final === true && !page.more,
+    isCutShort: page.more,
+    uncommitted: isKnown ? { transfers, amount } : undefined,
+  });
+}
+
+/** A block may commit a payment while the statement is read. It must not stand there twice. */
+function withoutMovements(uncommitted: Uncommitted, movements: readonly Movement[]): Uncommitted {
+  const paid = new Set(movements.filter(({ amount }) => amount < 0n).map(({ id }) => id));
+  const committed = uncommitted.transfers.filter(({ id }) => paid.has(id));
+  return {
+    transfers: uncommitted.transfers.filter(({ id }) => !paid.has(id)),
+    amount: committed.reduce((rest, { amount }) => rest - amount, uncommitted.amount),
+  };
 }
 
 function periodOf(options: StatementOptions): Pick<PageRequest, 'since' | 'until'> {
@@ -56,28 +78,6 @@ function toMilliseconds(name: string, bound: Date | number | undefined): number 
     );
   }
   return Math.max(0, Math.ceil(Number(bound)));
-}
-
-function warningsOf(account: AccountId, page: Page, hasStart: boolean): StatementWarning[] {
-  const { confirmed, undated = 0 } = page;
-  const warnings: StatementWarning[] = [];
-  if (!confirmed) {
-    const reason =
-      confirmed === undefined
-        ? 'its home runs a release up to 0.3.0, which does not ask the other servers'
-        : 'no majority confirmed in time that its home holds every committed transfer';
-    const message = `the statement of ${account} may be incomplete: ${reason}`;
-    warnings.push({ code: 'SYNOD_STATEMENT_INCOMPLETE', message });
-  }
-  if (undated > 0) {
-    const movements = undated === 1 ? '1 movement' : `${undated} movements`;
-    const problem = `${account} has ${movements} without a time, from before all servers were upgraded`;
-    const effect = hasStart
-      ? 'such movements count towards the opening balance, although they may belong to this period'
-      : 'such movements count as part of this period, although they may be later';
-    warnings.push({ code: 'SYNOD_STATEMENT_UNDATED', message: `${problem}: ${effect}` });
-  }
-  return warnings;
 }
 
 function emitWarning({ code, message }: StatementWarning): void {

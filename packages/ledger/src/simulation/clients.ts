@@ -175,7 +175,7 @@ export class Clients {
     invariant(!owedABlock || outcome.committed || outcome.reason !== '', `${transfer.id} is answered before its block`);
     const owner = this.#homeOf(submission);
     if (outcome.status === 'rejected') audit.refused(transfer);
-    if (outcome.sequence > 0) audit.acknowledged({ owner, sequence: outcome.sequence, value: transfer });
+    if (outcome.sequence > 0) this.#bank.acknowledged({ owner, sequence: outcome.sequence, value: transfer });
     const inBlock = outcome.sequence > 0 && outcome.sequence <= audit.committedSequence(owner);
     invariant(!outcome.committed || inBlock, `${transfer.id} is called committed, and is in no block`);
   }

@@ -61,7 +61,8 @@ const judgeMs = 5000;
  * constant sum; what was acknowledged is durable, what was refused is never applied, a repeat is answer the same; each
  * account's transfers are executed as they arrived; after healing all chains are equal, and no queue's head is covered.
  * An account has the home of its first opening and is never denied afterwards. Statements agree with the chain, and one
- * that does not warn holds every transfer committed before its call. Times never fall, and no single clock raises them.
+ * that does not warn holds every transfer committed before its call. A final one never changes, and any other of an
+ * ended period warns. Times never fall, and no single clock raises them.
  * A call fails only for a cause among the faults, and after healing each kind of call succeeds.
  */
 export const ledgerSystem: System<LedgerOperation> = {
@@ -92,6 +93,10 @@ export const ledgerSystem: System<LedgerOperation> = {
     'exists',
     'statement',
     'unconfirmed',
+    'final',
+    'not final',
+    'uncommitted',
+    'time ahead',
     'withdrawn',
     'too late',
   ],
@@ -164,6 +169,7 @@ export const ledgerSystem: System<LedgerOperation> = {
         readers.readAll([...nodes, ...customers.asked]);
         demandService(bank, excuse);
         settle(bank, 60_000);
+        readers.checkIssued();
         bank.causes.checkAnswered();
       },
       describe: (node) => describeDisk(simulation.durable(node)),

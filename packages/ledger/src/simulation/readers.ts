@@ -1,5 +1,7 @@
 import { invariant, type NodeId, type Random } from '@synod/kernel';
+import { clockToleranceMs } from '@synod/kernel/internal/time-of-day';
 import { drawIndex } from '@synod/simulator';
+import { warningsOf } from '../internal/statement-warnings.js';
 import type { LedgerBlock, LedgerCommand, LedgerResult, Movement, StatementPage } from '../protocol.js';
 import type { AccountId } from '../transfer.js';
 import type { SimulatedBank } from './simulated-bank.js';
@@ -14,9 +16,17 @@ interface Period {
   readonly until?: number | undefined;
 }
 
+/** A statement that has called itself final. */
+interface Issued {
+  readonly account: AccountId;
+  readonly period: Period;
+  readonly page: StatementPage;
+}
+
 /**
  * Clients that read statements, balances and transfers, and compare each answer with the audit's chain. An answer that
- * a majority has confirmed must cover every block that any server had committed before the call.
+ * a majority has confirmed must cover every block that any server had committed before the call. A final statement
+ * must never change, any other of an ended period must warn, and no statement may hide a payment.
  */
 export class Readers {
   readonly #bank: SimulatedBank;
@@ -24,6 +34,7 @@ export class Readers {
   readonly #random: Random;
   /** How many of the next blocks are read as soon as one server has committed them. */
   #blocksToRead = 0;
+  readonly #issued: Issued[] = [];
 
   /** `count` is called with the kind of each answer. */
   constructor(bank: SimulatedBank, count: (answer: string) => void) {
@@ -68,6 +79,17 @@ export class Readers {
     }
   }
 
+  /** Compares the final statements with the whole chain. Call it when that grows no more. */
+  checkIssued(): void {
+    for (const { account, period, page } of this.#issued) {
+      this.#check(account, page, period, Infinity);
+      const closing = page.movements.at(-1)?.balance ?? page.openingBalance;
+      const lastBefore = this.#history(account).findLast(({ time = -Infinity }) => time < period.until!);
+      const nextOpening = lastBefore?.balance ?? this.#initial(account);
+      invariant(closing === nextOpening, `${account} closes a final period with ${closing}, and not ${nextOpening}`);
+    }
+  }
+
   #committed({ entries }: LedgerBlock): void {
     if (this.#blocksToRead === 0) return;
     this.#blocksToRead--;
@@ -77,6 +99,8 @@ export class Readers {
 
   #readStatement(home: NodeId, account: AccountId, period: Period): void {
     const committed = this.#bank.audit.chain.length;
+    const chainTime = this.#bank.audit.chain.at(-1)?.time;
+    const payments = [...this.#bank.payments].filter(([, { entry }]) => entry.value.from === account);
     let held = 0;
     this.#invoke(home, { type: 'status' }, (result) => {
       if (result.type === 'status') held = result.status.height;
@@ -88,7 +112,54 @@ export class Readers {
       const warns = result.confirmed === false;
       this.#check(account, result, period, warns ? held : committed);
       this.#count(warns ? 'unconfirmed' : 'statement');
+      const warnings = warningsOf({ account, ...period, firstPage: result, now: this.#bank.clocks.now });
+      const codes = warnings.map(({ code }) => code);
+      this.#checkFinality({ account, period, page: result }, codes, warns ? undefined : chainTime);
+      this.#checkPayments(
+        result,
+        codes,
+        period,
+        payments.map(([key]) => key),
+      );
     });
+  }
+
+  /** `chainTime`: that of a block which the home must hold. */
+  #checkFinality(statement: Issued, codes: readonly string[], chainTime: number | undefined): void {
+    const { clocks } = this.#bank;
+    const { account, period, page } = statement;
+    const { until = Infinity } = period;
+    const mustBeFinal = chainTime !== undefined && chainTime >= until;
+    invariant(page.final || !mustBeFinal, `the statement of ${account} is not final, although a later block exists`);
+    const isExplained = codes.includes('SYNOD_STATEMENT_NOT_FINAL');
+    if (page.final) {
+      invariant(!isExplained, `the statement of ${account} is final, and warns that it is not`);
+      this.#issued.push(statement);
+      this.#count('final');
+    } else if (until <= clocks.now) {
+      invariant(isExplained, `the statement of ${account} for an ended period is not final, and does not warn`);
+      this.#count('not final');
+    }
+    if (!clocks.isAhead(chainTime && chainTime - clockToleranceMs)) return;
+    invariant(codes.includes('SYNOD_STATEMENT_TIME_AHEAD'), `the statement of ${account} hides that the time is ahead`);
+    this.#count('time ahead');
+  }
+
+  /** `keys`: those of the payments that were acknowledged before the call. */
+  #checkPayments(page: StatementPage, codes: readonly string[], period: Period, keys: readonly string[]): void {
+    const { audit, payments } = this.#bank;
+    const { until = Infinity } = period;
+    for (const key of keys) {
+      const { entry, chainTime = -Infinity } = payments.get(key) ?? {};
+      if (!entry || entry.sequence <= audit.committedSequence(entry.owner)) continue;
+      const { id } = entry.value;
+      const isListed = page.uncommitted?.transfers.some((transfer) => transfer.id === id);
+      invariant(isListed, `a statement hides the payment ${id}, which is in no block`);
+      const mayBelong = chainTime < until;
+      const isExplained = codes.includes('SYNOD_STATEMENT_UNCOMMITTED');
+      invariant(isExplained || !mayBelong, `a statement does not warn of ${id}, which may be of its period`);
+      this.#count('uncommitted');
+    }
   }
 
   #readBalance(home: NodeId, account: AccountId): void {

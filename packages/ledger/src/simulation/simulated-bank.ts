@@ -8,7 +8,7 @@ import { LedgerAudit } from '../ledger-audit.js';
 import { ledgerMachine } from '../machine.js';
 import type { LedgerOptions } from '../options.js';
 import type { LedgerBlock, LedgerCommand, LedgerProtocol, LedgerResult, LedgerStatus } from '../protocol.js';
-import type { AccountId } from '../transfer.js';
+import type { AccountId, LoggedTransfer } from '../transfer.js';
 import { asEarlierRelease } from './earlier-release.js';
 import { FailureCauses } from './failure-causes.js';
 import { WallClocks } from './wall-clocks.js';
@@ -42,6 +42,8 @@ export class SimulatedBank {
   readonly simulation: Simulation<LedgerProtocol>;
   readonly audit: LedgerAudit;
   readonly clocks: WallClocks;
+  /** @internal The transfers that clients know to be executed, each with the time of the chain when they first learned that. */
+  readonly payments = new Map<string, { readonly entry: LoggedTransfer; readonly chainTime: number | undefined }>();
   readonly disturbances = new Disturbances();
   readonly causes = new FailureCauses(this);
   /** How often each node has started. */
@@ -142,6 +144,13 @@ export class SimulatedBank {
       wallClock: () => this.clocks.read(options.self),
       allReadTimes: () => this.#isAlwaysDated || this.servers.every(isUpgraded),
     });
+  }
+
+  /** @internal A client has got the answer that a transfer was executed. */
+  acknowledged(entry: LoggedTransfer): void {
+    this.audit.acknowledged(entry);
+    const key = `${entry.owner}/${entry.sequence}`;
+    if (!this.payments.has(key)) this.payments.set(key, { entry, chainTime: this.audit.chain.at(-1)?.time });
   }
 
   /** Whether the last start of a node was with release 0.3.0. */
@@ -288,6 +297,9 @@ export class SimulatedBank {
     this.clocks.check(block, quorumSize(this.servers.length));
     this.onBlock(block);
     if (!block.change) return;
+    for (const [key, { entry }] of this.payments) {
+      if (entry.owner === block.change.server) this.payments.delete(key); // what no block holds is lost with the disk
+    }
     this.#current.set(block.change.server, block.change.address);
     this.onReplaced(block.change.server);
   }

@@ -11,13 +11,16 @@ const yearMs = 365 * 86_400_000;
 
 /**
  * The servers' times of day, and the check of the times in blocks. Each reading has its own skew, so clocks also step
- * back. In two runs of three, one server's clock is a year ahead or behind.
+ * back. In two runs of three, one server's clock is a year ahead or behind. In one run of five, all clocks are also a
+ * year ahead for some seconds, which raises the time of the chain for good.
  */
 export class WallClocks {
   readonly #elapsed: () => number;
   readonly #random: () => number;
   readonly #wrongServer: NodeId;
   readonly #wrongByMs: number;
+  /** The span of true time in which all clocks are wrong. */
+  readonly #allAhead: { readonly from: number; readonly to: number };
   /** The true time at which each ballot was first sent. */
   readonly #began = new Map<string, number>();
 
@@ -26,6 +29,9 @@ export class WallClocks {
     this.#random = seededRandom(seed, 'wall clocks');
     this.#wrongServer = servers[drawIndex(this.#random, servers.length)]!;
     this.#wrongByMs = [0, yearMs, -yearMs][drawIndex(this.#random, 3)]!;
+    const random = seededRandom(seed, 'all clocks');
+    const from = random() < 0.2 ? epoch + drawFrom(random, [0, 30_000]) : Infinity;
+    this.#allAhead = { from, to: from + drawFrom(random, [0, 5_000]) };
   }
 
   /** The true time, in Unix milliseconds. */
@@ -35,7 +41,14 @@ export class WallClocks {
 
   read(server: NodeId): number {
     const skew = Math.trunc(drawFrom(this.#random, [-skewMs, skewMs]));
-    return this.now + skew + (server === this.#wrongServer ? this.#wrongByMs : 0);
+    const isAllAhead = this.now >= this.#allAhead.from && this.now < this.#allAhead.to;
+    const commonError = isAllAhead ? yearMs : 0;
+    return this.now + skew + commonError + (server === this.#wrongServer ? this.#wrongByMs : 0);
+  }
+
+  /** Whether a time is further ahead of the true one than a sound clock can be. */
+  isAhead(time: number | undefined): boolean {
+    return time !== undefined && time > this.now + skewMs;
   }
 
   /** A Prepare of this ballot is sent. */
@@ -46,7 +59,8 @@ export class WallClocks {
   /** The time of a newly committed block must lie between its first proposal and now, as far as sound clocks can tell. */
   check({ height, ballot, time }: LedgerBlock, quorum: number): void {
     if (time === undefined) return;
-    invariant(time <= this.now + skewMs, `block ${height} is dated ${time - this.now} ms ahead`);
+    const commonError = this.now >= this.#allAhead.from ? yearMs : 0;
+    invariant(!this.isAhead(time - commonError), `block ${height} is dated ${time - this.now} ms ahead`);
     // Two promises cannot show which clock is wrong, and the earlier time is taken.
     if (this.#wrongByMs < 0 && quorum < 3) return;
     const began = this.#began.get(showBallot(ballot))!;

@@ -124,6 +124,7 @@ export class Inspection {
       server: this.#self,
       height: consensus.height,
       hash: consensus.hash,
+      ...(consensus.time !== undefined && { time: consensus.time }),
       promised: consensus.promised,
       round: consensus.leading,
       logLength: consensus.log.length,

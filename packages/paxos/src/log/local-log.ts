@@ -39,6 +39,11 @@ export class LocalLog<T> {
     return this.#values.length;
   }
 
+  /** The highest sequence that has been used. */
+  get lastSequence(): number {
+    return this.#last;
+  }
+
   entries(): Iterable<Entry<T>> {
     return this.after(0);
   }

@@ -47,6 +47,14 @@ export class LinkHealth {
     });
   }
 
+  /** How far this node's clock is ahead of each peer's, or behind it if negative, where that is known. */
+  get clockErrors(): { readonly peer: NodeId; readonly ms: number }[] {
+    return this.#listed().flatMap(({ peer, up, liveness }) => {
+      const ms = liveness.ownClockErrorMs;
+      return up && ms !== undefined ? [{ peer, ms }] : [];
+    });
+  }
+
   /** The highest link version that this node and all its peers speak; undefined while a link is down. */
   get commonVersion(): number | undefined {
     const versions = this.#listed().map(({ version }) => version ?? 0);

@@ -4,12 +4,13 @@ import type { Heartbeat } from '../gen/synod/peer/v1/peer.js';
 const silentAfter = 5;
 
 /**
- * Whether the peer of one link responds. It counts intervals instead of reading a clock, so that a pause of this process
- * is not blamed on the peer.
+ * What the heartbeats of one link tell: whether the peer responds, and how its time of day differs. For the former, it
+ * counts intervals instead of reading a clock, so that a pause of this process is not blamed on the peer.
  */
 export class Liveness {
   #missed = 0;
   #last: Heartbeat | undefined;
+  #leadMs: number | undefined;
 
   /** Something has arrived from the peer recently. */
   get isHeard(): boolean {
@@ -24,16 +25,32 @@ export class Liveness {
     return this.#last.serving ? undefined : 'it is not ready';
   }
 
+  /** The peer's clock is at least this far ahead of this node's. A heartbeat that is delayed can only lower the figure. */
+  get leadMs(): number | undefined {
+    return this.#leadMs;
+  }
+
+  /** How far this node's clock is certainly ahead of the peer's, or behind it if negative. Undefined if that is unknown. */
+  get ownClockErrorMs(): number | undefined {
+    const ownLeadMs = this.#last?.leadMs;
+    if (!this.isHeard || this.#leadMs === undefined || ownLeadMs === undefined) return undefined;
+    if (this.#leadMs > 0) return -this.#leadMs;
+    return Math.max(0, ownLeadMs);
+  }
+
   /** The peer has opened a new stream. */
   reset(): void {
     this.#missed = 0;
     this.#last = undefined;
+    this.#leadMs = undefined;
   }
 
   /** Anything that arrives counts, because a heartbeat may be queued behind much else. */
   heard(heartbeat?: Heartbeat): void {
     this.#missed = 0;
-    if (heartbeat) this.#last = heartbeat;
+    if (!heartbeat) return;
+    this.#last = heartbeat;
+    this.#leadMs = heartbeat.time === undefined ? undefined : heartbeat.time - Date.now();
   }
 
   /** One interval has passed. */

@@ -225,7 +225,8 @@ export class PeerLink {
   }
 
   beat(serving: boolean): void {
-    if (this.beats) this.#dialer.beat({ hears: this.liveness.isHeard, serving });
+    const { isHeard, leadMs } = this.liveness;
+    if (this.beats) this.#dialer.beat({ hears: isHeard, serving, time: Date.now(), leadMs });
   }
 
   restate(): void {

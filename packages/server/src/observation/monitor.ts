@@ -5,6 +5,7 @@ import type { NodeStatus, PeerLinks } from '@synod/rpc/server';
 import type { Application, Progress } from '../application.js';
 import type { RequestGate } from '../handlers/request-gate.js';
 import type { ServedProtocol } from '../served-protocol.js';
+import { clockProblems, type ClockProblems } from './clock-problems.js';
 
 /** How long the application may take to answer. Its answers wait for earlier writes, so a hung disk withholds them. */
 const answerMs = 2_000;
@@ -14,7 +15,7 @@ type Monitored = Pick<Application<ServedProtocol>, 'ready' | 'progress' | 'dynam
 };
 
 /** A server's status, with all that its application reports. */
-export interface Observation extends NodeStatus {
+export interface Observation extends NodeStatus, ClockProblems {
   readonly progress: Progress;
   /** How many servers of other histories it has met in the last seconds. */
   readonly otherHistoryPeers?: number;
@@ -49,8 +50,15 @@ export class Monitor {
     const problem = progress.problem ?? (hasMajority ? undefined : 'no majority');
     const [founding, otherHistoryPeers] = [history?.founding, history?.others.length];
     const status = { problem, hasMajority, height, lag, leader: leader?.id, peers, commonVersion, founding };
-    const warning = progress.warning ?? this.#otherHistoryWarning;
-    return { ...status, warning, progress, otherHistoryPeers };
+    const clocks = this.#clockProblems(progress);
+    const warnings = [progress.warning ?? this.#otherHistoryWarning, clocks.clockWrong, clocks.timeAhead];
+    const warning = warnings.filter((text) => text !== undefined).join('; ') || undefined;
+    return { ...status, ...clocks, warning, progress, otherHistoryPeers };
+  }
+
+  #clockProblems({ chainTime }: Progress): ClockProblems {
+    if (chainTime === undefined) return {};
+    return clockProblems({ self: this.#self, now: Date.now(), chainTime, errors: this.#links.clockErrors });
   }
 
   /** A discovered server of another history is no peer, so nothing else in the status would show it. */

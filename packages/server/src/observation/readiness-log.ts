@@ -5,13 +5,15 @@ const everyMs = 1_000;
 /** A problem is logged when so many checks in a row have found one. A start takes fewer. */
 const leastChecks = 3;
 
-type Readiness = Pick<Observation, 'problem' | 'peers'>;
+type Readiness = Pick<Observation, 'problem' | 'peers' | 'clockWrong' | 'timeAhead'>;
 
-/** Logs why `/readyz` fails, and when it succeeds again. */
+/** Logs why `/readyz` fails, and what is wrong with the clocks, each once and with its end. */
 export class ReadinessLog {
   readonly #observe: () => Promise<Readiness>;
   readonly #clock: EpisodeClock;
   readonly #episode: Episode;
+  readonly #clockWrong: Episode;
+  readonly #timeAhead: Episode;
   #failedChecks = 0;
   #cancelCheck = (): void => {};
   #isClosed = false;
@@ -22,13 +24,17 @@ export class ReadinessLog {
     this.#clock = clock;
     const end = { kind: 'server-ready-again', message: 'the server is ready, and its problem is gone' };
     this.#episode = new Episode({ kind: 'server-not-ready', end, report, clock });
+    const corrected = { kind: 'clock-corrected', message: 'no clock is known to be far from that of this server' };
+    this.#clockWrong = new Episode({ kind: 'clock-wrong', end: corrected, report, clock });
+    const reached = { kind: 'ledger-time-reached', message: "the clock has reached the ledger's time" };
+    this.#timeAhead = new Episode({ kind: 'ledger-time-ahead', end: reached, report, clock });
     this.#checkLater();
   }
 
   close(): void {
     this.#isClosed = true;
     this.#cancelCheck();
-    this.#episode.close();
+    for (const episode of [this.#episode, this.#clockWrong, this.#timeAhead]) episode.close();
   }
 
   #checkLater(): void {
@@ -36,9 +42,11 @@ export class ReadinessLog {
   }
 
   async #check(): Promise<void> {
-    const { problem, peers } = await this.#observe();
+    const { problem, peers, clockWrong, timeAhead } = await this.#observe();
     if (this.#isClosed) return;
     this.#checkLater();
+    if (clockWrong) this.#clockWrong.note(clockWrong, 'wrong');
+    if (timeAhead) this.#timeAhead.note(timeAhead, 'ahead');
     this.#failedChecks = problem === undefined ? 0 : this.#failedChecks + 1;
     if (problem === undefined || this.#failedChecks < leastChecks) return;
     const missing = peers.filter((state) => state.problem !== undefined);

@@ -7,7 +7,8 @@ import { unary } from '@synod/rpc/internal/host/handlers';
 import { ask } from '@synod/rpc/internal/node/ask';
 import type { OpenCall } from '@synod/rpc/internal/session/open-call';
 import type { LedgerBackend } from './ledger-backend.js';
-import { readOptional, writeOptional } from './ledger-types.js';
+import { readOptional } from './ledger-types.js';
+import { writeStatementPage } from './statement-wire.js';
 import { writeOutcome } from './transfer-wire.js';
 
 /** The limits that ledger_service.proto sets for one call. */
@@ -57,19 +58,7 @@ export function accountHandlers(
       };
       const majority = { requireMajority, isLaterPage: laterPage, waitMs: waitMsOf(call) };
       const command = { type: 'statement', account: checkName(account, 'account'), ...page, ...majority } as const;
-      const { movements, more, confirmed, openingBalance, undated } = await ask(backend, command, 'statement');
-      return {
-        movements: movements.map(({ amount, time, ...rest }) => ({
-          ...rest,
-          time: writeOptional(time),
-          amount: amount < 0n ? -amount : amount,
-          debit: amount < 0n,
-        })),
-        more,
-        confirmed,
-        openingBalance,
-        undated: writeOptional(undated),
-      };
+      return writeStatementPage(await ask(backend, command, 'statement'));
     }, mutes),
   };
 }

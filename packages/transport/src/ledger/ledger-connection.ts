@@ -10,7 +10,6 @@ import type {
   LedgerBlock,
   LedgerCommand,
   LocalLog,
-  Movement,
   NewAccount,
   ServerReport,
   Transfer,
@@ -22,7 +21,6 @@ import { ServiceConnection } from '@synod/rpc/internal/connection/service-connec
 import { watchLatest } from '@synod/rpc/internal/connection/watch-latest';
 import {
   LedgerServiceService as methods,
-  type Movement as WireMovement,
   type TransferRequest,
   type TransferResult as WireTransferResult,
 } from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
@@ -30,9 +28,10 @@ import { SessionStream, type Session, type SessionOptions } from '@synod/rpc/int
 import type { SessionWire } from '@synod/rpc/internal/session/session-wire';
 import { checkName } from '@synod/rpc/internal/encoding/name-checks';
 import { ledgerSession } from './ledger-session-frames.js';
-import { readOptional, readTime, writeOptional } from './ledger-types.js';
+import { writeOptional } from './ledger-types.js';
 import { readBlocks, readLog } from './page-wire.js';
 import { readBalance, readReport } from './report-wire.js';
+import { readPayment, readStatementPage, type ReceivedPage } from './statement-wire.js';
 import { readOutcome, readResult, writeGather, writeTransferRequest, type TransferResult } from './transfer-wire.js';
 
 /** One stream of transfers to one server. */
@@ -107,7 +106,7 @@ export class LedgerConnection extends ServiceConnection {
     account: AccountId,
     page: Omit<Extract<LedgerCommand, { type: 'statement' }>, 'type' | 'account' | 'waitMs'>,
     options?: CallOptions,
-  ): Promise<{ movements: Movement[]; more: boolean; confirmed?: boolean; openingBalance?: bigint; undated?: number }> {
+  ): Promise<ReceivedPage> {
     const period = { since: writeOptional(page.since), until: writeOptional(page.until) };
     const request = { account, ...page, ...period, last: toUint32(page.last), laterPage: page.isLaterPage };
     const response = await this.connection
@@ -116,7 +115,7 @@ export class LedgerConnection extends ServiceConnection {
     demandConfirmation(page, response);
     const hasPeriod = page.since !== undefined || page.until !== undefined;
     if (hasPeriod && response.openingBalance === undefined) throw needsUpgrade('a statement of a period');
-    return { ...response, movements: response.movements.map(readMovement), undated: readOptional(response.undated) };
+    return readStatementPage(response);
   }
 
   /** The local log, without the entries up to the sequence `after` (default 0), and what is pending. */
@@ -151,10 +150,7 @@ export class LedgerConnection extends ServiceConnection {
     const page = await this.connection
       .unary(methods.pending, { account, after }, { ...options, ...read })
       .catch((error: unknown) => explainOldServer(error, '0.3.0'));
-    const transfers = page.transfers.map(({ id, from, to, amount, memo }) => {
-      return { id, from, to, amount, ...(memo !== undefined && { memo }) };
-    });
-    return { transfers, next: page.next === 0 ? undefined : page.next };
+    return { transfers: page.transfers.map(readPayment), next: page.next === 0 ? undefined : page.next };
   }
 
   async status(options?: CallOptions): Promise<ServerReport> {
@@ -176,20 +172,6 @@ export class LedgerConnection extends ServiceConnection {
 
 function toUint32(count: number | undefined): number | undefined {
   return count && Math.min(count, 2 ** 32 - 1);
-}
-
-function readMovement({ number, height, time, id, other, amount, debit, balance, memo }: WireMovement): Movement {
-  const signed = debit ? -amount : amount;
-  return {
-    number,
-    height,
-    ...readTime({ time }),
-    id,
-    other,
-    amount: signed,
-    balance,
-    ...(memo !== undefined && { memo }),
-  };
 }
 
 /** A server up to 0.3.0 ignores `requireMajority`, and answers without asking anybody. */

@@ -1,10 +1,11 @@
 import { expect, test } from '@jest/globals';
 import { csvRow } from './account-answers.js';
+import { Zone } from '../iso-date.js';
 
 const separators = [',', ';', '\t', '|', ':', ' '];
 
 function rowWith(text: string): string {
-  return csvRow({ number: 1, height: 1, id: text, other: text, amount: 5n, balance: 5n, memo: text });
+  return csvRow({ number: 1, height: 1, id: text, other: text, amount: 5n, balance: 5n, memo: text }, new Zone('UTC'));
 }
 
 /** Splits as a spreadsheet does: a quote counts only at the start of a cell, and text after the closing one is kept. */

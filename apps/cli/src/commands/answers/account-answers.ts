@@ -1,6 +1,7 @@
-import type { AccountBalance, FoundTransfer, Movement } from '@synod/client';
+import type { AccountBalance, FoundTransfer, Movement, StatementSummary } from '@synod/client';
 import { escapeLine } from '@synod/kernel';
 import { table } from '@synod/lab/internal/text';
+import type { Zone } from '../iso-date.js';
 
 const columns = ['number', 'height', 'id', 'other', 'amount', 'balance', 'memo'] as const;
 
@@ -17,11 +18,13 @@ export function renderAccounts(accounts: readonly Pick<AccountBalance, 'account'
   return table(['account', 'home', 'committed'], rows, [2]);
 }
 
-export function renderPending(
-  account: string,
-  transfers: readonly Pick<FoundTransfer, 'id' | 'to' | 'amount' | 'memo'>[],
-): string[] {
-  if (transfers.length === 0) return [`${account} has no pending transfers`];
+type Payment = Pick<FoundTransfer, 'id' | 'to' | 'amount' | 'memo'>;
+
+export function renderPending(account: string, transfers: readonly Payment[]): string[] {
+  return transfers.length === 0 ? [`${account} has no pending transfers`] : renderPayments(transfers);
+}
+
+function renderPayments(transfers: readonly Payment[]): string[] {
   const rows = transfers.map(({ id, to, amount, memo = '' }) => [id, to, String(amount), memo].map(escapeLine));
   return table(['id', 'to', 'amount', 'memo'], rows, [2]);
 }
@@ -43,17 +46,18 @@ export function renderTransfer({
   return [escapeLine(`${id}  ${from} → ${to}: ${amount}${note}  ${status}${place}${reason && `: ${reason}`}`)];
 }
 
-interface Statement {
+interface Statement extends Pick<StatementSummary, 'final' | 'uncommitted'> {
   readonly account: string;
-  readonly movements: readonly Movement[];
+  readonly movements: readonly (Movement & { readonly localTime?: string })[];
   /** Undefined if the home runs a release up to 0.3.0. */
   readonly openingBalance: bigint | undefined;
   readonly closingBalance: bigint | undefined;
 }
 
-export function renderStatement({ account, movements, openingBalance, closingBalance }: Statement): string[] {
+export function renderStatement(statement: Statement): string[] {
+  const { account, movements, openingBalance, closingBalance, final } = statement;
   const rows = movements.map((movement) => [
-    showTime(movement),
+    movement.localTime ?? showTime(movement),
     ...columns.map((column) => escapeLine(String(movement[column] ?? ''))),
   ]);
   const lines =
@@ -61,19 +65,39 @@ export function renderStatement({ account, movements, openingBalance, closingBal
       ? table(['time', ...columns], rows, [1, 2, 5, 6])
       : [`${account} has no committed movements in this range`];
   if (openingBalance === undefined) return lines;
-  return [`opening balance: ${openingBalance}`, ...lines, `closing balance: ${closingBalance}`];
+  return [
+    `opening balance: ${openingBalance}`,
+    ...lines,
+    `closing balance: ${closingBalance}`,
+    ...(final ? ['final: this period will not change'] : []),
+    ...renderUncommitted(statement),
+  ];
+}
+
+function renderUncommitted({ uncommitted }: Statement): string[] {
+  if (!uncommitted || uncommitted.amount === 0n) return [];
+  const { transfers, amount } = uncommitted;
+  const unlisted = transfers.reduce((rest, transfer) => rest - transfer.amount, amount);
+  return [
+    '',
+    `paid, but in no block yet and not in these balances: ${amount}`,
+    ...renderPayments(transfers),
+    ...(unlisted > 0n ? [`  and ${unlisted} in later transfers`] : []),
+  ];
 }
 
 function showTime({ time }: Movement): string {
   return time === undefined ? '' : new Date(time).toISOString();
 }
 
-/** The byte order mark makes spreadsheets read the file as UTF-8. The time is last, so that no column has moved. */
-export const csvHeader = `\uFEFF${columns.join()},time\r\n`;
+/** The byte order mark makes spreadsheets read the file as UTF-8. The times are last, so that no column has moved. */
+export const csvHeader = `\uFEFF${columns.join()},time,local_time\r\n`;
 
-export function csvRow(movement: Movement): string {
-  const cells = columns.map((column) => movement[column] ?? '');
-  return `${cells.map((cell) => (typeof cell === 'string' ? csvText(cell) : cell)).join()},${showTime(movement)}\r\n`;
+export function csvRow(movement: Movement, zone: Zone): string {
+  const values = columns.map((column) => movement[column] ?? '');
+  const cells = values.map((value) => (typeof value === 'string' ? csvText(value) : value));
+  const localTime = movement.time === undefined ? '' : zone.showWallTime(movement.time);
+  return `${[...cells, showTime(movement), localTime].join()}\r\n`;
 }
 
 /**

@@ -1,0 +1,1 @@
+export type { StatementPage } from '../protocol.js';

@@ -1,0 +1,58 @@
+import type { Consensus } from '@synod/paxos';
+import type { UncommittedPayments } from '../protocol.js';
+import type { AccountId, Transfer } from '../transfer.js';
+import type { Accounts } from './accounts.js';
+
+const mostListed = 1000;
+
+/** The entries of the local log above `sequence` were executed after a block with this time was committed. */
+interface Mark {
+  readonly sequence: number;
+  time: number;
+}
+
+/**
+ * Finds the payments of an account that are in no block yet. They have no time of their own, so it notes which blocks
+ * came before them. That reads no clock and writes nothing. After a restart, it is unknown for the entries on disk.
+ */
+export class Uncommitted {
+  readonly #accounts: Accounts;
+  readonly #consensus: Consensus<Transfer>;
+  /** In the order of their sequences. Only the first may lie below the log, so there is at most one for each entry. */
+  #marks: Mark[] = [];
+
+  constructor(accounts: Accounts, consensus: Consensus<Transfer>) {
+    this.#accounts = accounts;
+    this.#consensus = consensus;
+  }
+
+  /** Call it after the recovery, and after every step. */
+  update(): void {
+    const { time, log } = this.#consensus;
+    const last = this.#marks.at(-1);
+    if (time === undefined || time === last?.time) return;
+    if (last?.sequence === log.lastSequence) last.time = time;
+    else this.#marks.push({ sequence: log.lastSequence, time });
+    const lastCommitted = log.lastSequence - log.length;
+    const firstNeeded = this.#marks.findLastIndex(({ sequence }) => sequence <= lastCommitted);
+    if (firstNeeded > 0) this.#marks = this.#marks.slice(firstNeeded);
+  }
+
+  /** Undefined if there are none. The account must be one of this server's. */
+  of(account: AccountId): UncommittedPayments | undefined {
+    const amount = this.#accounts.committed(account) - this.#accounts.spendable(account);
+    if (amount === 0n) return undefined;
+    const transfers: Transfer[] = [];
+    let oldest = 0;
+    let unlisted = amount;
+    for (const { sequence, value } of this.#consensus.log.entries()) {
+      if (value.from !== account || value.opensAt !== undefined) continue;
+      if (transfers.length === 0) oldest = sequence;
+      transfers.push(value);
+      unlisted -= value.amount;
+      if (unlisted === 0n || transfers.length === mostListed) break;
+    }
+    const executedAfter = this.#marks.findLast(({ sequence }) => sequence < oldest)?.time;
+    return { transfers, amount, executedAfter };
+  }
+}
