@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { connect as dial, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,6 +11,7 @@ import { successorOf } from '@synod/register/internal/layouts';
 import { startRegisterServer, type RegisterServer } from '@synod/register-server';
 import { loadRegisterConfig, registerFingerprint } from '@synod/tokens';
 import { placementOf } from '@synod/tokens/internal/layouts';
+import { startReplica } from '@synod/replica';
 import { ServerConnection } from '@synod/transport/client';
 import { runMain } from '../test/run-main.js';
 
@@ -267,4 +268,69 @@ test('a wrong address that is stored is corrected although the links to the node
   expect((await apply(typo, '--allow-missing')).code).toBe(0);
   expect((await apply(first)).stdout).toContain(`node S3: address ${wrong} becomes ${addressOf('S3')}`);
   expect((await apply(first)).stdout).toMatch(/^layout 2 has the nodes and replica sets of this file/);
+});
+
+test('a new node says that it waits for a layout, and never speaks of a replacement', async () => {
+  const next = await fileOf('next', ['S1', 'S2', 'S3', 'S4']);
+  await start(next, ['S4']);
+  const { stdout } = await runMain('status', '--connect', addressOf('S4'), '--timeout', '1');
+  expect(stdout).toContain('S4 is a new node, and waits for a layout that lists it');
+  expect((await apply(next)).code).toBe(0);
+  await stop('S4');
+  const log = await readFile(join(folder, 'S4', 'server.log'), 'utf8');
+  expect(log).toMatch(/layout-waiting[^]*layout-joined/);
+  expect(log).not.toMatch(/replace/i);
+});
+
+test('a dead node that is to be removed gets a warning in a dry run, and a way out if the change needs it', async () => {
+  expect((await apply(await fileOf('pair', ['S1', 'S2']))).code).toBe(0);
+  await stop('S2', 'S3');
+  const next = await fileOf('next', ['S1', 'S4']);
+  await start(next, ['S4']);
+  const dryRun = await apply(next, '--dry-run');
+  expect(dryRun).toMatchObject({ code: 0, stderr: expect.stringContaining('warning: no answer from S2') });
+  expect((await apply(next, '--timeout', '1')).stderr).toContain('synod cluster replace S2 HOST:PORT');
+
+  await rm(join(folder, 'S2'), { recursive: true });
+  await start(join(folder, 'pair.yaml'), ['S2'], true);
+  const replaced = await runMain('cluster', 'replace', 'S2', addressOf('S2'), '--connect', addressOf('S1'));
+  expect(replaced).toMatchObject({ code: 0 });
+  expect((await apply(next)).code).toBe(0);
+  expect(await read('a/1')).toBe('one');
+}, 60_000);
+
+test('Ctrl-C says whether the change goes on', async () => {
+  const interrupted = async (file: string) => {
+    const listeners = process.listeners('SIGINT');
+    const running = apply(file);
+    const own = await until(() => process.listeners('SIGINT').find((each) => !listeners.includes(each)));
+    own('SIGINT');
+    return (await running).stderr;
+  };
+  expect(await interrupted(await fileOf('absent', ['S1', 'S2', 'S4']))).toContain('interrupted; nothing was changed');
+  const next = await fileOf('next', ['S1', 'S3']);
+  await stop('S3');
+  await sealAtS1(next);
+  expect(await interrupted(next)).toContain('the change goes on, and the servers finish layout 1 by themselves');
+});
+
+test('at a replica, the command says that it is for registers', async () => {
+  const servers = [{ id: 'R1', address: addressOf('S6') }];
+  const file = join(folder, 'replica.yaml');
+  await writeFile(file, JSON.stringify({ cluster: 'shop', servers }));
+  const replica = await startReplica({
+    cluster: 'shop',
+    id: 'R1',
+    servers,
+    dataDirectory: join(folder, 'R1'),
+    apply() {},
+  });
+  try {
+    for (const each of [file, first]) {
+      const { stderr } = await runMain('cluster', 'apply', each, '--connect', addressOf('S6'));
+      expect(stderr).toMatch(/is for registers and tokens, but .* is a server of a replica.*synod cluster add/);
+    }
+  } finally {
+    await replica.stop();
+  }
 });

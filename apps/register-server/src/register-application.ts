@@ -25,7 +25,7 @@ import { writeInitial } from './initial-writes.js';
 import { LayoutFinisher } from './layout-finisher.js';
 import { LayoutFollower } from './layout-follower.js';
 import { Adoptions } from './observation/adoptions.js';
-import { MembershipEvents } from './observation/membership-events.js';
+import { MembershipEvents, waitsForLayout } from './observation/membership-events.js';
 import { RegisterObserver } from './observation/register-observer.js';
 import { checkInitial, type RegisterServerOptions } from './options.js';
 import { PeerAddresses } from './peer-addresses.js';
@@ -55,6 +55,8 @@ export function registerApplication(
   const tokens = new TokenManager({ self, scheme: config, registers, pool });
   const ready = async (): Promise<boolean> => (await gate.report()).ready;
   const isMoved = (): boolean => (members.disk?.since ?? 0) > 0;
+  // `--replacement` also makes a new node wait that cannot reach the cluster.
+  const isNewNode = (): boolean => !replacement || follower.isNewNode;
   const ending = new AbortController();
   const tokenHandler = new TokenHandler(tokens, gate, instruments);
   let isStarted = false;
@@ -128,7 +130,7 @@ export function registerApplication(
       registerService(gate, { calls: metrics, silence, backlog }),
       tokenService(tokenHandler, { calls: metrics, silence, backlog }),
     ],
-    observer: new RegisterObserver(gate, { adoptions, sizes }, new MembershipEvents(events, ready, isMoved)),
+    observer: new RegisterObserver(gate, { adoptions, sizes }, new MembershipEvents(events, ready, isMoved, isNewNode)),
     async replace({ server: node, disk, address }) {
       const { replacement } = await gate.ask({ type: 'replace', node, disk, address }, 'replaced');
       return { type: 'configuration', version: replacement.version };
@@ -159,11 +161,12 @@ export function registerApplication(
       };
       return {
         hasMajority: replicaSetsOf(self, config).every((set) => set.filter(responds).length >= quorumSize(set.length)),
+        whyNotAdmitted: members.disk?.waits && isNewNode() ? `${self} is a new node, and ${waitsForLayout}` : undefined,
         warning: layoutChange && warnings[layoutChange],
         layout: { number, isChanging: layoutChange !== undefined },
       };
     },
-    recovered: () => recovered(gate, instruments),
+    recovered: () => recovered(gate, instruments, isNewNode()),
     started() {
       isStarted = true;
       if (layout) finisher.follow(layout);
@@ -187,9 +190,11 @@ function reportLayout(layout: Layout, { server, events }: Instruments): void {
   });
 }
 
-async function recovered(gate: RegisterHandler, { server, members: { disk } }: Instruments): Promise<Recovered> {
+async function recovered(gate: RegisterHandler, instruments: Instruments, isNewNode: boolean): Promise<Recovered> {
+  const { server, members } = instruments;
   const { cells } = await gate.report();
-  const waiting = disk?.waits ? `waiting to be accepted as ${server} (disk ${disk.identity}), ` : '';
+  const awaited = isNewNode ? `for a layout that lists ${server}` : `to be accepted as ${server}`;
+  const waiting = members.disk?.waits ? `waiting ${awaited} (disk ${members.disk.identity}), ` : '';
   return { text: `${waiting}${cells} registers`, fields: { registers: String(cells) } };
 }
 

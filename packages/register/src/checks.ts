@@ -120,7 +120,7 @@ export function notReady(
   let why = `it must first register with ${set.others.join(', ')} and finish recovery`;
   if (set.isSealed) why = 'the key is moving to a new layout; `synod status` shows what that waits for';
   if (state === 'waiting') {
-    const role = replacement ? `the replacement of ${self}` : 'a new node';
+    const role = replacement ? `the replacement of ${self}` : 'a new node, with `synod cluster apply`';
     why = `its disk ${identity} is waiting for the operator to accept it as ${role}`;
   }
   return new SynodError('not_ready', `${self} is not ready yet: ${why}; nothing was done`);

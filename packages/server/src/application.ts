@@ -108,6 +108,8 @@ export interface Progress {
   readonly hasMajority?: boolean;
   /** Another reason why the server should get no requests, such as being far behind. */
   readonly problem?: string | undefined;
+  /** What it waits for while it does not take part, if that is more than its peers or a recovery. */
+  readonly whyNotAdmitted?: string | undefined;
   /** What needs an operator's attention although the server may get requests. */
   readonly warning?: string | undefined;
   /** Whether a majority contradicts its state (`diverged`), or servers differ without one (`disputed`). */

@@ -9,6 +9,8 @@ import { renderReplaced } from './answers/replace-answer.js';
 import { exitCodeHelp, type ExitCode } from '../exit-codes.js';
 import { addServer, removeServer } from '../cluster/change-members.js';
 import { listMembers } from '../cluster/list-members.js';
+import { refuseOtherSystems } from '../cluster/other-systems.js';
+import { untilInterrupted } from '../signals.js';
 import { writeErr, writeFound } from './write-out.js';
 import { milliseconds } from './arguments.js';
 import { request } from './request.js';
@@ -155,29 +157,34 @@ function replace(server: string, address: string, choices: ReplaceChoices, end: 
 }
 
 function apply(file: string, choices: ApplyChoices, end: End): Promise<void> {
+  return request(() => untilInterrupted((signal) => applyFile(file, choices, signal)), { json: choices.json, end });
+}
+
+async function applyFile(file: string, choices: ApplyChoices, signal: AbortSignal): Promise<void> {
   const { connect, timeout: timeoutMs, json, dryRun, allowMissing: allowsMissing } = choices;
-  return request(
-    async () => {
-      const [{ loadRegisterConfig }, { applyLayout }] = await Promise.all([
-        import('@synod/tokens'),
-        import('@synod/transport/internal/apply-layout'),
-      ]);
-      let plan: LayoutPlan | undefined;
-      const confirm = async (found: LayoutPlan): Promise<boolean> => {
-        plan = found;
-        if (!json) await writeFound(found, { json, render: renderPlan });
-        return !dryRun;
-      };
-      const config = await loadRegisterConfig(file);
-      const onProgress = (progress: ApplyProgress): void => writeErr(`${renderProgress(progress)}\n`);
-      const order = { config, ask: addressesIn(connect), timeoutMs, allowsMissing, confirm };
-      const { layout, missing } = await applyLayout(json ? order : { ...order, onProgress });
-      const result = dryRun ? 'dry run: nothing was changed' : `layout ${layout} is in force`;
-      await writeFound({ ...plan, layout, missing, dryRun }, { json, render: () => [result] });
-      if (missing.length > 0 && !json) writeErr(`${renderMissing(missing, dryRun)}\n`);
-    },
-    { json, end },
-  );
+  const [{ loadRegisterConfig }, { applyLayout }] = await Promise.all([
+    import('@synod/tokens'),
+    import('@synod/transport/internal/apply-layout'),
+  ]);
+  let plan: LayoutPlan | undefined;
+  const confirm = async (found: LayoutPlan): Promise<boolean> => {
+    plan = found;
+    if (!json) await writeFound(found, { json, render: renderPlan });
+    return !dryRun;
+  };
+  const ask = addressesIn(connect);
+  // The file of another system, or its servers, would otherwise get an error about a detail.
+  const explain = async (error: unknown): Promise<never> => {
+    if (plan === undefined && !signal.aborted) await refuseOtherSystems(ask);
+    throw error;
+  };
+  const config = await loadRegisterConfig(file).catch(explain);
+  const onProgress = (progress: ApplyProgress): void => writeErr(`${renderProgress(progress)}\n`);
+  const order = { config, ask, timeoutMs, allowsMissing, confirm, signal };
+  const { layout, missing } = await applyLayout(json ? order : { ...order, onProgress }).catch(explain);
+  const result = dryRun ? 'dry run: nothing was changed' : `layout ${layout} is in force`;
+  await writeFound({ ...plan, layout, missing, dryRun }, { json, render: () => [result] });
+  if (missing.length > 0 && !json) writeErr(`${renderMissing(missing, dryRun)}\n`);
 }
 
 function checkAddress(address: string): void {

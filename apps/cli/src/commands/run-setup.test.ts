@@ -33,6 +33,12 @@ describe('the transaction file', () => {
     expect((await setUp(undefined, nothing)).transactions?.source).toBe('test.csv');
   });
 
+  test('that names a server beyond the last one is refused with the flag that adds it', async () => {
+    await writeFile('test.csv', '1,"(S1, S6, 3)","[S1, S2, S7]"\n');
+    await expect(setUp(undefined, nothing)).rejects.toThrow('The file names S7: run it with --servers 7');
+    expect((await setUp(undefined, { ...nothing, servers: 7 })).transactions?.file.sets).toHaveLength(1);
+  });
+
   test('is the bundled example otherwise', async () => {
     const { transactions } = await setUp(undefined, nothing);
     expect(transactions?.source).toMatch(/example\/transactions\.csv$/);

@@ -3,7 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { defaultCluster, freeAddresses, loadCluster, maxServers, type Cluster } from '@synod/cluster';
 import { SynodError } from '@synod/kernel';
 import { homesIn, refuseTaken, storedHomesIn } from '@synod/lab/internal/cluster';
-import { exampleFor, readTransactions, type Transactions } from './transaction-source.js';
+import { exampleFor, readText, readTransactions, type Transactions } from './transaction-source.js';
 
 /** The flags that describe the cluster which `synod up` and `synod run` start. */
 export interface RunOptions {
@@ -36,8 +36,25 @@ export async function setUp(given: string | undefined, options: RunOptions): Pro
   const hasRun = source !== undefined && remembered && existsSync(remembered);
   const accounts = hasRun ? await storedHomesIn(cluster, dirname(remembered)) : homesIn(cluster);
   const names = { servers: cluster.servers.map(({ id }) => id), accounts };
-  const transactions = source === undefined ? await exampleFor(names) : await readTransactions(source, names);
+  const explain = async (error: unknown): Promise<never> => {
+    const mayChooseServers = options.config === undefined && error instanceof SynodError;
+    throw mayChooseServers ? withServersAdvice(error, await readText(source!), cluster, Boolean(hasRun)) : error;
+  };
+  const transactions =
+    source === undefined ? await exampleFor(names) : await readTransactions(source, names).catch(explain);
   return { cluster, transactions, data: options.data && resolve(options.data) };
+}
+
+/** Names `--servers` if a transaction file is refused for servers beyond the last one. */
+function withServersAdvice(error: SynodError, text: string, { servers }: Cluster, hasRun: boolean): SynodError {
+  const numbers = new Set(Array.from(text.matchAll(/\bS([1-9]\d?)\b/g), ([, number]) => Number(number)));
+  const beyond = [...numbers].filter((number) => number > servers.length);
+  if (!beyond.some((number) => error.message.includes(`"S${number}"`))) return error;
+  const last = Math.max(...beyond);
+  const flags = hasRun ? `--servers ${last} and a new directory for --data` : `--servers ${last}`;
+  return new SynodError(error.code, `${error.message}\nThe file names S${last}: run it with ${flags}`, {
+    cause: error,
+  });
 }
 
 async function chooseCluster(options: RunOptions, remembered: string | undefined): Promise<Cluster> {

@@ -5,7 +5,7 @@ import type { LayoutReport } from '../protocol.js';
 import { awaitNewRoles, openLayout, spreadLayout } from './finish-layout.js';
 import { gainersOf, nodesIn, numberOf, readdressed, stageOf, successorOf } from './layout.js';
 import type { Layout, LayoutNode, Placement } from './layout.js';
-import { absentFrom, isSame, lackIn, laterThan, showNodes, undisputed, type Polls } from './polls.js';
+import { absentFrom, isSame, lackIn, laterThan, showNodes, silenceOf, undisputed, type Polls } from './polls.js';
 
 const startEmptyAdvice = 'start it on an empty data directory, with --replacement';
 
@@ -90,7 +90,7 @@ function* choose(learn: Layout, target: Target, nonce: string): Polls<Layout> {
     const present = [...stay, ...haveMoved];
     const obstacle =
       replacedDiskAmong(newcomers, reports) ??
-      lackIn([learn, target], usable, 'is ready') ??
+      lackOfMajority(learn, target, usable, reports) ??
       absenceIn(learn, target, present, reports);
     // A change that was accepted before may need nodes that this one does not, so it is not held back.
     problem = reports.some(({ accepted }) => accepted) ? undefined : obstacle;
@@ -112,6 +112,21 @@ function* choose(learn: Layout, target: Target, nonce: string): Polls<Layout> {
     );
     if (isQuorum(learn, votes)) return proposal;
   }
+}
+
+/** The old nodes choose the change and hand over their keys, so even one that is to be removed may be needed. */
+function lackOfMajority(
+  current: Layout,
+  target: Target,
+  usable: readonly LayoutReport[],
+  reports: readonly LayoutReport[],
+): string | undefined {
+  const silent = absentFrom(reports, current.nodes);
+  const lacksVoters = current.nodes.length - silent.length < quorumSize(current.nodes.length);
+  const ofVoters = lacksVoters ? `no majority of ${idsOf(current)} can agree to the change` : undefined;
+  const lack = lackIn([current], usable, 'is ready') ?? ofVoters;
+  if (lack === undefined) return lackIn([target], usable, 'is ready');
+  return silent.length === 0 ? lack : `${lack}; ${silenceOf(silent)}`;
 }
 
 function isQuorum({ nodes }: Layout, votes: readonly LayoutReport[]): boolean {

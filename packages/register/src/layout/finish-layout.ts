@@ -1,7 +1,7 @@
 // The steps that follow the choice of a layout. They decide nothing, so any number of callers may take them at once.
 import type { LayoutReport } from '../protocol.js';
 import { nodesIn, numberOf, type Layout, type LayoutNode } from './layout.js';
-import { absentFrom, isLater, isSame, lackIn, laterThan, showNodes, undisputed } from './polls.js';
+import { absentFrom, isLater, isSame, lackIn, laterThan, silenceOf, undisputed } from './polls.js';
 import type { CopyProgress, Poll, Polls } from './polls.js';
 
 type Obstacle = Pick<Poll, 'problem' | 'copies'>;
@@ -97,10 +97,4 @@ function copiesOf(reports: readonly LayoutReport[]): CopyProgress[] {
   return reports.flatMap(({ node, cells = 0, copyPosition }) =>
     copyPosition ? [{ node, cells, position: copyPosition }] : [],
   );
-}
-
-function silenceOf(nodes: readonly LayoutNode[]): string {
-  const name = nodes.length === 1 ? nodes[0]!.id : 'NODE';
-  const replace = `start a new one with --replacement and run \`synod cluster replace ${name} HOST:PORT\``;
-  return `no answer from ${showNodes(nodes)}: start ${nodes.length === 1 ? 'it' : 'each'}, or if it is lost, ${replace}`;
 }

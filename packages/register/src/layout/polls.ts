@@ -56,6 +56,13 @@ export function showNodes(nodes: readonly LayoutNode[]): string {
   return nodes.map(({ id, address }) => `${id} at ${address}`).join(', ');
 }
 
+/** Names nodes that a change needs, and the ways to get them back. */
+export function silenceOf(nodes: readonly LayoutNode[]): string {
+  const name = nodes.length === 1 ? nodes[0]!.id : 'NODE';
+  const replace = `start a new one with --replacement and run \`synod cluster replace ${name} HOST:PORT\``;
+  return `no answer from ${showNodes(nodes)}: start ${nodes.length === 1 ? 'it' : 'each'}, or if it is lost, ${replace}`;
+}
+
 export function laterThan(layout: Layout, reports: readonly LayoutReport[]): Layout | undefined {
   const later = reports.map((report) => report.layout).filter((other) => isLater(other, layout));
   return later.sort((a, b) => stageOf(b) - stageOf(a))[0];

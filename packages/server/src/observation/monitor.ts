@@ -79,7 +79,8 @@ export class Monitor {
       if (application.door.refusal) throw application.door.refusal;
       const [isReady, progress = {}] = await Promise.all([application.ready(), application.progress?.(responds)]);
       if (isReady) return progress;
-      const problem = `${this.#self} does not take part yet: it is waiting for its peers, or recovering`;
+      const usual = `${this.#self} does not take part yet: it is waiting for its peers, or recovering`;
+      const problem = progress.whyNotAdmitted ?? usual;
       return {
         ...progress,
         hasMajority: false,

@@ -33,6 +33,8 @@ export interface ApplyOrder {
   readonly allowsMissing?: boolean;
   /** Gets the plan before anything changes, and resolves to whether it is carried out. */
   readonly confirm: (plan: LayoutPlan) => Promise<boolean>;
+  /** Ends it with `cancelled`. The error says whether the change goes on. */
+  readonly signal?: AbortSignal;
   /** Called every few seconds while the change waits. */
   readonly onProgress?: (progress: ApplyProgress) => void;
 }
@@ -40,7 +42,7 @@ export interface ApplyOrder {
 export interface AppliedLayout {
   /** The number of the layout that is in force. */
   readonly layout: number;
-  /** Its nodes that did not answer at the end. */
+  /** The nodes that did not answer at the end: those of the file, and after a dry run also those that it would remove. */
   readonly missing: readonly NodeId[];
 }
 
@@ -49,16 +51,17 @@ export interface AppliedLayout {
  * Rejects with `SynodError`, which is indefinite if the change may have been chosen.
  */
 export async function applyLayout(order: ApplyOrder): Promise<AppliedLayout> {
-  const { config, ask, timeoutMs, allowsMissing, confirm, onProgress } = order;
+  const { config, ask, timeoutMs, allowsMissing, confirm, signal, onProgress } = order;
   const placement = placementOf(config);
-  const nodes = new LayoutNodes({ cluster: config.id, wanted: placement.nodes, timeoutMs, onProgress });
+  const nodes = new LayoutNodes({ cluster: config.id, wanted: placement.nodes, timeoutMs, signal, onProgress });
   try {
     const { layout: known, maxRange } = await nodes.first(ask);
     const target = { ...placement, fingerprint: registerFingerprint(config, maxRange), allowsMissing };
     const latest = await nodes.run(latestLayout(known, target));
     const isConfirmed = await confirm(planOf(latest, target));
     const layout = isConfirmed ? await nodes.run(changeLayout(latest, target, randomUUID())) : latest;
-    const missing = nodes.silent.filter((node) => placement.nodes.some(({ id }) => id === node));
+    const concerned = isConfirmed ? placement.nodes : [...placement.nodes, ...latest.nodes];
+    const missing = nodes.silent.filter((node) => concerned.some(({ id }) => id === node));
     return { layout: numberOf(layout), missing };
   } finally {
     nodes.close();

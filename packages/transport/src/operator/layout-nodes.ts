@@ -29,6 +29,7 @@ interface LayoutNodesOptions {
   readonly wanted: readonly LayoutNode[];
   /** How long to keep trying without progress. */
   readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
   readonly onProgress?: ((progress: ApplyProgress) => void) | undefined;
 }
 
@@ -41,6 +42,8 @@ export class LayoutNodes {
   /** The node that was found first. All others must be of its history. */
   #first: LayoutState | undefined;
   #mayHaveChanged = false;
+  /** The number of a layout that a node has reported as chosen, but not yet open. */
+  #learned: number | undefined;
   #deadline = 0;
   /** The farthest stage of layout that a step has reached. */
   #stage = -1;
@@ -77,16 +80,31 @@ export class LayoutNodes {
 
   async #poll(poll: Poll): Promise<LayoutState[]> {
     const { nodes, request, problem, copies = [] } = poll;
+    this.#endIfInterrupted();
     this.#noteProgress(poll);
     if (problem) {
       if (performance.now() > this.#deadline) throw this.#timeout(poll);
       this.#report({ problem, copies });
       await sleep(pauseMs * (0.5 + Math.random()));
+      this.#endIfInterrupted();
     }
     this.#mayHaveChanged ||= request.proposal !== undefined || request.learn?.previous !== undefined;
     const states = await Promise.all(nodes.map((node) => this.#askNode(node, request)));
     this.silent = nodes.filter((_, i) => !states[i]).map(({ id }) => id);
     return states.filter((state) => state !== undefined);
+  }
+
+  /** The step in flight has ended by now, so it is known how far the change is. */
+  #endIfInterrupted(): void {
+    if (!this.#options.signal?.aborted) return;
+    if (this.#learned !== undefined) {
+      const state = `the change goes on, and the servers finish layout ${this.#learned} by themselves`;
+      throw new SynodError('cancelled', `interrupted; ${state}: \`synod status\` shows how far`, { definite: false });
+    }
+    const advice = this.#mayHaveChanged
+      ? 'the change may have been chosen: run the command again to finish it'
+      : 'nothing was changed';
+    throw new SynodError('cancelled', `interrupted; ${advice}`, { definite: !this.#mayHaveChanged });
   }
 
   /** The timeout restarts when the change reaches another stage, or a copy advances. */
@@ -150,6 +168,7 @@ export class LayoutNodes {
       throw refusal(error.code, isOld ? why : error.message);
     });
     if (state instanceof SynodError) return state;
+    if (state.layout.previous) this.#learned = numberOf(state.layout);
     const { generation = state.generation, founding = [] } = this.#first ?? {};
     if (state.isEmpty || (state.generation === generation && !historyRecord.differ(founding, state.founding)))
       return state;

@@ -26,10 +26,10 @@ export function renderProgress({ problem, copies }: ApplyProgress): string {
   return escapeLine(held.length > 0 ? `copying: ${held.join(', ')}` : `waiting: ${problem}`);
 }
 
-/** The warning for nodes of the file that did not answer. */
+/** The warning for nodes that did not answer. */
 export function renderMissing(missing: readonly string[], isDryRun: boolean): string {
   const consequence = isDryRun
-    ? 'the change needs every node that gains a role, and a majority of each replica set'
+    ? 'the change needs every node that gains a role, and a majority of the old nodes and of each old and new replica set'
     : 'until each runs and holds its keys, the layout tolerates fewer failures than it should';
   return `warning: no answer from ${missing.join(', ')}: ${consequence}`;
 }

@@ -1,0 +1,29 @@
+import { SynodError } from '@synod/kernel';
+import { ServerConnection } from '@synod/transport/client';
+
+const timeoutMs = 2_000;
+
+/** The systems that have no layouts, by the start of the name of their service. */
+const systems = [
+  {
+    service: 'synod.replica.',
+    name: 'a replica or a key-value store',
+    advice: 'Its members change with `synod cluster add`, `remove` and `replace`',
+  },
+  { service: 'synod.ledger.', name: 'a ledger', advice: 'Its servers can only be replaced: `synod cluster replace`' },
+];
+
+/** Rejects with `SynodError` `invalid_argument` if one of the servers says that it runs no registers. */
+export async function refuseOtherSystems(addresses: readonly string[]): Promise<void> {
+  await Promise.all(addresses.map(refuseOtherSystem));
+}
+
+async function refuseOtherSystem(address: string): Promise<void> {
+  const connection = new ServerConnection(address);
+  const description = await connection.node.describe({ timeoutMs }).catch(() => undefined);
+  connection.close();
+  const system = systems.find(({ service }) => description?.services.some((name) => name.startsWith(service)));
+  if (!system) return;
+  const problem = `\`synod cluster apply\` is for registers and tokens, but ${address} is a server of ${system.name}`;
+  throw new SynodError('invalid_argument', `${problem}. ${system.advice}`);
+}
