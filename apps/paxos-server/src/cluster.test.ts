@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/server/testing';
 import type { WatchedEvent } from '@synod/transport/client';
 import { brief, Workspace } from '../test/workspace.js';
@@ -167,4 +167,17 @@ test('who stopped by failing says why, refuses everybody, and closes without com
   expect(await server.ended).toBe(reason);
   await server.stop();
   await expect(workspace.ledger('S1').status()).rejects.toMatchObject({ code: 'unavailable' });
+});
+
+test("the status and the log say that the ledger's time is ahead, after the clocks have been corrected", async () => {
+  await startAll();
+  const clock = jest.spyOn(Date, 'now').mockReturnValue(Date.now() + 3 * 86_400_000);
+  await workspace.transfer('S1', 'S2', 1n, { durability: 'committed' }).finally(() => clock.mockRestore());
+  const ahead = 'which is 3 days ahead of the clock of S1';
+  expect((await workspace.node('S1').status()).warning).toContain(ahead);
+  for await (const { event } of workspace.node('S1').watchEvents({ last: 1000 })) {
+    if (event.kind !== 'ledger-time-ahead') continue;
+    expect(event.message).toContain(ahead);
+    break;
+  }
 });

@@ -23,6 +23,11 @@ test.each<[string, Partial<Reading>, string[]]>([
   ['a payment that may be of the period', { firstPage: { ...final, ...paid(until - 1) } }, ['UNCOMMITTED']],
   ['a payment from before a restart', { firstPage: { ...final, ...paid() } }, ['UNCOMMITTED']],
   ['a payment after the period became final', { firstPage: { ...final, ...paid(until) } }, []],
+  [
+    'a payment after a block from the future',
+    { firstPage: { ...final, chainTime: now + day, ...paid(now + day) } },
+    ['UNCOMMITTED', 'TIME_AHEAD'],
+  ],
   ['a payment and no period', { until: undefined, firstPage: { ...sound, ...paid(now) } }, ['UNCOMMITTED']],
   ['a time that is slightly ahead', { firstPage: { ...final, chainTime: now + 2_000 } }, []],
   ['a time ahead of all clocks', { firstPage: { ...final, chainTime: now + day } }, ['TIME_AHEAD']],

@@ -66,11 +66,12 @@ function notFinal({ account, until, firstPage, now }: Reading): Warning | undefi
   return { code, message: `${problem}. ${remedy}, such as that of any transfer with the durability 'committed'` };
 }
 
-function uncommitted({ account, until, firstPage }: Reading): Warning | undefined {
+function uncommitted({ account, until, firstPage, now }: Reading): Warning | undefined {
   if (!firstPage.uncommitted) return undefined;
   const { amount, executedAfter } = firstPage.uncommitted;
   const areAllLater = until !== undefined && executedAfter !== undefined && executedAfter >= until;
-  if (areAllLater) return undefined;
+  // A time that is ahead of the clock says nothing about when they were paid.
+  if (areAllLater && executedAfter <= now + clockToleranceMs) return undefined;
   const problem = `${account} has paid ${amount} in transfers that are in no block yet, and that may be of this period`;
   const effect = 'They are not among the movements, and will get the time of the block that commits them';
   return { code: 'SYNOD_STATEMENT_UNCOMMITTED', message: `${problem}. ${effect}` };

@@ -18,7 +18,9 @@ interface Clocks {
 }
 
 export function clockProblems(clocks: Clocks): ClockProblems {
-  return { clockWrong: clockWrong(clocks), timeAhead: timeAhead(clocks) };
+  const wrong = clockWrong(clocks);
+  // A wrong clock cannot judge the ledger's time.
+  return wrong === undefined ? { timeAhead: timeAhead(clocks) } : { clockWrong: wrong };
 }
 
 /** A server whose clock agrees with half of its peers leaves the warning to the others. */
