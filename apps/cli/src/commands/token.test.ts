@@ -175,7 +175,7 @@ describe('where one server is silent', () => {
       '--connect',
       servers.addressOf('S2'),
       '--timeout',
-      '0.2',
+      '1', // it must cover the discovery too
     );
     expect(byCluster.code).toBe(exitCodes.unknown);
     expect(byCluster.stderr).toMatch(/^synod: outcome unknown: .*\n$/);
