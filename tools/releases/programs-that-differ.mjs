@@ -433,7 +433,19 @@ export const compileErrors = {
     "packages/replica/src/replica.test.ts(216,75): error TS18048: 'cluster.servers' is possibly 'undefined'.",
     "packages/replica/src/testing/words.ts(55,24): error TS2532: Object is possibly 'undefined'.",
   ],
+  df7de959: [lacksDiverged(17)],
   a0db18cf: [
     "packages/replica/src/first-release.test.ts(155,10): error TS18048: 'founder.servers' is possibly 'undefined'.",
+    lacksDiverged(17),
   ],
+  '5a8709b2': [lacksDiverged(18)],
 };
+
+/**
+ * A table of all error codes lacks the one that is new.
+ *
+ * @param {number} line
+ */
+function lacksDiverged(line) {
+  return `packages/rpc/src/errors/wire-errors.test.ts(${line},9): error TS2741: Property 'diverged' is missing in type '{ invalid_argument: status.INVALID_ARGUMENT; unknown_server: status.NOT_FOUND; unknown_account: status.NOT_FOUND; wrong_home: status.FAILED_PRECONDITION; unknown_key: status.NOT_FOUND; unknown_token: status.NOT_FOUND; ... 23 more ...; internal: status.INTERNAL; }' but required in type 'Record<ErrorCode, Status>'.`;
+}

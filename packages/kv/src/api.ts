@@ -313,7 +313,8 @@ interface FullKvMethods {
 /** A client whose store runs in this process. Closing it stops that server. */
 export interface EmbeddedKv extends FullKv {
   /** For membership, status and events. */
-  readonly replica: Omit<Replica<never, unknown>, 'submit'>;
+  readonly replica: Omit<Replica<never, unknown>, 'submit' | 'takeSnapshot'> &
+    Added<Pick<Replica<never, unknown>, 'takeSnapshot'>>;
   /** The `host:port` at which it speaks etcd's protocol, if the option `client` was given. */
   readonly clientAddress: string | undefined;
 }

@@ -53,13 +53,13 @@ export function helloTo(
     admittedBy: [...(admission?.by ?? [])],
     namedTo: [...(admission?.namedTo ?? [])],
     knownAs: admission?.peerDisks?.get(peer),
-    alternatives: [...(own.alternatives ?? [])],
+    alternatives: own.alternatives?.length ? { values: [...own.alternatives] } : undefined,
   };
 }
 
 /** The configurations with which a peer can work. */
-export function fingerprintsIn({ fingerprint, alternatives = [] }: Hello): string[] {
-  return [splitGeneration(fingerprint).fingerprint, ...alternatives];
+export function fingerprintsIn({ fingerprint, alternatives }: Hello): string[] {
+  return [splitGeneration(fingerprint).fingerprint, ...(alternatives?.values ?? [])];
 }
 
 /** The disk state in a peer's hello. */
