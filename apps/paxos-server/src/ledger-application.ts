@@ -1,7 +1,8 @@
 import { fingerprint } from '@synod/cluster';
-import { ledgerMachine, type LedgerProtocol } from '@synod/ledger';
+import { ledgerMachine, showTransfer, type LedgerProtocol } from '@synod/ledger';
 import { failpointTypes } from '@synod/ledger/internal/failpoint-types';
 import { defaultLimits, showBallot } from '@synod/paxos';
+import { PaxosNarrator } from '@synod/paxos/internal/narrator';
 import { systemRandom, type Application, type Instruments, type Recovered } from '@synod/server';
 import { ledgerService, paxosMessageCodec } from '@synod/transport/server/ledger';
 import { LedgerHandler } from './ledger-handler.js';
@@ -52,6 +53,7 @@ export function ledgerApplication(
     }),
     codec: paxosMessageCodec,
     subjectOf: ({ ballot, height }) => `ballot ${showBallot(ballot)}, height ${height}`,
+    narrator: new PaxosNarrator(id, names, showTransfer),
     failpointTypes,
     door: gate,
     services: [ledgerService(gate, { calls: metrics, silence, backlog })],

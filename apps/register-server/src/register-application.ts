@@ -2,6 +2,7 @@ import { compareNatural, quorumSize, SynodError, type NodeId } from '@synod/kern
 import { registerMachine, subjectOf, type RegisterProtocol } from '@synod/register';
 import { failpointTypes } from '@synod/register/internal/failpoint-types';
 import { numberOf, stageOf, type Layout } from '@synod/register/internal/layouts';
+import { RegisterNarrator } from '@synod/register/internal/narrator';
 import { systemRandom, type Application, type Instruments, type Recovered } from '@synod/server';
 import {
   LoopRegisters,
@@ -13,6 +14,7 @@ import {
   type RegisterConfig,
 } from '@synod/tokens';
 import { keysIn, placementOf } from '@synod/tokens/internal/layouts';
+import { showValue } from '@synod/tokens/internal/show-value';
 import type { SilenceSubject } from '@synod/transport/server';
 import {
   audiblePart,
@@ -44,6 +46,7 @@ export function registerApplication(
   let layout: Layout | undefined;
   const adoptions = new Adoptions();
   const sizes = new CellSizes();
+  const narrator = new RegisterNarrator(self, showValue);
   const pool = new SearchPool({ maxRange });
   const fingerprint = registerFingerprint(file, pool.maxRange);
   const follower = new LayoutFollower(instruments, file.id, fingerprint);
@@ -113,6 +116,7 @@ export function registerApplication(
           onLayout,
         },
         random: systemRandom,
+        witness: narrator,
         onDisk: (disk) => {
           members.setDisk(disk);
           if (disk.since > 0) tokens.succeeds();
@@ -122,6 +126,7 @@ export function registerApplication(
     ),
     codec: registerMessageCodec,
     subjectOf,
+    narrator,
     audiblePart,
     silenceKey: (subject) => subjectKey(subject, config),
     failpointTypes,

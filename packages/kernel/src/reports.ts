@@ -73,6 +73,12 @@ export interface TracedMessage {
   readonly type: string;
   /** What it is about: the same text where it is sent and where it is received. */
   readonly subject: string;
+  /** @internal What it carried, in lines for people. Releases up to 0.4.0 leave out this and the next two. */
+  readonly contents?: readonly string[] | undefined;
+  /** @internal Tells apart requests of one node that have the same subject, such as those before and after a restart. */
+  readonly origin?: string | undefined;
+  /** @internal Where it was received: one sentence on what the receiver did with it, and why. */
+  readonly reaction?: string | undefined;
 }
 
 /** Sees every finished call of a service. */

@@ -112,6 +112,7 @@ class RegisterMachine implements Machine<RegisterProtocol> {
       reach: this.#reach,
       nextNumber,
       questions: this.#questions,
+      witness: options.witness,
       confirmed: (key: string, cell: Cell) => this.#confirm(key, cell),
     };
     this.#replica = new Replica(self, registers, this.#membership, limits);

@@ -1,4 +1,5 @@
 import { SynodError, type NodeId, type Random } from '@synod/kernel';
+import type { ReplyWitness } from './coordinator/reply-witness.js';
 import type { Layout } from './layout/layout.js';
 import type { Cell } from './replica/cell.js';
 import type { Replacement } from './membership/configuration.js';
@@ -72,6 +73,8 @@ export interface RegisterOptions {
   readonly onReplacements?: (replacements: readonly Replacement[]) => void;
   /** Called with this node's disk: at the start, and when it is admitted. */
   readonly onDisk?: (disk: OwnDisk) => void;
+  /** @internal Is told which replies of peers count. */
+  readonly witness?: ReplyWitness;
 }
 
 /** The identity of a node's disk, as its peers see it. */

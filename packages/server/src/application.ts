@@ -1,4 +1,5 @@
 import type { MachineDefinition, NodeId, Observer, Storage } from '@synod/kernel';
+import type { Narrator } from '@synod/kernel/internal/narrator';
 import type {
   GrpcService,
   MessageCodec,
@@ -33,6 +34,8 @@ export interface Application<P extends ServedProtocol> {
   readonly codec: MessageCodec<P['message']>;
   /** Describes a message for people. It must return the same on the sender and the receiver. */
   subjectOf(message: P['message']): string;
+  /** @internal Describes the contents of messages, and what this server does with them. */
+  readonly narrator?: Narrator<P>;
   /**
    * During a silence, returns the part of a peer message that is still sent, or undefined to drop it. By default the
    * whole message is sent, unless the whole server is silent.

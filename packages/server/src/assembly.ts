@@ -108,7 +108,7 @@ export function assemble<P extends ServedProtocol>(
   members.linkedBy(links);
   const backups = new Backups(application, links, generation, events);
   const admin = new AdminHandler({ backups, links, failpoints, silence, application, members, stop: ends.stop });
-  const trace = new MessageTrace<P>(server, (message) => application.subjectOf(message));
+  const trace = new MessageTrace<P>(server, application, (message) => audibleOf(message, application, silence));
   const monitor = new Monitor(server, application, links.health);
   const description = (): NodeDescription => describe(options, application, members, instanceDiscovery);
   const node = new NodeHandler(description, trace.listeners, instruments, monitor);
@@ -139,7 +139,7 @@ function linksOf<P extends ServedProtocol>(
   generation: Generation,
   discovery: ServerDiscovery,
 ): PeerLinks<P['message']> {
-  const { fingerprint, dynamic, codec, audiblePart = unlessSilent } = application;
+  const { fingerprint, dynamic, codec } = application;
   const links = new PeerLinks<P['message']>({
     self: id,
     cluster: cluster.id,
@@ -153,7 +153,7 @@ function linksOf<P extends ServedProtocol>(
     },
     peers: new Map(cluster.servers.map((server) => [server.id, server.address])),
     codec,
-    audible: (message) => (silence.isEmpty ? message : audiblePart(message, (topic) => silence.mutes(topic))),
+    audible: (message) => audibleOf(message, application, silence),
     isSilent: () => silence.mutes(wholeServer),
     replaced,
     ...security,
@@ -161,6 +161,15 @@ function linksOf<P extends ServedProtocol>(
   });
   if (which === 'none') links.setLinks([]);
   return links;
+}
+
+/** The part of a message to a peer that no silence withholds; undefined if none. */
+function audibleOf<P extends ServedProtocol>(
+  message: P['message'],
+  { audiblePart = unlessSilent }: Application<P>,
+  silence: Instruments['silence'],
+): P['message'] | undefined {
+  return silence.isEmpty ? message : audiblePart(message, (topic) => silence.mutes(topic));
 }
 
 function unlessSilent<M>(message: M, mutes: (topic: Topic) => boolean): M | undefined {

@@ -10,6 +10,7 @@ import type { RegisterProtocol } from '../protocol.js';
 import type { Questions } from './questions.js';
 import type { Registers } from '../replica/registers.js';
 import type { Reach } from './reach.js';
+import type { ReplyWitness } from './reply-witness.js';
 import type { ReplicaSet } from '../replica-set.js';
 import { Round, type Operation, type Phase } from './round.js';
 
@@ -25,6 +26,7 @@ export interface CoordinatorParts {
   readonly questions: Questions;
   /** Called when a quorum holds this cell. */
   readonly confirmed: (key: string, cell: Cell) => void;
+  readonly witness?: ReplyWitness | undefined;
 }
 
 /**
@@ -82,17 +84,17 @@ export abstract class Coordinator<O extends Operation> {
 
   /** Handles read replies, which must answer requests of this incarnation. */
   values(from: NodeId, items: readonly ValueItem[], effects: Effects<RegisterProtocol>, now: Time): void {
-    for (const { number, cell } of items) {
-      const round = this.#rounds.get(number);
-      if (round && !round.phase!.imposed) this.#hear(round, from, cell, effects, now);
+    for (const item of items) {
+      const round = this.#rounds.get(item.number);
+      if (round && !round.phase!.imposed) this.#hearPeer(round, from, item, item.cell, effects, now);
     }
   }
 
   /** Handles write acknowledgements, which must answer requests of this incarnation. */
   acks(from: NodeId, items: readonly Item[], effects: Effects<RegisterProtocol>, now: Time): void {
-    for (const { number } of items) {
-      const round = this.#rounds.get(number);
-      if (round?.phase!.imposed) this.#hear(round, from, undefined, effects, now);
+    for (const item of items) {
+      const round = this.#rounds.get(item.number);
+      if (round?.phase!.imposed) this.#hearPeer(round, from, item, undefined, effects, now);
     }
   }
 
@@ -224,6 +226,30 @@ export abstract class Coordinator<O extends Operation> {
     const { asked, imposed } = round.phase!;
     if (!asked.includes(self) || !membership.standing.mayServe(round.set)) return;
     this.#hear(round, self, imposed ? undefined : registers.cell(round.key), effects, now);
+  }
+
+  /** Handles a peer's reply, and tells the witness if it has counted. */
+  #hearPeer(
+    round: Round<O>,
+    from: NodeId,
+    item: Item,
+    cell: Cell | undefined,
+    effects: Effects<RegisterProtocol>,
+    now: Time,
+  ): void {
+    const phase = round.phase!;
+    const heardBefore = phase.heard.heard.length;
+    this.#hear(round, from, cell, effects, now);
+    const { witness } = this.parts;
+    const heard = phase.heard.heard.length;
+    if (!witness?.isWatching || heard === heardBefore) return;
+    witness.counted(item, {
+      operation: this.needsTimestampOnly ? 'write' : 'read',
+      heard,
+      quorum: phase.heard.size,
+      cell: round.phase!.imposed ?? round.highest,
+      beginsWritePhase: round.phase !== phase,
+    });
   }
 
   /** Handles a reply to the current phase. In a read phase, `cell` is what the replica holds. */

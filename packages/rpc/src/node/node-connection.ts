@@ -3,7 +3,7 @@ import type { CallOptions } from '../connection/call-options.js';
 import { endQuietly } from '../connection/end-quietly.js';
 import { ServiceConnection } from '../connection/service-connection.js';
 import { NodeServiceService as methods } from '../gen/synod/node/v1/node_service.js';
-import { readEvent, readPerformance } from './stats-wire.js';
+import { readEvent, readMessage, readPerformance } from './stats-wire.js';
 import type { InstanceDescription, NodeDescription, NodeStatus } from './node-backend.js';
 
 export interface WatchedEvent {
@@ -52,7 +52,8 @@ export class NodeConnection extends ServiceConnection {
   async *watchMessages(options: CallOptions = {}): AsyncGenerator<WatchedMessage> {
     try {
       for await (const { missed, messages } of this.connection.pages(methods.watchMessages, {}, options)) {
-        for (const [i, message] of messages.entries()) yield { message, missed: i === 0 ? missed : 0 };
+        for (const [i, message] of messages.entries())
+          yield { message: readMessage(message), missed: i === 0 ? missed : 0 };
       }
     } catch (error) {
       endQuietly(error, options.signal);

@@ -9,7 +9,7 @@ import {
 import type { GrpcService } from '../host/grpc-service.js';
 import { unary } from '../host/handlers.js';
 import { BoundedFeed } from './bounded-feed.js';
-import { writeEvent, writePerformance } from './stats-wire.js';
+import { writeEvent, writeMessage, writePerformance } from './stats-wire.js';
 import type { NodeBackend } from './node-backend.js';
 
 /** `synod.node.v1.NodeService` in front of a server. */
@@ -20,7 +20,7 @@ export function nodeService(backend: NodeBackend): GrpcService {
   );
   const messages = new BoundedFeed(
     (listener: (message: TracedMessage) => void) => backend.onMessage(listener),
-    (items, missed): WatchMessagesResponse => ({ missed, messages: [...items] }),
+    (items, missed): WatchMessagesResponse => ({ missed, messages: items.map(writeMessage) }),
   );
   const implementation: NodeServiceServer = {
     describe: unary(async () => {

@@ -1,4 +1,4 @@
-import type { EventLevel, PerformanceReport, ServerEvent } from '@synod/kernel';
+import type { EventLevel, PerformanceReport, ServerEvent, TracedMessage } from '@synod/kernel';
 import { required } from '../encoding/wire-checks.js';
 import * as wire from '../gen/synod/node/v1/node_service.js';
 
@@ -31,3 +31,17 @@ const wireLevel: Readonly<Record<EventLevel, wire.EventLevel>> = {
   warn: wire.EventLevel.WARN,
   error: wire.EventLevel.ERROR,
 };
+
+export function writeMessage({ contents = [], ...rest }: TracedMessage): wire.TracedMessage {
+  return { ...rest, contents: [...contents] };
+}
+
+/** Leaves out the descriptions that the server did not give. */
+export function readMessage({ contents, origin, reaction, ...rest }: wire.TracedMessage): TracedMessage {
+  return {
+    ...rest,
+    ...(contents.length > 0 && { contents }),
+    ...(origin !== undefined && { origin }),
+    ...(reaction !== undefined && { reaction }),
+  };
+}

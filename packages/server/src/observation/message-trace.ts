@@ -1,31 +1,83 @@
-import type { NodeId, Output, TracedMessage } from '@synod/kernel';
+import type { Input, NodeId, Output, TracedMessage } from '@synod/kernel';
+import type { Narrator } from '@synod/kernel/internal/narrator';
 import type { ServedProtocol } from '../served-protocol.js';
 import { Listeners } from './listeners.js';
+
+/** The longest line of a description, in UTF-16 units. Keys and names may be much longer. */
+const longestLine = 400;
+
+/** What an application says about its messages. */
+interface Describer<P extends ServedProtocol> {
+  subjectOf(message: P['message']): string;
+  readonly narrator?: Narrator<P>;
+}
 
 /** Reports the messages to and from peers to its listeners. Costs nothing while there are none. */
 export class MessageTrace<P extends ServedProtocol> {
   readonly listeners = new Listeners<TracedMessage>();
   readonly #self: NodeId;
-  readonly #subjectOf: (message: P['message']) => string;
+  readonly #describer: Describer<P>;
+  readonly #audible: (message: P['message']) => P['message'] | undefined;
+  /** When each message arrived whose step is not released yet. Undefined while nobody listens. */
+  #arrivals: WeakMap<P['message'], number> | undefined;
 
-  constructor(self: NodeId, subjectOf: (message: P['message']) => string) {
+  /** `audible` returns the part of a message that no silence withholds. */
+  constructor(self: NodeId, describer: Describer<P>, audible: (message: P['message']) => P['message'] | undefined) {
     this.#self = self;
-    this.#subjectOf = subjectOf;
+    this.#describer = describer;
+    this.#audible = audible;
   }
 
-  sent({ send }: Output<P>): void {
-    if (this.listeners.isEmpty) return;
-    for (const { to, message } of send) if (to !== this.#self) this.#notify(true, this.#self, to, message);
+  /** Notes the time. The message is reported with its step, so that what the server is said to have done is durable. */
+  received(message: P['message']): void {
+    this.#followListeners();
+    this.#arrivals?.set(message, nowUs());
   }
 
-  received(from: NodeId, message: P['message']): void {
-    if (this.listeners.isEmpty || from === this.#self) return;
-    this.#notify(false, from, this.#self, message);
+  released(input: Input<P>, output: Output<P>): void {
+    this.#followListeners();
+    if (!this.#arrivals) return;
+    const reaction = this.#describer.narrator?.follow(input, output);
+    if (input.kind === 'deliver') this.#reportReceipt(input.from, input.message, output, reaction);
+    for (const { to, message } of output.send) {
+      if (to === this.#self) continue;
+      this.listeners.notify({ timeUs: nowUs(), sent: true, from: this.#self, to, ...this.#describe(message) });
+    }
   }
 
-  #notify(sent: boolean, from: NodeId, to: NodeId, message: P['message']): void {
-    // The monotonic clock on top of the moment the process began: finer than Date.now, and nearly the same.
-    const timeUs = Math.round((performance.timeOrigin + performance.now()) * 1000);
-    this.listeners.notify({ timeUs, sent, from, to, type: message.type, subject: this.#subjectOf(message) });
+  #followListeners(): void {
+    const isWatched = !this.listeners.isEmpty;
+    if (isWatched === (this.#arrivals !== undefined)) return;
+    this.#arrivals = isWatched ? new WeakMap() : undefined;
+    this.#describer.narrator?.watch(isWatched);
   }
+
+  #reportReceipt(from: NodeId, message: P['message'], { send }: Output<P>, sentence: string | undefined): void {
+    const timeUs = this.#arrivals?.get(message);
+    if (timeUs === undefined || from === this.#self) return;
+    const answers = send.filter(({ to }) => to === from);
+    const isWithheld = answers.length > 0 && answers.every((answer) => this.#audible(answer.message) === undefined);
+    const reaction = isWithheld ? sentence?.replace(/\.$/, '; but it is silent, so nothing was sent.') : sentence;
+    const receipt = { timeUs, sent: false, from, to: this.#self, ...this.#describe(message) };
+    this.listeners.notify({ ...receipt, reaction });
+  }
+
+  #describe(message: P['message']): Pick<TracedMessage, 'type' | 'subject' | 'contents' | 'origin'> {
+    const { narrator } = this.#describer;
+    return {
+      type: message.type,
+      subject: this.#describer.subjectOf(message),
+      contents: narrator?.contentsOf(message).map(shortened),
+      origin: narrator?.originOf?.(message),
+    };
+  }
+}
+
+/** The monotonic clock on top of the moment the process began: finer than Date.now, and nearly the same. */
+function nowUs(): number {
+  return Math.round((performance.timeOrigin + performance.now()) * 1000);
+}
+
+function shortened(line: string): string {
+  return line.length > longestLine ? `${line.slice(0, longestLine)}…` : line;
 }

@@ -26,12 +26,12 @@ export class ServerObserver<P extends ServedProtocol> implements Observer<P> {
     this.#metrics.written(puts, ms);
   }
 
-  received(from: NodeId, message: P['message']): void {
-    this.#trace.received(from, message);
+  received(_from: NodeId, message: P['message']): void {
+    this.#trace.received(message);
   }
 
   released(output: Output<P>, input: Input<P>): void {
-    this.#trace.sent(output);
+    this.#trace.released(input, output);
     this.#messageTimes.released(input);
     this.#application.released?.(output, input);
   }

@@ -1,0 +1,21 @@
+import type { Item } from '../messages.js';
+import type { Timestamp } from '../timestamp.js';
+
+/** A peer's reply that a coordinator has counted towards the quorum of a phase. */
+export interface CountedReply {
+  readonly operation: 'read' | 'write';
+  /** The replies to the phase so far, this one and the node's own included. */
+  readonly heard: number;
+  readonly quorum: number;
+  /** The cell that is being imposed, or else the newest among the replies. */
+  readonly cell: Timestamp | undefined;
+  /** The reply completed a read phase, and a write phase follows. */
+  readonly beginsWritePhase: boolean;
+}
+
+/** Observes coordinators, whose decisions do not show in the output of the step in which they are made. */
+export interface ReplyWitness {
+  /** `counted` is called only while this is true. */
+  readonly isWatching: boolean;
+  counted(item: Item, reply: CountedReply): void;
+}
