@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { spawnSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { Pty, PtyOptions } from '@synod/pty';
 import { madeUp, openMadeUp } from '../test/made-up.js';
@@ -124,6 +125,20 @@ test('NO_COLOR leaves out every colour', async () => {
   await open({ env: { NO_COLOR: '1' } });
   await pty.until(isWhole('c Cluster'));
   expect(pty.hasColours).toBe(false);
+});
+
+test('the variables of a CI service or a screen reader do not blank the screen', async () => {
+  await open({ env: { CI: 'true', CONTINUOUS_INTEGRATION: '1', CI_TOKEN: 'x', INK_SCREEN_READER: 'true' } });
+  pty.press('l');
+  await pty.until(isWhole('l Ledger'));
+});
+
+test('lines that were drawn are not kept', () => {
+  const script = fileURLToPath(new URL('../test/heap-growth.mjs', import.meta.url));
+  const env = { ...process.env, NODE_ENV: 'production' };
+  const { stdout, status } = spawnSync(process.execPath, ['--expose-gc', script], { encoding: 'utf8', env });
+  expect(status).toBe(0);
+  expect(Number.parseInt(stdout)).toBeLessThan(40);
 });
 
 test('without a terminal it says so, and draws nothing', () => {

@@ -17,5 +17,7 @@ export function drawApp(session: Display, { stdout, env }: Surface): Instance {
     patchConsole: false,
     maxFps,
     incrementalRendering: true,
+    // That mode would print the placeholders of the rows. The screen is plain text anyway.
+    isScreenReaderEnabled: false,
   });
 }

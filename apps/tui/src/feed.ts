@@ -22,7 +22,7 @@ export type Want =
   /** Blocks in an inclusive range of heights. */
   | { readonly type: 'blocks'; readonly from: number; readonly to: number }
   | { readonly type: 'performance'; readonly server: NodeId }
-  /** Layout, and what each node holds. */
+  /** What each node holds, and the layout unless the feed has delivered it. */
   | { readonly type: 'cells' };
 
 /** How many accounts a feed delivers at once. */

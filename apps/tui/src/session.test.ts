@@ -3,9 +3,10 @@ import type { Feed, Want } from './feed.js';
 import { screen } from './chrome/screen.js';
 import { textOf } from './layout/line.js';
 import { Session } from './session.js';
-import { cluster, event, failover, five, freshBank, noonMs, report } from '../test/bank.js';
+import { cluster, event, failover, five, freshBank, noonMs, report, roundMessages } from '../test/bank.js';
 import { NotedCommands, rows } from '../test/commands.js';
 import { small } from '../test/frame.js';
+import { nodeReport } from '../test/tokens.js';
 import type { Input, News } from './model/input.js';
 
 class HandFeed implements Feed {
@@ -226,6 +227,92 @@ describe('a command', () => {
     press(':<backspace>');
     expect(session.shown().ui.mode).toBe('view');
   });
+});
+
+describe('a command that is typed without a colon', () => {
+  const all = { ...rows[4]!, number: undefined, name: 'all', usage: 'all' };
+  const lines = [
+    'all',
+    'CrashServer S5',
+    'crashserver S5',
+    'printlog S5',
+    'RESTARTSERVER S5',
+    'connect S5',
+    'performance S5',
+    'nextiteration',
+    'balancemap S5',
+  ];
+
+  test.each([...'clbgrpet'])('runs in the view %s, and leaves that view as it was', (key) => {
+    session.close();
+    open([...rows, all]);
+    for (const line of lines) {
+      press(key);
+      const { view, views } = session.shown().ui;
+      press(`${line}<enter>`);
+      expect(session.shown().ui).toMatchObject({ view, views });
+    }
+    expect(commands.given).toEqual(lines);
+    expect([saved, left]).toEqual([[], 0]);
+  });
+
+  test('runs from the help, which lists it', () => {
+    press('?CrashServer S5<enter>help<enter>');
+    expect([commands.given, session.shown().ui.mode]).toEqual([['CrashServer S5'], 'help']);
+  });
+
+  test.each(['CrashSever S5', 'pirntlog S5', 'kill 5', 'Élan 5'])(
+    '%s is refused, and its digit plays no set',
+    (line) => {
+      press(`${line}<enter>`);
+      expect(commands.given).toEqual([]);
+      expect(last(1)).toContain('✗ unknown command');
+    },
+  );
+
+  test('is filled in when it is pasted, and waits for Enter', () => {
+    session.press({ name: 'paste', text: ': CrashServer S5' });
+    expect([last(2), commands.given]).toEqual([': CrashServer S5', []]);
+  });
+
+  test('is completed behind its number and name', () => {
+    press('6. CrashServer S3<backspace><tab>');
+    expect(last(2)).toBe(': 6. CrashServer S1');
+  });
+});
+
+describe('a key for the selected server', () => {
+  test.each([
+    ['x', 'CrashServer S2'],
+    ['v', 'RestartServer S2'],
+    ['m', 'Disconnect S2'],
+  ])('%s only fills in %s, and Enter runs it', (key, line) => {
+    press(`j${key}`);
+    expect([last(2), commands.given]).toEqual([`: ${line}`, []]);
+    press('<enter>');
+    expect(commands.given).toEqual([line]);
+  });
+
+  test('m silences a node of the registers, or lifts its silence', () => {
+    const silences = [{ key: 'a', phase: undefined, active: true }];
+    feed.send(nodeReport('S1'), nodeReport('S2', { silences }));
+    press('m');
+    expect(last(2)).toBe(': Silence S1');
+    press('<esc>jm');
+    expect(last(2)).toBe(': Unsilence S2');
+  });
+});
+
+test('Enter in the timeline opens the newest row, and the command line while there is none', () => {
+  press('t<enter>');
+  expect(session.shown().ui.mode).toBe('command line');
+  feed.send({ type: 'messages', messages: roundMessages({ round: 1, leader: 'S1', height: 1 }), missed: 0 });
+  press('<esc><enter>');
+  expect(seen().join('\n')).toContain('commit S1 → S2');
+  press('<left>');
+  expect(seen().join('\n')).toContain('accepted S2 → S1');
+  press('<esc>');
+  expect(seen()[2]).toContain('Timeline');
 });
 
 describe('leaving', () => {

@@ -4,6 +4,7 @@ import type { Feed, Want } from './feed.js';
 import { calmMs, FrameCap } from './frame-cap.js';
 import { bodyRows, isTooSmall } from './chrome/areas.js';
 import { screen } from './chrome/screen.js';
+import { beginsWithCommand } from './input/completion.js';
 import type { KeyPress } from './input/key-presses.js';
 import { bindingFor } from './input/keymap.js';
 import type { Size } from './layout/line.js';
@@ -12,9 +13,10 @@ import { emptyModel, type Model } from './model/model.js';
 import { reduce } from './model/reduce.js';
 import { stateOf } from './model/server-model.js';
 import { isBackground } from './model/trace.js';
-import { act, type Acted, type Effect } from './ui/act.js';
+import { act, beginLine, type Acted, type Effect } from './ui/act.js';
 import { typeText, typing } from './ui/typing.js';
 import { placesOf } from './ui/places.js';
+import { Spelling } from './ui/spelling.js';
 import { newUi, type Ui } from './ui/ui.js';
 import { timelineJson } from './views/timeline/timeline-json.js';
 import { timelineSvg } from './views/timeline/timeline-svg.js';
@@ -75,6 +77,7 @@ export class Session implements Display {
   readonly #around: Surroundings;
   readonly #frames = new FrameCap(() => this.#show());
   readonly #listeners = new Set<() => void>();
+  readonly #spelling = new Spelling();
   readonly #stopFeed: () => void;
   #model: Model = emptyModel;
   #ui: Ui;
@@ -126,20 +129,23 @@ export class Session implements Display {
       this.press({ name: 'esc', text: '' });
       return this.press({ name: after, text: after });
     }
+    const isQuit = key.name === 'ctrl+c' || (key.name === 'q' && isTooSmall(size));
+    if (isQuit) return this.#perform({ type: 'quit' });
+    if (isTooSmall(size)) return;
     const binding = bindingFor(key.name, placesOf(this.#ui, this.#model));
-    if (key.name === 'ctrl+c') this.#perform({ type: 'quit' });
-    else if (isTooSmall(size)) {
-      if (key.name === 'q') this.#perform({ type: 'quit' });
-    } else if (isTyping) {
+    const spelled = this.#spell(key, binding !== undefined);
+    if (spelled) this.#take({ ui: spelled });
+    else if (isTyping) {
       if (binding) this.#take(typing(this.#ui, binding.action, this.commands));
       else if (key.text !== '') this.#take({ ui: typeText(this.#ui, key.text) });
     } else if (binding) {
       const scene = { model: this.#model, commands: this.commands.rows };
       this.#take(act(this.#ui, binding.action, scene));
-    }
+    } else if (key.name === 'paste') this.#paste(key.text);
   }
 
   resize(size: Size): void {
+    this.#spelling.end();
     this.#take({ ui: { ...this.#ui, size } });
   }
 
@@ -148,6 +154,19 @@ export class Session implements Display {
     this.#stopFeed();
     this.#frames.cancel();
     this.#listeners.clear();
+  }
+
+  /** The UI after a key that spells a command; undefined for any other key. */
+  #spell({ name, text }: KeyPress, isBound: boolean): Ui | undefined {
+    if (/^\p{L}$/u.test(name)) return this.#spelling.take(text, this.#ui, isBound, this.commands.rows);
+    this.#spelling.end();
+    return undefined;
+  }
+
+  /** Outside the command line, a pasted command is filled in and waits for Enter. Other text is ignored. */
+  #paste(text: string): void {
+    const line = text.replace(/^:\s*/, '');
+    if (beginsWithCommand(line, this.commands.rows)) this.#take({ ui: beginLine(this.#ui, line) });
   }
 
   #take({ ui, effect }: Acted): void {

@@ -5,6 +5,7 @@ import { divertOutput } from './divert-output.js';
 import { FrameCap } from './frame-cap.js';
 import { Keyboard } from './keyboard.js';
 import type { Size } from './layout/line.js';
+import { loadInk } from './load-ink.js';
 
 /** The terminal to draw on. */
 export interface TerminalOptions {
@@ -32,7 +33,7 @@ export async function runDisplay(
   if (!isTerminal(stdin, stdout, env)) {
     throw new SynodError('invalid_argument', 'the terminal interface needs a terminal for input and output');
   }
-  const { drawApp } = await import('./draw-app.js'); // slow to load, and needed only here
+  const { drawApp } = await loadInk();
   const { promise: left, resolve: leave, reject: fail } = withResolvers();
   const display = open(sizeOf(stdout), leave);
   const keyboard = new Keyboard(stdin, (key) => display.press(key));

@@ -59,8 +59,8 @@ test('waiting for what does not come ends with the program', async () => {
   expect(await pty.exit).toMatchObject({ exitCode: 3 });
 });
 
-test('CI and what colours the output of tests stay here', async () => {
-  run("console.log(`${['CI', 'NO_COLOR', 'FORCE_COLOR'].some((name) => name in process.env)} ${process.env.MORE}`)", {
+test('what colours the output of tests stays here', async () => {
+  run("console.log(`${['NO_COLOR', 'FORCE_COLOR'].some((name) => name in process.env)} ${process.env.MORE}`)", {
     env: { MORE: 'more' },
   });
   await pty.shows('false more');

@@ -126,9 +126,9 @@ export class Pty {
   }
 }
 
-/** Removes CI, with which many programs draw nothing, and the colour settings of the test run. */
+/** Removes the colour settings of the test run. */
 function inherited(): NodeJS.ProcessEnv {
   const env = { ...process.env };
-  for (const name of ['CI', 'NO_COLOR', 'FORCE_COLOR']) delete env[name];
+  for (const name of ['NO_COLOR', 'FORCE_COLOR']) delete env[name];
   return env;
 }

@@ -15,7 +15,12 @@ export function commandLine({ mode, editor, note, size }: Ui): Line {
     case 'help':
       return line('');
     case 'view':
-      return fit(note === '' ? line('Type a number or : to start a command.', 'quiet') : line(note, 'accent'), columns);
+      return fit(
+        note === ''
+          ? line('Type a number or : to start a command. Its name works too.', 'quiet')
+          : line(note, 'accent'),
+        columns,
+      );
   }
 }
 

@@ -13,6 +13,7 @@ export function helpLines({ view }: Ui, commands: readonly CommandRow[]): readon
   const widest = Math.max(...commands.map(({ usage }) => usage.length), 0);
   return [
     ...section(`In ${views[view].title}`, view),
+    ...(view === 'timeline' ? section('In an opened row', 'message') : []),
     ...section('Everywhere', 'everywhere'),
     ...section('In the command line', 'command line'),
     line('Commands', 'strong'),

@@ -1,6 +1,7 @@
-import type { NodeDescription, SynodClient, WatchedMessage } from '@synod/client';
+import type { NodeDescription, RegisterLayout, SynodClient, WatchedMessage } from '@synod/client';
 import type { Want } from '../feed.js';
 import type { Input, News } from '../model/input.js';
+import { CurrentLayout } from './current-layout.js';
 import type { Answering } from './fetching.js';
 import { Follower, type Audience } from './follower.js';
 import { Outbox } from './outbox.js';
@@ -12,6 +13,7 @@ export class Following implements Audience {
   readonly #client: SynodClient;
   readonly #outbox: Outbox;
   readonly #wanted: Wanted;
+  readonly #layout: CurrentLayout;
   /** One for each server. */
   readonly #followers = new Set<Follower>();
   readonly #answering = new Map<Follower, Answering>();
@@ -21,7 +23,8 @@ export class Following implements Audience {
   constructor(client: SynodClient, shortId: ShortId, deliver: (inputs: readonly Input[]) => void) {
     this.#client = client;
     this.#outbox = new Outbox(deliver);
-    this.#wanted = new Wanted({ client, shortId, send: this.#outbox.send });
+    this.#layout = new CurrentLayout(client, (layout) => this.#adopt(layout));
+    this.#wanted = new Wanted({ client, shortId, layout: () => this.#layout.layout, send: this.#outbox.send });
     for (const { id, address } of client.servers) this.#follow(address, id);
     this.#sendCluster();
   }
@@ -32,6 +35,7 @@ export class Following implements Audience {
 
   close(): void {
     for (const follower of this.#followers) follower.close();
+    this.#layout.close();
     this.#wanted.close();
     this.#outbox.close();
   }
@@ -41,15 +45,7 @@ export class Following implements Audience {
     if (same && same !== follower) this.#leave(same);
     follower.id = server;
     this.#clusters.add(cluster);
-    const known = new Map(this.#client.servers.map(({ id, address }) => [id, address]));
-    for (const { id } of servers) {
-      const address = known.get(id);
-      if (this.#followerOf(id) || address === undefined) continue;
-      const stranger = [...this.#followers].find((one) => one.address === address);
-      if (stranger) this.#name(stranger, id);
-      else this.#follow(address, id);
-    }
-    this.#sendCluster();
+    this.#followAll(servers);
   }
 
   reached(follower: Follower): void {
@@ -59,6 +55,10 @@ export class Following implements Audience {
   }
 
   failed(follower: Follower): void {
+    if (this.#isRemoved(follower)) {
+      this.#leave(follower);
+      return this.#sendCluster();
+    }
     const known = this.#client.servers.find(({ id }) => id !== undefined && id === follower.id);
     if (!known || known.address === follower.address) return;
     this.#leave(follower);
@@ -70,13 +70,15 @@ export class Following implements Audience {
     // A follower that was dropped has a successor.
     if (!this.#followers.has(follower)) return;
     this.#answering.delete(follower);
+    this.#layout.lost(follower.address);
     this.#wanted.lost(nameOf(follower));
   }
 
   send(follower: Follower, news: News): void {
     this.#outbox.send(news);
-    if (news.type !== 'ledger-report' && news.type !== 'register-report') return;
     const before = this.#answering.get(follower);
+    if (news.type === 'event' && before) this.#layout.heard(before, news);
+    if (news.type !== 'ledger-report' && news.type !== 'register-report') return;
     const answering: Answering = {
       id: nameOf(follower),
       address: follower.address,
@@ -84,11 +86,36 @@ export class Following implements Audience {
       registers: news.type === 'register-report' ? news.report : before?.registers,
     };
     this.#answering.set(follower, answering);
+    this.#layout.heard(answering, news);
     this.#wanted.reported(answering);
   }
 
   sendMessage(message: WatchedMessage): void {
     this.#outbox.sendMessage(message);
+  }
+
+  #adopt(layout: RegisterLayout): void {
+    this.#outbox.send({ type: 'layout', layout });
+    this.#followAll(layout.nodes);
+    this.#wanted.renewCells();
+  }
+
+  /** Whether the layout no longer lists a node. It is shown for as long as it runs, but not missed afterwards. */
+  #isRemoved({ id }: Follower): boolean {
+    const nodes = this.#layout.layout?.nodes;
+    return id !== undefined && nodes !== undefined && !nodes.some((node) => node.id === id);
+  }
+
+  #followAll(servers: readonly { readonly id: string }[]): void {
+    const known = new Map(this.#client.servers.map(({ id, address }) => [id, address]));
+    for (const { id } of servers) {
+      const address = known.get(id);
+      if (this.#followerOf(id) || address === undefined) continue;
+      const stranger = [...this.#followers].find((one) => one.address === address);
+      if (stranger) this.#name(stranger, id);
+      else this.#follow(address, id);
+    }
+    this.#sendCluster();
   }
 
   #follow(address: string, id: string | undefined): void {

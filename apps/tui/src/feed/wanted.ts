@@ -1,11 +1,11 @@
-import { SynodError, type Movement, type StatementWarning, type SynodClient } from '@synod/client';
+import { SynodError, type Movement, type RegisterLayout, type StatementWarning, type SynodClient } from '@synod/client';
 import type { NodeId } from '@synod/kernel';
 import { accountsPerPage, type Want } from '../feed.js';
 import type { News } from '../model/input.js';
 import { BlockRange } from './block-range.js';
 import { EachServer } from './each-server.js';
 import type { Answering, Fetching } from './fetching.js';
-import { nodeCellOf } from './node-cell-of.js';
+import { NodeCells } from './node-cells.js';
 import { shortenBlock, shortenLog, shortenReport, type ShortId } from './short-ids.js';
 
 /** How many of a server's requests are listed individually. */
@@ -16,6 +16,7 @@ const recentMovements = 1000;
 interface Surroundings {
   readonly client: SynodClient;
   readonly shortId: ShortId;
+  readonly layout: () => RegisterLayout | undefined;
   readonly send: (news: News) => void;
 }
 
@@ -24,16 +25,23 @@ export class Wanted {
   readonly #around: Surroundings;
   readonly #answering = new Map<NodeId, Answering>();
   #fetching: Fetching | undefined;
+  #want: Want | undefined;
 
   constructor(around: Surroundings) {
     this.#around = around;
   }
 
   want(want: Want | undefined): void {
+    this.#want = want;
     if (want?.type === 'blocks' && this.#fetching instanceof BlockRange) return this.#fetching.want(want);
     this.close();
     this.#fetching = want && this.#begin(want);
     for (const server of this.#answering.values()) this.#fetching?.reported(server);
+  }
+
+  /** Reads the cells again if they are wanted, because another layout has other keys. */
+  renewCells(): void {
+    if (this.#want?.type === 'cells') this.want(this.#want);
   }
 
   reported(server: Answering): void {
@@ -120,18 +128,11 @@ export class Wanted {
   }
 
   #beginCells(): Fetching {
-    const { client, send } = this.#around;
-    let isLayoutKnown = false;
+    const { client, layout, send } = this.#around;
+    const cells = new NodeCells(client);
     return new EachServer({
-      versionOf: cellsVersion,
-      fetch: async ({ id, address }, signal) => {
-        // All nodes have the same layout, so ask each until one responds.
-        if (!isLayoutKnown) send({ type: 'layout', layout: await client.registers.layout(address, { signal }) });
-        isLayoutKnown = true;
-        const cells = [];
-        for await (const cell of client.registers.cells(address, { signal })) cells.push(nodeCellOf(cell));
-        send({ type: 'cells', server: id, cells });
-      },
+      versionOf: (server) => cells.versionOf(server),
+      fetch: async (server, signal) => send(await cells.read(server, layout(), signal)),
     });
   }
 }
@@ -141,11 +142,6 @@ function ledgerVersion({ ledger }: Answering): string | undefined {
   if (!ledger) return undefined;
   const { height, logLength, pending, undecided } = ledger.status;
   return `${height} ${logLength} ${pending} ${undecided}`;
-}
-
-/** Changes whenever cells do, because a node writes every cell that it adopts. */
-function cellsVersion({ registers }: Answering): string | undefined {
-  return registers && `${registers.cells} ${registers.performance.writes.count}`;
 }
 
 /** Changes whenever the server's statistics do. */

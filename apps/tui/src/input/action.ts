@@ -1,8 +1,9 @@
+import type { ServerFault } from '../views/cluster/server-commands.js';
 import type { Motion, ViewId } from '../views/view.js';
 import type { Edit } from './line-editor.js';
 
 /** A context in which a key is bound. */
-export type Place = 'everywhere' | 'result' | 'long result' | 'help' | 'command line' | 'filter' | ViewId;
+export type Place = 'everywhere' | 'result' | 'long result' | 'help' | 'command line' | 'filter' | 'message' | ViewId;
 
 /** What a key does. */
 export type Action =
@@ -14,6 +15,8 @@ export type Action =
   | { readonly type: 'open' | 'back' | 'follow' | 'filter' | 'server' | 'level' | 'background' | 'export' }
   | { readonly type: 'zoom'; readonly by: 1 | -1 }
   | { readonly type: 'command'; readonly text: string }
+  /** Fills in the command for the selected server. */
+  | { readonly type: 'fault'; readonly fault: ServerFault }
   | { readonly type: 'help' | 'quit' | 'result' | 'close' }
   | { readonly type: 'scroll'; readonly motion: Motion | 'page-up' | 'page-down' }
   | { readonly type: 'edit'; readonly edit: Edit }

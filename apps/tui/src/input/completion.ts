@@ -17,6 +17,17 @@ const ownWords = [
   { name: 'quit', about: 'quit and stop any servers started here' },
 ] as const;
 
+/** The names of all commands, in lower case. */
+export function commandWords(rows: readonly CommandRow[]): string[] {
+  return [...rows, ...ownWords].map(({ name }) => name.toLowerCase());
+}
+
+/** Whether a text begins with the name or the number of a command. */
+export function beginsWithCommand(text: string, rows: readonly CommandRow[]): boolean {
+  const [word = ''] = wordsOf(text);
+  return commandNamed(word, rows) !== undefined || commandWords(rows).includes(word.toLowerCase());
+}
+
 /** The completions of a line: commands by name or number, then their arguments. */
 export function complete(line: string, rows: readonly CommandRow[]): readonly Candidate[] {
   const words = wordsOf(line);
@@ -25,8 +36,10 @@ export function complete(line: string, rows: readonly CommandRow[]): readonly Ca
   const command = commandNamed(words[0]!, rows);
   if (!command) return [];
   const start = line.slice(0, line.length - typed.length);
+  // The menu lists a command with both its number and its name.
+  const hasBoth = words.length > 2 && commandNamed(words[1]!, [command]) !== undefined && /^\d/.test(words[0]!);
   return command
-    .choices(words.length - 2)
+    .choices(words.length - (hasBoth ? 3 : 2))
     .filter((choice) => startsWith(choice, typed.replace(/^"/, '')))
     .map((choice) => ({ line: start + quoted(choice), label: choice, about: '', isUnavailable: false }));
 }
@@ -37,7 +50,8 @@ function wordsOf(line: string): string[] {
   return words.length === 0 || /[\s,]$/.test(line.replace(/"[^"]*"?/g, 'x')) ? [...words, ''] : words;
 }
 
-function quoted(choice: string): string {
+/** A name as it must be typed. */
+export function quoted(choice: string): string {
   return /[\s,]/.test(choice) ? `"${choice}"` : choice;
 }
 

@@ -53,14 +53,14 @@ export const generalKeys: readonly Binding[] = [
   },
   {
     keys: [':', 'enter'],
-    places: ['everywhere'],
+    places: ['everywhere', 'help'],
     action: { type: 'command', text: '' },
     hint: 'command',
-    description: 'open the command line',
+    description: 'open the command line; typing a command opens it too',
   },
   ...Array.from('123456789', (digit): Binding => {
     const description = `open the command line with command ${digit}`;
-    return { keys: [digit], places: ['everywhere'], action: { type: 'command', text: digit }, description };
+    return { keys: [digit], places: ['everywhere', 'help'], action: { type: 'command', text: digit }, description };
   }),
   {
     keys: ['o'],

@@ -6,6 +6,48 @@ const tails: readonly Place[] = ['blocks', 'log', 'events', 'timeline'];
 /** Keys of single views, and of the result and help panels. */
 export const viewKeys: readonly Binding[] = [
   {
+    keys: ['x'],
+    places: ['cluster'],
+    action: { type: 'fault', fault: 'crash' },
+    hint: 'crash',
+    description: 'fill in the command that crashes the selected server',
+  },
+  {
+    keys: ['v'],
+    places: ['cluster'],
+    action: { type: 'fault', fault: 'restart' },
+    hint: 'restart',
+    description: 'fill in the command that restarts (revives) it',
+  },
+  {
+    keys: ['m'],
+    places: ['cluster'],
+    action: { type: 'fault', fault: 'silence' },
+    hint: 'silence',
+    description: 'fill in the command that silences (mutes) it, or ends that',
+  },
+  {
+    keys: ['enter'],
+    places: ['timeline'],
+    action: { type: 'open' },
+    hint: 'open',
+    description: 'show what the selected arrows carried, and what came of it',
+  },
+  {
+    keys: ['left'],
+    places: ['message'],
+    action: { type: 'sideways', by: -1 },
+    hint: 'earlier',
+    description: 'open the previous row',
+  },
+  {
+    keys: ['right'],
+    places: ['message'],
+    action: { type: 'sideways', by: 1 },
+    hint: 'later',
+    description: 'open the next row',
+  },
+  {
     keys: ['enter'],
     places: ['blocks'],
     action: { type: 'open' },

@@ -1,5 +1,5 @@
-import { blank, type Line } from './line.js';
-import { fit } from './width.js';
+import { blank, join, type Line } from './line.js';
+import { fit, lineWidth } from './width.js';
 
 /** Stacks sections, with blank lines between them as far as there is room. Empty sections are skipped. */
 export function stack(sections: readonly (readonly Line[])[], rows: number): Line[] {
@@ -19,4 +19,17 @@ export function beside(left: readonly Line[], right: readonly Line[], leftColumn
     ...fit(left[i] ?? blank, leftColumns),
     ...(right[i] ?? blank),
   ]);
+}
+
+/** Puts items side by side, three columns apart, and begins a new line where the next would not fit. */
+export function flow(items: readonly Line[], columns: number): Line[] {
+  const gap = '   ';
+  const lines: Line[] = [];
+  for (const item of items) {
+    const last = lines.at(-1);
+    if (last && lineWidth(last) + gap.length + lineWidth(item) <= columns)
+      lines[lines.length - 1] = join(last, gap, item);
+    else lines.push(item);
+  }
+  return lines;
 }

@@ -72,3 +72,9 @@ test('a report shows a fork too', () => {
   expect(after(model, report('S2', { status: { height: 1, hash: hashOf(1) } })).chain.forks).toEqual([]);
   expect(after(model, report('S2', { status: { height: 1, hash: hashOf(7) } })).chain.forks).toHaveLength(1);
 });
+
+test('a view that follows the chain for long keeps a bounded number of blocks', () => {
+  const { blocks } = addBlocks(emptyChain, 'S1', many(1, 10_300));
+  expect([...blocks].filter((one) => one !== undefined)).toHaveLength(10_000);
+  expect([blocks.at(299), blocks.at(300)?.height]).toEqual([undefined, 301]);
+});

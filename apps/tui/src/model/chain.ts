@@ -26,6 +26,8 @@ export interface Chain {
   /** The transfers of the most recently fetched blocks, by height. */
   readonly entries: ReadonlyMap<number, LedgerBlock['entries']>;
   readonly forks: readonly Fork[];
+  /** @internal The heights of the summaries in `blocks`, in the order in which they were fetched. */
+  readonly fetched?: readonly number[];
 }
 
 export const emptyChain: Chain = { blocks: Sequence.empty(), entries: new Map(), forks: [] };
@@ -33,20 +35,29 @@ export const emptyChain: Chain = { blocks: Sequence.empty(), entries: new Map(),
 /** The limits on blocks whose transfers are kept, and on those transfers. The latest block is always kept. */
 const keptBlocks = 256;
 const keptTransfers = 100_000;
+/** The limit on summaries. A block that was forgotten is fetched again when it is viewed. */
+const keptSummaries = 10_000;
 
 /** Adds blocks that were fetched from a server. */
 export function addBlocks(chain: Chain, server: NodeId, added: readonly LedgerBlock[]): Chain {
   const entries = new Map(chain.entries);
+  const fetched = [...(chain.fetched ?? [])];
   let { blocks, forks } = chain;
   for (const block of added) {
     forks = checkFork({ ...chain, blocks, forks }, server, block.height, block.hash).forks;
     while (blocks.length < block.height) blocks = blocks.append(undefined);
+    if (!blocks.at(block.height - 1)) fetched.push(block.height);
     blocks = blocks.with(block.height - 1, summarise(block));
     entries.delete(block.height);
     entries.set(block.height, block.entries);
   }
   forget(entries);
-  return { blocks, entries, forks };
+  const surplus = fetched.splice(0, fetched.length - keptSummaries);
+  for (const height of surplus) {
+    blocks = blocks.with(height - 1, undefined);
+    entries.delete(height);
+  }
+  return { blocks, entries, forks, fetched };
 }
 
 /**

@@ -39,7 +39,13 @@ export type News =
   | { readonly type: 'blocks'; readonly server: NodeId; readonly blocks: readonly LedgerBlock[] }
   | { readonly type: 'layout'; readonly layout: RegisterLayout }
   /** Everything that a node holds. */
-  | { readonly type: 'cells'; readonly server: NodeId; readonly cells: readonly NodeCell[] }
+  | {
+      readonly type: 'cells';
+      readonly server: NodeId;
+      readonly cells: readonly NodeCell[];
+      /** @internal Set if only these keys could be asked for. */
+      readonly inspected?: readonly string[];
+    }
   | { readonly type: 'event'; readonly event: ServerEvent; readonly missed: number }
   | { readonly type: 'messages'; readonly messages: readonly TracedMessage[]; readonly missed: number }
   /** The transaction file: how far it is played. */

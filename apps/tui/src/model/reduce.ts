@@ -61,7 +61,10 @@ function apply(model: Model, timeMs: number, news: News): Model {
     case 'layout':
       return { ...model, layout: news.layout };
     case 'cells':
-      return change(model, news.server, timeMs, () => ({ cells: new Map(news.cells.map((cell) => [cell.key, cell])) }));
+      return change(model, news.server, timeMs, () => ({
+        cells: new Map(news.cells.map((cell) => [cell.key, cell])),
+        inspected: news.inspected && new Set(news.inspected),
+      }));
     case 'event':
       return { ...model, eventLog: addEvent(model.eventLog, news.event, news.missed) };
     case 'messages':

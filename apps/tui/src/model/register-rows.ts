@@ -1,7 +1,7 @@
 import { compareNatural, type NodeId } from '@synod/kernel';
-import type { RegisterLayout, Tag } from '@synod/client';
+import { tokenIn, type RegisterLayout, type Tag } from '@synod/client';
 import type { NodeCell } from './node-cell.js';
-import type { ServerModel } from './server-model.js';
+import { silencesOf, type ServerModel } from './server-model.js';
 
 /** One register or token, as all nodes hold it. */
 export interface RegisterRow extends RegisterName {
@@ -26,7 +26,6 @@ export interface ReplicaCell {
 
 /** Which register, or which token. */
 export interface RegisterName {
-  /** Empty for a token that nobody holds yet. */
   readonly key: string;
   readonly token: string | undefined;
 }
@@ -42,7 +41,7 @@ export function registerNames(
       names.set(token === undefined ? `r${key}` : `t${token}`, { key, token });
   }
   for (const { id } of layout?.tokens ?? []) {
-    if (!names.has(`t${id}`)) names.set(`t${id}`, { key: '', token: id });
+    if (!names.has(`t${id}`)) names.set(`t${id}`, { key: registerKeyOf(id), token: id });
   }
   for (const { key } of layout?.registers ?? []) {
     if (!key.endsWith('*') && !names.has(`r${key}`)) names.set(`r${key}`, { key, token: undefined });
@@ -56,7 +55,7 @@ export function registerRow(
   servers: readonly ServerModel[],
   layout: RegisterLayout | undefined,
 ): RegisterRow {
-  const place = placeOf(key, token, layout);
+  const place = placeOf(key, layout);
   const holders = servers.filter(({ id, cells }) => place?.replicas.includes(id) ?? cells?.has(key) ?? false);
   let newest: NodeCell | undefined;
   for (const { cells } of holders) {
@@ -76,29 +75,40 @@ export function registerRow(
 
 function toReplica(server: ServerModel, key: string, newest: NodeCell | undefined): ReplicaCell {
   const cell = server.cells?.get(key);
-  return { server: server.id, cell, standing: standingOf(server, cell, newest), silent: silentAbout(server, key) };
+  return { server: server.id, cell, standing: standingOf(server, key, newest), silent: silentAbout(server, key) };
 }
 
 function standingOf(
-  { cells }: ServerModel,
-  cell: NodeCell | undefined,
+  { cells, inspected }: ServerModel,
+  key: string,
   newest: NodeCell | undefined,
 ): ReplicaCell['standing'] {
-  if (!cells) return 'unknown';
+  if (!cells || inspected?.has(key) === false) return 'unknown';
+  const cell = cells.get(key);
   if (!newest || !cell) return newest ? 'behind' : 'empty';
   return compareTags(cell.tag, newest.tag) === 0 ? 'newest' : 'behind';
 }
 
-function silentAbout({ registers }: ServerModel, key: string): ReplicaCell['silent'] {
-  const found = (registers?.silences ?? []).filter((one) => one.active && (one.key ?? key) === key);
+function silentAbout(server: ServerModel, key: string): ReplicaCell['silent'] {
+  const found = silencesOf(server).filter((one) => one.active && (one.key ?? key) === key);
   if (found.length === 0) return undefined;
   const phases = new Set(found.map(({ phase }) => phase ?? 'both'));
   return phases.size > 1 ? 'both' : [...phases][0];
 }
 
-/** An exact key takes precedence over patterns, and a longer pattern over a shorter one. */
-function placeOf(key: string, token: string | undefined, layout: RegisterLayout | undefined) {
-  if (token !== undefined) return layout?.tokens.find(({ id }) => id === token);
+/** The key of the register that holds a token; the inverse of `tokenIn`. */
+export function registerKeyOf(token: string): string {
+  return `token/${token}`;
+}
+
+/** Who writes and holds a key. An exact key takes precedence over patterns, and a longer pattern over a shorter one. */
+export function placeOf(
+  key: string,
+  layout: RegisterLayout | undefined,
+): { readonly writer: string; readonly replicas: readonly NodeId[] } | undefined {
+  const token = tokenIn(key);
+  const configured = layout?.tokens.find(({ id }) => id === token);
+  if (configured) return configured;
   const matching = (layout?.registers ?? []).filter((pattern) =>
     pattern.key.endsWith('*') ? key.startsWith(pattern.key.slice(0, -1)) : pattern.key === key,
   );

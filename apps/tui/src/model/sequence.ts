@@ -3,6 +3,14 @@ import { invariant } from '@synod/kernel';
 /** The items in one chunk, which is the most that a change copies. */
 const chunkSize = 128;
 
+const vacant: readonly undefined[] = Array.from({ length: chunkSize });
+
+/** Full chunks without any item are one and the same array, so that a long list with few items stays small. */
+function shared<T>(chunk: readonly T[]): readonly T[] {
+  const isVacant = chunk.length === chunkSize && chunk.every((item) => item === undefined);
+  return isVacant ? (vacant as readonly T[]) : chunk;
+}
+
 /**
  * An immutable list. A change makes a new list that shares all but one chunk, so that it stays cheap with ten thousand
  * blocks. Indices count from 0.
@@ -44,7 +52,7 @@ export class Sequence<T> {
   append(item: T): Sequence<T> {
     const last = this.#chunks.at(-1);
     if (!last || last.length === chunkSize) return this.#grown([...this.#chunks, [item]]);
-    return this.#grown([...this.#chunks.slice(0, -1), [...last, item]]);
+    return this.#grown([...this.#chunks.slice(0, -1), shared([...last, item])]);
   }
 
   /** Replaces the item at an existing index. */
@@ -52,7 +60,7 @@ export class Sequence<T> {
     invariant(index >= 0 && index < this.length, 'only an existing item can be replaced');
     const at = Math.floor(index / chunkSize);
     return new Sequence(
-      this.#chunks.with(at, this.#chunks[at]!.with(index % chunkSize, item)),
+      this.#chunks.with(at, shared(this.#chunks[at]!.with(index % chunkSize, item))),
       this.length,
       this.dropped,
     );

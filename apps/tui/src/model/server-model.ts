@@ -38,6 +38,8 @@ export interface ServerModel {
   readonly log: LocalLog | undefined;
   /** What this server itself holds, by key. */
   readonly cells: ReadonlyMap<string, NodeCell> | undefined;
+  /** @internal Set if `cells` says nothing about any other keys than these, because the node is silent about some. */
+  readonly inspected?: ReadonlySet<string> | undefined;
   /** Transfers and operations per second. */
   readonly rates: Rates;
 }
@@ -74,6 +76,12 @@ export function stateOf(server: ServerModel): ServerState {
   if (registers?.layoutChange === 'copying') return 'catching up';
   if (ledger?.status.ready === false || registers?.ready === false) return 'starting';
   return 'up';
+}
+
+/** The silences of a node. They end with its process. */
+export function silencesOf(server: ServerModel): RegisterReport['silences'] {
+  if (stateOf(server) === 'down') return [];
+  return server.registers?.silences ?? [];
 }
 
 /** It answers clients, but has no link to any peer that it should have one to. */

@@ -4,6 +4,8 @@ import { bodyRows, resultRows } from '../chrome/areas.js';
 import { helpLines } from '../chrome/help.js';
 import { resultLines } from '../chrome/result.js';
 import type { Model } from '../model/model.js';
+import { selectedServer } from '../views/cluster/cluster.js';
+import { commandFor } from '../views/cluster/server-commands.js';
 import { levels } from '../views/event-line.js';
 import { moveCursor, viewIds, type Motion, type Scene, type ViewState } from '../views/view.js';
 import { views } from '../views/views.js';
@@ -35,9 +37,13 @@ export function act(ui: Ui, action: Action, scene: Scene): Acted {
     case 'move':
       return { ui: withView(ui, views[ui.view].move(model, state, steps(action.motion, viewSize.rows - 3), viewSize)) };
     case 'sideways':
-      return { ui: withView(ui, { ...state, left: moveCursor(state.left, model.servers.length, action.by) }) };
+      return { ui: withView(ui, sideways(ui, model, action.by)) };
     case 'open':
-      return { ui: withView(ui, { ...state, isOpen: true, left: 0 }) };
+      return { ui: open(ui, model) };
+    case 'fault': {
+      const server = selectedServer(model, state);
+      return { ui: server ? beginLine(ui, commandFor(action.fault, server)) : ui };
+    }
     case 'back':
       return { ui: withView(ui, back(state)) };
     case 'follow':
@@ -80,6 +86,22 @@ export function beginLine(ui: Ui, text: string): Ui {
 function steps(motion: Motion | 'page-up' | 'page-down', page: number): Motion {
   if (motion === 'page-up') return -Math.max(1, page);
   return motion === 'page-down' ? Math.max(1, page) : motion;
+}
+
+function sideways({ view, views: states }: Ui, model: Model, by: 1 | -1): ViewState {
+  const state = states[view];
+  const own = views[view].sideways?.(model, state, by);
+  if (own) return own;
+  return { ...state, left: moveCursor(state.left, model.servers.length, by) };
+}
+
+/** Where there is nothing to open, Enter opens the command line, as in views without rows to open. */
+function open(ui: Ui, model: Model): Ui {
+  const view = views[ui.view];
+  const state = ui.views[ui.view];
+  if (!view.open) return withView(ui, { ...state, isOpen: true, left: 0 });
+  const opened = view.open(model, state);
+  return opened ? withView(ui, opened) : beginLine(ui, '');
 }
 
 function back(state: ViewState): ViewState {

@@ -12,6 +12,14 @@ const levelSigns: Readonly<Record<EventLevel, { readonly sign: string; readonly 
   error: { sign: '!! error', style: 'bad' },
 };
 
+/** The admin calls by which the menu and the player of a file set links and silences. The views show their effects. */
+const routineMethods = new Set(['AdminService/SetLinks', 'AdminService/Silence', 'AdminService/Unsilence']);
+
+/** Whether an event is the audit record of such a call. These are shown only with all levels. */
+export function isRoutineCall({ kind, fields }: ServerEvent): boolean {
+  return kind === 'admin-call' && routineMethods.has(fields['method'] ?? '');
+}
+
 /** One event, cut to `columns`. */
 export function eventLine({ timeMs, server, level, kind, message }: ServerEvent, columns: number): Line {
   const { sign, style } = levelSigns[level];

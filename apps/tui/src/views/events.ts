@@ -2,7 +2,7 @@ import type { ServerEvent } from '@synod/kernel';
 import { line, type Line, type Size } from '../layout/line.js';
 import { count } from '../layout/text.js';
 import type { Sequence } from '../model/sequence.js';
-import { eventLine, levels } from './event-line.js';
+import { eventLine, isRoutineCall, levels } from './event-line.js';
 import { heading, matches, showFilter, type Motion, type View, type ViewState } from './view.js';
 
 /** What happened on all servers, merged by time, the newest last. */
@@ -40,7 +40,9 @@ function backwards(events: Sequence<ServerEvent>, state: ViewState, last: number
   return found;
 }
 
-function isShown({ server, level, kind, message }: ServerEvent, state: ViewState): boolean {
+function isShown(event: ServerEvent, state: ViewState): boolean {
+  const { server, level, kind, message } = event;
+  if (state.level !== 'debug' && isRoutineCall(event)) return false;
   if (state.server !== undefined && server !== state.server) return false;
   if (levels.indexOf(level) < levels.indexOf(state.level)) return false;
   return matches(state.filter, server, kind, message);

@@ -1,4 +1,5 @@
 import { inverse, join, line, span, type Line } from '../layout/line.js';
+import { flow } from '../layout/stack.js';
 import { table, type Column } from '../layout/table.js';
 import { count } from '../layout/text.js';
 import { clamp, showWindow, windowAround } from '../layout/window.js';
@@ -9,6 +10,7 @@ import {
   type RegisterRow,
   type ReplicaCell,
 } from '../model/register-rows.js';
+import { wrap } from '../layout/wrap.js';
 import { latest } from '../model/latest.js';
 import { servesRegisters, type Model } from '../model/model.js';
 import { heading, matches, moveCursor, pointer, showFilter, type View, type ViewState } from './view.js';
@@ -22,8 +24,9 @@ export const registersView: View = {
   draw({ model }, state, size): Line[] {
     const names = namesOf(model, state);
     const cursor = clamp(state.cursor ?? 0, 0, Math.max(0, names.length - 1));
-    const detailRows = 3;
-    const window = windowAround(cursor, names.length, size.rows - 2 - detailRows);
+    const selected = names[cursor];
+    const detail = selected ? drawDetail(registerRow(selected, model.servers, model.layout), size.columns) : [];
+    const window = windowAround(cursor, names.length, Math.max(1, size.rows - 2 - detail.length));
     const tokens = names.filter(({ token }) => token !== undefined).length;
     const about = `${count(tokens, 'token')}, ${count(names.length - tokens, 'register')}${showFilter(state)}`;
     const head = heading('Tokens and registers', about, showWindow(window, names.length), size);
@@ -37,11 +40,10 @@ export const registersView: View = {
       rows.map((row, i) => drawRow(row, window.from + i === cursor)),
       size.columns,
     );
-    return [
-      head,
-      ...lines.map((one, i) => (i === cursor - window.from + 1 ? inverse(one) : one)),
-      ...drawDetail(registerRow(names[cursor]!, model.servers, model.layout), model),
-    ];
+    return [head, ...lines.map((one, i) => (i === cursor - window.from + 1 ? inverse(one) : one)), ...detail].slice(
+      0,
+      size.rows,
+    );
   },
 
   move(model, state, motion) {
@@ -60,18 +62,22 @@ const columns: readonly Column[] = [
 ];
 
 function drawRow({ key, token, newest, replicas, agreeing }: RegisterRow, isSelected: boolean): Line[] {
-  const isAgreed = agreeing === replicas.length;
   const silent = replicas.some((replica) => replica.silent !== undefined);
   return [
     line(`${pointer(isSelected)}${token ?? key}`),
     line(token === undefined ? 'register' : 'token', 'quiet'),
     newest ? line(showTag(newest.tag)) : line('never', 'quiet'),
-    join(
-      newest ? span(`${isAgreed ? '✓' : '≠'} ${agreeing}/${replicas.length}`, isAgreed ? 'good' : 'warn') : '–',
-      silent ? span(' ◐', 'warn') : '',
-    ),
+    join(newest ? showAgreement(replicas, agreeing) : '–', silent ? span(' ◐', 'warn') : ''),
     showValue(newest),
   ];
+}
+
+/** Replicas whose cells are unknown are not said to differ. */
+function showAgreement(replicas: readonly ReplicaCell[], agreeing: number): Line {
+  const share = `${agreeing}/${replicas.length}`;
+  if (agreeing === replicas.length) return line(`✓ ${share}`, 'good');
+  const isBehind = replicas.some(({ standing }) => standing === 'behind');
+  return line(`${isBehind ? '≠' : '?'} ${share}`, 'warn');
 }
 
 function showValue(newest: RegisterRow['newest']): Line {
@@ -80,20 +86,21 @@ function showValue(newest: RegisterRow['newest']): Line {
 }
 
 /** The selected register, replica by replica. */
-function drawDetail({ key, token, writer, replicas }: RegisterRow, model: Model): Line[] {
+function drawDetail({ key, token, writer, replicas }: RegisterRow, width: number): Line[] {
   const name = token === undefined ? key : `token ${token}`;
   const who = writer === undefined ? '' : writer === 'any' ? '  written by any replica' : `  written by ${writer}`;
-  const pieces = replicas.flatMap((replica) => ['   ', drawReplica(replica)]);
-  const silences = model.servers.flatMap(({ id }) => {
-    const silent = replicas.find((replica) => replica.server === id)?.silent;
-    return silent ? [`${id} ${silent === 'both' ? 'in both phases' : `in the ${silent} phase`}`] : [];
+  const silences = replicas.flatMap(({ server, silent }) => {
+    return silent ? [`${server} ${silent === 'both' ? 'in both phases' : `in the ${silent} phase`}`] : [];
   });
+  const note = silences.length > 0 ? wrap(`◐ silent about it: ${silences.join(', ')}`, width - gap.length) : [''];
   return [
     join(span(name, 'strong'), span(who, 'quiet')),
-    join(...pieces),
-    silences.length > 0 ? line(`   ◐ silent about it: ${silences.join(', ')}`, 'warn') : line(''),
+    ...flow(replicas.map(drawReplica), width - gap.length).map((one) => join(gap, one)),
+    ...note.map((text) => line(gap + text, 'warn')),
   ];
 }
+
+const gap = '   ';
 
 function drawReplica({ server, cell, standing, silent }: ReplicaCell): Line {
   const mark = silent ? ' ◐' : '';

@@ -24,7 +24,9 @@ export interface ViewState {
    * The selected row, or the last visible row of a growing list. Undefined for the first row, or to follow the newest.
    */
   readonly cursor: number | undefined;
-  /** Columns that are scrolled away to the left. */
+  /** @internal In the timeline: which of the rows that have the cursor's time is selected, from 0. */
+  readonly tie?: number;
+  /** Columns that are scrolled away to the left, or rows of an opened item that are scrolled away to the top. */
   readonly left: number;
   /** Rows without this text are left out, case ignored. */
   readonly filter: string;
@@ -69,6 +71,10 @@ export interface View {
   draw(scene: Scene, state: ViewState, size: Size): Line[];
   /** The state after a motion. */
   move(model: Model, state: ViewState, motion: Motion, size: Size): ViewState;
+  /** The state in which the selected row is opened; undefined if there is none. Default: `isOpen` is set. */
+  open?(model: Model, state: ViewState): ViewState | undefined;
+  /** The state after a key to the left or right. Default: the columns of the servers scroll. */
+  sideways?(model: Model, state: ViewState, by: 1 | -1): ViewState;
   /** The extra data that the feed should deliver for this view. */
   want(model: Model, state: ViewState, size: Size): Want | undefined;
 }

@@ -3,7 +3,8 @@ import { beside, stack } from '../../layout/stack.js';
 import { wrap } from '../../layout/wrap.js';
 import { clamp } from '../../layout/window.js';
 import { ledgerServers, servesLedger, servesRegisters, type Model } from '../../model/model.js';
-import { eventLine } from '../event-line.js';
+import type { ServerModel } from '../../model/server-model.js';
+import { eventLine, isRoutineCall } from '../event-line.js';
 import { freshView, moveCursor, type Scene, type View, type ViewState } from '../view.js';
 import { timelineView } from '../timeline/timeline.js';
 import { menuLines } from './menu.js';
@@ -50,6 +51,10 @@ export const clusterView: View = {
   want: () => undefined,
 };
 
+export function selectedServer(model: Model, state: ViewState): ServerModel | undefined {
+  return model.servers[cursorOf(model, state)];
+}
+
 function cursorOf({ servers }: Model, { cursor = 0 }: ViewState): number {
   return clamp(cursor, 0, Math.max(0, servers.length - 1));
 }
@@ -91,7 +96,8 @@ function drawTimeline(model: Model, size: Size): Line[] {
 
 /** The newest events, under a title of their own. */
 function eventLines({ eventLog }: Model, rows: number, columns: number): Line[] {
-  if (rows < 4 || eventLog.events.length === 0) return [];
-  const newest = eventLog.events.slice(eventLog.events.length - rows + 2);
+  if (rows < 4) return [];
+  const newest = [...eventLog.events].filter((event) => !isRoutineCall(event)).slice(2 - rows);
+  if (newest.length === 0) return [];
   return [blank, line('Events', 'strong'), ...newest.map((event) => eventLine(event, columns))];
 }

@@ -1,23 +1,17 @@
 import { join, span, type Line } from '../../layout/line.js';
-import { lineWidth } from '../../layout/width.js';
+import { flow } from '../../layout/stack.js';
 import type { CommandRow } from '../../commands.js';
 
-/** The numbered commands, in as few lines as possible. */
+/** The commands without a number that the menu lists too. */
+const listedNames = new Set(['Transfer', 'Withdraw']);
+
+/** The numbered commands and those that move money, in as few lines as possible. */
 export function menuLines(commands: readonly CommandRow[], columns: number): Line[] {
-  const lines: Line[] = [];
-  let current: Line = [];
-  for (const { number, usage, unavailable } of commands) {
-    if (number === undefined) continue;
-    const item = join(
-      span(`${number}.`, 'accent'),
-      ' ',
-      unavailable === undefined ? usage : span(`${usage} ⊘`, 'quiet'),
-    );
-    if (lineWidth(current) + lineWidth(item) + 3 > columns && current.length > 0) {
-      lines.push(current);
-      current = [];
-    }
-    current = join(current, current.length > 0 ? '   ' : '', item);
-  }
-  return current.length > 0 ? [...lines, current] : lines;
+  const listed = commands.filter(({ number, name }) => number !== undefined || listedNames.has(name));
+  return flow(listed.map(itemOf), columns);
+}
+
+function itemOf({ number, usage, unavailable }: CommandRow): Line {
+  const label = number === undefined ? '' : span(`${number}. `, 'accent');
+  return join(label, unavailable === undefined ? usage : span(`${usage} ⊘`, 'quiet'));
 }

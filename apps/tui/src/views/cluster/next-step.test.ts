@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { textOf } from '../../layout/line.js';
 import { after, five, freshBank, playing, report } from '../../../test/bank.js';
 import { rows } from '../../../test/commands.js';
-import { nodeReport } from '../../../test/tokens.js';
+import { nodeReport, tokenCluster } from '../../../test/tokens.js';
 import type { Model } from '../../model/model.js';
 import { explanation, nextStep } from './next-step.js';
 
@@ -51,4 +51,15 @@ test('a set that is played says for whom it may wait, and one that stopped, why'
   const stopped = after(playing(), { type: 'set-ended', stopped: 'set 1 stopped: S2 cannot be reached' }, plan);
   expect(step(stopped)).toBe('5 Enter resumes the set: set 1 stopped: S2 cannot be reached');
   expect(step(without(stopped, 'S2'))).toBe('set 1 stopped: S2 cannot be reached. : RestartServer S2 restarts it');
+});
+
+test('a token waits when its own replicas lack a majority, even if all nodes have one', () => {
+  expect(step(without(tokenCluster(), 'S3'))).toMatch(/^S3 is down, no majority is left: token t10 waits\./);
+});
+
+test('pending transfers are pointed out only while the servers hold some', () => {
+  const row = { id: '1-1', transfer: 'S1 → S2: 500', fate: 'pending', reason: 'insufficient funds' } as const;
+  const done = after(playing(), { type: 'decided', row }, { type: 'set-ended', stopped: '' });
+  expect(step(after(done, report('S1', { status: { pending: 1 } })))).toContain('g shows pending transfers');
+  expect(step(after(done, report('S1')))).toContain('l shows the balances');
 });

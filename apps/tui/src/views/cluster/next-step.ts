@@ -1,7 +1,7 @@
 import { quorumSize } from '@synod/kernel';
 import { join, span, type Line } from '../../layout/line.js';
 import { ledgerServers, registerNodes, servesLedger, servesRegisters, type Model } from '../../model/model.js';
-import { stateOf, type ServerModel } from '../../model/server-model.js';
+import { silencesOf, stateOf, type ServerModel } from '../../model/server-model.js';
 import type { CommandRow } from '../../commands.js';
 
 /** An introduction for a new user, with one paragraph for each system. */
@@ -46,6 +46,8 @@ function stepFor(model: Model, commands: readonly CommandRow[]): readonly (strin
   }
   const cut = servers.find((server) => stateOf(server) === 'disconnected' && !isLeftOut(server, set));
   if (cut) return [`${cut.id} has no link. `, key(`: Connect ${cut.id}`), ' reconnects it'];
+  const muted = servers.find((server) => silencesOf(server).some(({ active }) => active));
+  if (muted) return [`${muted.id} has a silence. `, key(`: Unsilence ${muted.id}`), ' lifts it'];
   const iterate = commands.find(({ name }) => name === 'NextIteration');
   if (plan && iterate && !iterate.unavailable && plan.begun < plan.sets) {
     const enter = key(`${iterate.number ?? ':'} Enter`);
@@ -75,17 +77,32 @@ function whatIsLeft(model: Model, down: readonly ServerModel[]): string {
     all.filter((server) => !isDown(server)).length < quorumSize(all.length);
   const waits = [
     ...(servesLedger(model) && lacksMajority(ledgerServers(model)) ? ['transfers without funds wait'] : []),
-    ...(servesRegisters(model) && lacksMajority(registerNodes(model)) ? ['registers cannot be read or written'] : []),
+    ...registerWaits(model, lacksMajority),
   ];
   return waits.length === 0
     ? `${names}; the others continue. `
     : `${names}, no majority is left: ${waits.join(', ')}. `;
 }
 
+/** Each token and register needs a majority of its own replicas. Without a layout, all nodes count as replicas. */
+function registerWaits(model: Model, lacksMajority: (all: readonly ServerModel[]) => boolean): string[] {
+  if (!servesRegisters(model)) return [];
+  const all = ['registers cannot be read or written'];
+  const { layout, servers } = model;
+  if (!layout) return lacksMajority(registerNodes(model)) ? all : [];
+  const places = [...layout.tokens, ...layout.registers];
+  const stuck = places.filter(({ replicas }) => lacksMajority(servers.filter(({ id }) => replicas.includes(id))));
+  const [first] = stuck;
+  if (!first) return [];
+  if (stuck.length === places.length) return all;
+  const name = 'id' in first ? `token ${first.id}` : first.key;
+  return [stuck.length === 1 ? `${name} waits` : `${name} and ${stuck.length - 1} more wait`];
+}
+
 /** Hints at other views. */
-function more({ set, rounds }: Model): readonly (string | Line)[] {
+function more({ set, rounds, servers }: Model): readonly (string | Line)[] {
   if (!set) return ['; ', key('?'), ' shows every key'];
-  const waits = (set.counts.pending ?? 0) > 0;
+  const waits = servers.some(({ ledger }) => (ledger?.status.pending ?? 0) > 0);
   const look = waits ? ['; ', key('g'), ' shows pending transfers'] : ['; ', key('l'), ' shows the balances'];
   return rounds.length > 0 ? [...look, ', ', key('t'), ' the last round'] : look;
 }

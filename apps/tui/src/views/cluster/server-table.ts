@@ -1,4 +1,4 @@
-import { fundsOf, type ServerModel } from '../../model/server-model.js';
+import { fundsOf, silencesOf, type ServerModel } from '../../model/server-model.js';
 import { inverse, join, line, span, type Line } from '../../layout/line.js';
 import { sparkline } from '../../layout/sparkline.js';
 import { table, type Column } from '../../layout/table.js';
@@ -42,7 +42,7 @@ function ledgerRow(server: ServerModel, isSelected: boolean, spark: number): Lin
   return [
     name,
     showState(server),
-    status.round ? line(`▸${status.round.phase}`, 'accent') : line('·', 'quiet'),
+    status.round && server.reach === 'answers' ? line(`▸${status.round.phase}`, 'accent') : line('·', 'quiet'),
     line(shortBallot(status.promised)),
     line(String(status.height)),
     line(String(status.logLength)),
@@ -102,8 +102,8 @@ function registerRow(server: ServerModel, isSelected: boolean, spark: number): L
 }
 
 /** `config/a (read), everything from later on` */
-export function showSilences({ registers }: ServerModel): string {
-  return (registers?.silences ?? [])
+export function showSilences(server: ServerModel): string {
+  return silencesOf(server)
     .map(({ key, phase, active }) => {
       const about = key ?? 'everything';
       return `${about}${phase ? ` (${phase})` : ''}${active ? '' : ', later'}`;

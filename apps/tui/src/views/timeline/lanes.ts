@@ -1,6 +1,6 @@
 import type { NodeId } from '@synod/kernel';
 import { span, type Line, type Style } from '../../layout/line.js';
-import { cut, padEnd, widthOf } from '../../layout/width.js';
+import { end, padEnd, widthOf } from '../../layout/width.js';
 import { outcomeOf, type Arrow } from '../../model/arrows.js';
 import type { ServerState } from '../../model/server-model.js';
 import { messageType } from './message-types.js';
@@ -32,7 +32,8 @@ export function laneTitles({ servers, width, at }: Lanes): Line {
   let text = '';
   const room = Math.floor(width / Math.max(1, servers.length)) - 1;
   for (const server of servers) {
-    const name = cut(server, room);
+    // Names that are addresses differ at their ends.
+    const name = widthOf(server) > room ? `…${end(server, room - 1)}` : server;
     text = padEnd(text, at(server)! - Math.floor(widthOf(name) / 2)) + name;
   }
   return [span(padEnd(text, width), 'strong')];
@@ -73,19 +74,19 @@ export class LaneRow {
     const { letter, style, isReply } = messageType(message.type);
     const step = to > from ? 1 : -1;
     const fate = outcomeOf(message, nowUs);
-    const end =
+    const tip =
       fate === 'arrived' ? span(step > 0 ? '►' : '◄', style) : span(arrowEnds[fate], fate === 'lost' ? 'bad' : style);
     this.#put(from, '●', style);
     if (isReply && fate !== 'arrived') {
       // Other replies in this row may have reached the same receiver.
-      this.#put(from + step, end.text, end.style);
+      this.#put(from + step, tip.text, tip.style);
       return;
     }
     for (let column = from + step; column !== to; column += step) {
       const crossed = crossings[this.#cells[column]!.text];
       if (crossed !== undefined) this.#put(column, crossed, style);
     }
-    this.#put(to - step, end.text, end.style);
+    this.#put(to - step, tip.text, tip.style);
     // Put the letter where only this message passes: at the sender of a reply, or the receiver of a request.
     const place = isReply ? from + step : to - 2 * step;
     if (place !== to - step && place !== from) this.#put(place, letter, style);

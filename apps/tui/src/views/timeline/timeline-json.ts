@@ -6,8 +6,8 @@ import { arrowsOf } from './timeline.js';
 export function timelineJson(model: Model): string {
   const nowUs = model.nowMs * 1000;
   const messages = arrowsOf(model.trace.messages, model.trace.background).map((arrow) => {
-    const { type, subject, from, to, sentUs = null, receivedUs = null } = arrow;
-    return { type, subject, from, to, sentUs, receivedUs, fate: outcomeOf(arrow, nowUs) };
+    const { type, subject, from, to, sentUs = null, receivedUs = null, contents, origin, reaction } = arrow;
+    return { type, subject, from, to, sentUs, receivedUs, fate: outcomeOf(arrow, nowUs), contents, origin, reaction };
   });
   const states = [...model.trace.changes];
   return `${JSON.stringify({ cluster: model.cluster, servers: model.servers.map(({ id }) => id), messages, states }, null, 2)}\n`;

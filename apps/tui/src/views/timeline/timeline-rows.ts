@@ -1,5 +1,5 @@
 import type { NodeId } from '@synod/kernel';
-import { beginOf, endOf, type Arrow } from '../../model/arrows.js';
+import { beginOf, endOf, topicOf, type Arrow } from '../../model/arrows.js';
 import type { StateChange } from '../../model/trace.js';
 import { messageType } from './message-types.js';
 
@@ -59,7 +59,7 @@ function group(arrows: readonly Arrow[]): TimelineRow[] {
   const open = new Map<string, { row: Messages; arrows: Arrow[] }>();
   for (const arrow of arrows) {
     const row = rowOf(arrow);
-    const key = JSON.stringify([row.type, row.hub, arrow.subject]);
+    const key = JSON.stringify([row.type, row.hub, arrow.subject, arrow.origin]);
     const known = open.get(key);
     if (known && !known.arrows.some((other) => other.from === arrow.from && other.to === arrow.to)) {
       known.arrows.push(arrow);
@@ -82,16 +82,18 @@ function steps(arrows: readonly Arrow[]): TimelineRow[] {
 }
 
 function withSubjects(rows: readonly TimelineRow[]): TimelineRow[] {
-  let subject: string | undefined;
+  let previous: Arrow | undefined;
   return rows.flatMap((row): TimelineRow[] => {
-    const own = subjectOf(row);
-    if (own === undefined || own === subject) return [row];
-    subject = own;
-    return [{ kind: 'subject', timeUs: row.timeUs, subject: own }, row];
+    const [arrow] = arrowsIn(row);
+    if (!arrow) return [row];
+    const isSame = previous !== undefined && topicOf(previous) === topicOf(arrow) && previous.origin === arrow.origin;
+    previous = arrow;
+    return isSame ? [row] : [{ kind: 'subject', timeUs: row.timeUs, subject: topicOf(arrow) }, row];
   });
 }
 
-function subjectOf(row: TimelineRow): string | undefined {
-  if (row.kind === 'messages') return row.arrows[0]!.subject;
-  return row.kind === 'step' ? row.arrow.subject : undefined;
+/** The messages that a row draws. */
+export function arrowsIn(row: TimelineRow): readonly Arrow[] {
+  if (row.kind === 'messages') return row.arrows;
+  return row.kind === 'step' ? [row.arrow] : [];
 }

@@ -1,6 +1,6 @@
 import type { NodeId } from '@synod/kernel';
 import { clock } from '../../layout/text.js';
-import { beginOf, outcomeOf, type Arrow } from '../../model/arrows.js';
+import { beginOf, outcomeOf, topicOf, type Arrow } from '../../model/arrows.js';
 import type { Model } from '../../model/model.js';
 import type { StateChange } from '../../model/trace.js';
 import { messageType, legendOf } from './message-types.js';
@@ -66,8 +66,8 @@ function subjects(arrows: readonly Arrow[], scale: TimeScale): string[] {
   let current: string | undefined;
   let free = -Infinity;
   return arrows.flatMap((arrow) => {
-    if (arrow.subject === current) return [];
-    current = arrow.subject;
+    if (topicOf(arrow) === current) return [];
+    current = topicOf(arrow);
     const x = left + scale.x(beginOf(arrow));
     if (x < free) return [];
     free = x + current.length * 7 + 10;

@@ -1,19 +1,21 @@
 import type { NodeId, TracedMessage } from '@synod/kernel';
-import { join, line, span, type Line } from '../../layout/line.js';
+import { inverse, join, line, span, type Line, type Size } from '../../layout/line.js';
 import { clock } from '../../layout/text.js';
 import { fit, padEnd, widthOf } from '../../layout/width.js';
-import { clamp, windowUpTo } from '../../layout/window.js';
-import { outcomeOf, pairMessages, type Arrow, type ArrowOutcome } from '../../model/arrows.js';
+import { clamp, showWindow, windowUpTo } from '../../layout/window.js';
+import { outcomeOf, pairMessages, topicOf, type Arrow, type ArrowOutcome } from '../../model/arrows.js';
 import { latest } from '../../model/latest.js';
 import type { Model } from '../../model/model.js';
 import type { Sequence } from '../../model/sequence.js';
 import type { ServerState } from '../../model/server-model.js';
 import type { StateChange } from '../../model/trace.js';
 import { stateSigns } from '../server-sign.js';
-import { heading, matches, moveCursor, showFilter, type View, type ViewState } from '../view.js';
+import { heading, matches, moveCursor, pointer, showFilter, type View, type ViewState } from '../view.js';
 import { arrowEnds, LaneRow, laneTitles, lanesFor, type Lanes } from './lanes.js';
 import { legendOf, messageType } from './message-types.js';
-import { timelineRows, zooms, type TimelineRow, type Zoom } from './timeline-rows.js';
+import { rowDetail } from './row-detail.js';
+import { movedIndex, select, selectedIndex } from './selection.js';
+import { arrowsIn, timelineRows, zooms, type TimelineRow, type Zoom } from './timeline-rows.js';
 
 /** The messages of the last rounds as a space-time diagram: a lane for each server, time going down. */
 export const timelineView: View = {
@@ -22,10 +24,11 @@ export const timelineView: View = {
   short: 'Timeline',
 
   draw({ model }, state, size): Line[] {
+    if (state.isOpen) return drawOpened(model, state, size);
     const rows = rowsOf(model, state);
     const height = size.rows - 3;
-    const last = lastIndex(rows, state);
-    const window = windowUpTo(last, rows.length, height);
+    const selected = selectedIndex(rows, state);
+    const window = windowUpTo(selected, rows.length, height);
     const zoom = zoomOf(state);
     const about = `${zoom}${state.background ? ', with background' : ''}${showFilter(state)}   + - zoom  x exports`;
     const missed = model.trace.missed > 0 ? `! ${model.trace.missed} messages missing   ` : '';
@@ -39,22 +42,34 @@ export const timelineView: View = {
     );
     const drawn = rows.slice(window.from, window.to);
     const subject = subjectAt(rows, window.from);
+    const lines = drawRows(drawn, subject?.timeUs ?? rows[0]!.timeUs, lanes, model);
     return [
       head,
       join(fit(line(subject?.subject ?? '', 'strong'), timeColumns + labelColumns), laneTitles(lanes)),
-      ...drawRows(drawn, subject?.timeUs ?? rows[0]!.timeUs, lanes, model),
+      ...lines.map((one, i) => (window.from + i === selected ? asSelected(one) : one)),
       line(legend(drawn, model.nowMs * 1000), 'quiet'),
     ];
   },
 
-  move(model, state, motion, { rows: height }) {
+  move(model, state, motion, size) {
+    if (state.isOpen) {
+      const positions = detailOf(model, state, size).length - (size.rows - 1) + 1;
+      return { ...state, left: moveCursor(state.left, positions, motion) };
+    }
     const rows = rowsOf(model, state);
-    if (motion === 'last') return { ...state, cursor: undefined };
-    const least = Math.min(rows.length, height - 3) - 1;
-    const index = Math.max(least, moveCursor(lastIndex(rows, state), rows.length, motion));
-    if (index >= rows.length - 1) return { ...state, cursor: undefined };
-    const goesUp = motion === 'first' || motion < 0;
-    return { ...state, cursor: goesUp ? upTo(rows, index) : rows[index]!.timeUs };
+    const index = movedIndex(rows, state, motion);
+    return index >= rows.length - 1 ? { ...state, cursor: undefined } : select(rows, state, index);
+  },
+
+  open(model, state) {
+    const rows = rowsOf(model, state);
+    if (rows.length === 0 || state.isOpen) return undefined;
+    return { ...select(rows, state, selectedIndex(rows, state)), isOpen: true, left: 0 };
+  },
+
+  sideways(model, state, by) {
+    const rows = rowsOf(model, state);
+    return { ...select(rows, state, movedIndex(rows, state, by)), left: 0 };
   },
 
   want: () => undefined,
@@ -67,23 +82,27 @@ function zoomOf({ zoom }: ViewState): Zoom {
   return zooms[clamp(zoom, 0, zooms.length - 1)]!;
 }
 
-/** The cursor is the time of the last visible row. Without one, it is the newest row. */
-function lastIndex(rows: readonly TimelineRow[], { cursor }: ViewState): number {
-  if (cursor === undefined) return rows.length - 1;
-  return Math.max(
-    0,
-    rows.findLastIndex(({ timeUs }) => timeUs <= cursor),
-  );
+/** The selected row, opened. `left` is how far it is scrolled. */
+function drawOpened(model: Model, state: ViewState, size: Size): Line[] {
+  const lines = detailOf(model, state, size);
+  const page = size.rows - 1;
+  const window = windowUpTo(state.left + page - 1, lines.length, page);
+  const head = heading('Messages', '← → other rows; Esc goes back', showWindow(window, lines.length), size);
+  return [head, ...lines.slice(window.from, window.to)];
 }
 
-/**
- * The cursor that makes a row the last visible one. Rows of equal time scroll together, so it may select an earlier
- * row.
- */
-function upTo(rows: readonly TimelineRow[], index: number): number {
-  let last = index;
-  while (last >= 0 && rows[last]!.timeUs === rows[last + 1]?.timeUs) last--;
-  return rows[last]?.timeUs ?? rows[0]!.timeUs - 1;
+function detailOf(model: Model, state: ViewState, { columns }: Size): Line[] {
+  const rows = rowsOf(model, state);
+  const row = rows[selectedIndex(rows, state)];
+  return row ? rowDetail(row, model.nowMs * 1000, columns) : [];
+}
+
+/** Marks the selected row before its time, or behind it if it fills its column. */
+function asSelected([first, ...rest]: Line): Line {
+  if (!first) return [];
+  const { text } = first;
+  const marked = text.startsWith(' ') ? pointer(true) + text.slice(1) : text.slice(0, -1) + pointer(true);
+  return inverse([span(marked), ...rest]);
 }
 
 export const arrowsOf = latest((...messages: readonly Sequence<TracedMessage>[]): readonly Arrow[] => {
@@ -97,7 +116,7 @@ function rowsOf({ trace }: Model, state: ViewState): readonly TimelineRow[] {
 }
 
 const chosenRows = latest((arrows: readonly Arrow[], changes: Sequence<StateChange>, zoom: Zoom, filter: string) => {
-  const isShown = ({ from, to, type, subject }: Arrow) => matches(filter, from, to, type, subject);
+  const isShown = (arrow: Arrow) => matches(filter, arrow.from, arrow.to, arrow.type, topicOf(arrow));
   return timelineRows(arrows, changes, { zoom, isShown });
 });
 
@@ -173,7 +192,7 @@ class StatesAt {
 
 /** Covers only the rows on the screen, to save room. */
 function legend(rows: readonly TimelineRow[], nowUs: number): string {
-  const arrows = rows.flatMap((row) => (row.kind === 'messages' ? row.arrows : row.kind === 'step' ? row.arrow : []));
+  const arrows = rows.flatMap(arrowsIn);
   const fates = new Set(arrows.map((arrow) => outcomeOf(arrow, nowUs)));
   const ends = Object.entries(arrowEnds).flatMap(([fate, sign]) =>
     fates.has(fate as ArrowOutcome) ? `${sign} ${fate === 'under way' ? 'in flight' : fate}` : [],

@@ -1,0 +1,73 @@
+import type { CommandRow } from '../commands.js';
+import { commandWords } from '../input/completion.js';
+import { beginLine } from './act.js';
+import type { Ui } from './ui.js';
+
+/** More than the longest name of a command. */
+const keptLetters = 40;
+
+/** A letter, and the state of the UI before it was pressed. */
+interface Letter {
+  readonly text: string;
+  readonly before: Ui;
+}
+
+/**
+ * Recognises a command that is typed without a colon. A letter that is no key opens the command line. Letters that are
+ * keys act at once, and are taken back if they turn out to begin a command, as `p` and `r` do in `printlog`.
+ */
+export class Spelling {
+  /** The letters that were pressed last, with no other key in between. */
+  #letters: readonly Letter[] = [];
+  /** How many of them came since the command line opened; 0 while it is closed. */
+  #typed = 0;
+
+  /** Any key but a letter ends the word. */
+  end(): void {
+    this.#letters = [];
+    this.#typed = 0;
+  }
+
+  /** Takes a letter, and returns the UI with the command line that it spells. Undefined: the key acts as usual. */
+  take(text: string, ui: Ui, isKey: boolean, commands: readonly CommandRow[]): Ui | undefined {
+    const isTyping = ui.mode === 'command line' || ui.mode === 'filter';
+    if (isTyping && this.#typed === 0) return undefined;
+    // A capital letter is never a key, and always the beginning of a word.
+    if (!isTyping && text !== text.toLowerCase()) {
+      this.end();
+      return beginLine(ui, text);
+    }
+    this.#letters = [...this.#letters, { text, before: ui }].slice(-keptLetters);
+    const words = commandWords(commands);
+    if (isKey && !isTyping) return this.#completed(words);
+    this.#typed++;
+    const begun = this.#longest(this.#typed, (spelled) => words.some((word) => word.startsWith(spelled)));
+    if (begun) return lineOf(begun);
+    return isTyping ? undefined : beginLine(ui, text);
+  }
+
+  /** Keys alone open the command line only if they spell a whole name, as `all` does in the timeline. */
+  #completed(words: readonly string[]): Ui | undefined {
+    const whole = this.#longest(1, (spelled) => words.includes(spelled));
+    if (!whole) return undefined;
+    this.#typed = whole.length;
+    return lineOf(whole);
+  }
+
+  /** The longest run of the last letters, at least `least` of them, whose text in lower case fits. */
+  #longest(least: number, fits: (spelled: string) => boolean): readonly Letter[] | undefined {
+    for (let length = this.#letters.length; length >= least; length--) {
+      const letters = this.#letters.slice(-length);
+      if (fits(textOf(letters).toLowerCase())) return letters;
+    }
+    return undefined;
+  }
+}
+
+function textOf(letters: readonly Letter[]): string {
+  return letters.map(({ text }) => text).join('');
+}
+
+function lineOf(letters: readonly Letter[]): Ui {
+  return beginLine(letters[0]!.before, textOf(letters));
+}
