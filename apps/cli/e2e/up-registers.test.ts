@@ -158,7 +158,7 @@ describe('with a ledger', () => {
     const synod = bench.start('up', '--servers', '2', '--registers', 'tokens.yaml', '--data', 'data');
     await synod.shows('   Unsilence <server> [token]\n');
     expect(synod.stdout).toMatch(/^2 servers running: S1 .*\n3 register servers running: /);
-    expect(synod.stdout).toContain('7. BalanceMap <server>\n   Tokens\n');
+    expect(synod.stdout).toContain('   Withdraw <from> <id>\n   Tokens\n');
     expect(bench.servers()).toHaveLength(5);
     expect(await synod.ask('NextIteration')).toMatch(/^Set 1, live /);
     expect(await synod.ask('WriteToken 101 abc 1 5 25')).toBe(`token 101 ${abc}  tag 1@${a}`);

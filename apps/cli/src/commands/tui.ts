@@ -128,7 +128,7 @@ async function open(
   const player = ledger && source && new Player(ledger, source.file, { ...choices, observer: local });
   const interpreter = new Interpreter(
     new Operator({
-      ledger: ledger && new LedgerOperator({ cluster: ledger, player }),
+      ledger: ledger && new LedgerOperator({ cluster: ledger, player, short: choices.short }),
       registers: registers && new RegisterOperator({ cluster: registers }),
     }),
   );

@@ -134,7 +134,7 @@ function interpreterOf({ setup, started, choices }: Opened, observer: PlayObserv
   const player = local && file && new Player(local, file, { ...choices, observer });
   return new Interpreter(
     new Operator({
-      ledger: local && new LedgerOperator({ cluster: local, processes: local, player }),
+      ledger: local && new LedgerOperator({ cluster: local, processes: local, player, short: choices.short }),
       registers: registers && new RegisterOperator({ cluster: registers, processes: registers }),
       hints: { ledger: 'start without --no-ledger', registers: 'start with --registers <file>' },
     }),

@@ -2,7 +2,8 @@ import { createRequire } from 'node:module';
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { Cell } from '@synod/register';
 import type { RegisterConfig } from '@synod/tokens';
-import type { RegisterReport, ServerConnection } from '@synod/transport/client';
+import { ServerConnection, type RegisterReport } from '@synod/transport/client';
+import { outOfReach } from '../cluster/out-of-reach.js';
 import { RegisterCluster } from '../cluster/register-cluster.js';
 import type { LocalMachines } from '../nemesis/local-machines.js';
 import type { Ending, LocalServers } from './local-servers.js';
@@ -32,6 +33,8 @@ export class LocalRegisters extends RegisterCluster implements LocalMachines {
   /** Rejects with `SynodError` `unavailable` when a server exits unexpectedly. It is safe to ignore. */
   readonly failed: Promise<never>;
   readonly #processes: LocalServers;
+  /** The connections to the nodes that a later layout has added, whose processes were started elsewhere. */
+  readonly #joined = new Map<NodeId, ServerConnection>();
   #fail!: (error: SynodError) => void;
 
   /** Starts all servers, and waits until they are ready. */
@@ -53,18 +56,20 @@ export class LocalRegisters extends RegisterCluster implements LocalMachines {
   }
 
   override isRunning(server: NodeId): boolean {
-    return this.#processes.isRunning(server);
+    return this.hasJoined(server) ? this.board.isAnswering(server) : this.#processes.isRunning(server);
   }
 
   isPaused(server: NodeId): boolean {
     return this.#processes.isPaused(server);
   }
 
-  override readonly offlineCells = (
+  override readonly offlineCells = async (
     server: NodeId,
     keys: readonly string[],
-  ): Promise<ReadonlyMap<string, Cell | undefined>> =>
-    offlineCells(this.config, server, this.directoryOf(server), keys);
+  ): Promise<ReadonlyMap<string, Cell | undefined>> => {
+    if (this.hasJoined(server)) throw outOfReach(server);
+    return offlineCells(this.config, server, this.directoryOf(server), keys);
+  };
 
   directoryOf(server: NodeId): string {
     return this.#processes.directoryOf(server);
@@ -72,7 +77,14 @@ export class LocalRegisters extends RegisterCluster implements LocalMachines {
 
   /** All services of this incarnation of the server. */
   override connection(server: NodeId): ServerConnection {
-    return this.#processes.connection(server);
+    if (!this.hasJoined(server)) return this.#processes.connection(server);
+    const known = this.#joined.get(server);
+    if (known) return known;
+    const node = this.layout.nodes.find(({ id }) => id === server);
+    if (!node) throw outOfReach(server);
+    const connection = new ServerConnection(node.address);
+    this.#joined.set(server, connection);
+    return connection;
   }
 
   /** Resolves when the server exits unasked, with its last message on stderr or else its exit status. */
@@ -140,6 +152,7 @@ export class LocalRegisters extends RegisterCluster implements LocalMachines {
   async stop(): Promise<void> {
     this.board.close();
     await this.#processes.stop();
+    for (const connection of this.#joined.values()) connection.close();
     this.client.close();
   }
 

@@ -1,5 +1,6 @@
 import { allCommand } from './all-command.js';
 import { command, type Command } from './command.js';
+import { moneyCommands } from './money-commands.js';
 import { numberedCommands } from './numbered-commands.js';
 import { outageCommands } from './outage-commands.js';
 import { tokenCommands } from './token-commands.js';
@@ -20,6 +21,7 @@ const openAccount = command({
 /** All menu commands, in the order of the menu. Every front end uses this table. */
 export const commands: readonly Command[] = [
   ...numberedCommands,
+  ...moneyCommands,
   ...outageCommands,
   openAccount,
   allCommand,

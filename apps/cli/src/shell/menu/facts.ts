@@ -1,4 +1,4 @@
-import type { Tag, Token } from '@synod/client';
+import type { Tag, Token, TransferOutcome } from '@synod/client';
 import type { NodeId, PerformanceReport } from '@synod/kernel';
 import type { AccountId, HeightRange, LedgerBlock, LoggedTransfer, Transfer } from '@synod/ledger';
 import type { SilenceReport } from '@synod/transport/client';
@@ -26,6 +26,7 @@ export type Facts =
       readonly aggregate: bigint | undefined;
     })
   | SetFacts
+  | TransferFacts
   | (Inspected & { readonly kind: 'tokens'; readonly tokens: readonly TokenFacts[] })
   | (TokenAnswer & { readonly kind: 'token' })
   | (ChangeAnswer & { readonly kind: 'token-created' | 'token-dropped' })
@@ -51,6 +52,12 @@ export interface SetFacts {
   readonly transfers: readonly TransferRow[];
   /** Menu commands that the file lists after this set. */
   readonly commands: readonly string[];
+}
+
+/** A transfer that the menu has made or withdrawn. Its id is the short one. */
+export interface TransferFacts
+  extends Pick<Transfer, 'id' | 'from' | 'to' | 'amount'>, Pick<TransferOutcome, 'status' | 'committed' | 'reason'> {
+  readonly kind: 'transfer';
 }
 
 export interface BalanceRow {

@@ -61,7 +61,7 @@ test('the next set can begin when the commands behind the last one are done, not
   await begun;
   const refusal = 'the commands after set 1 are running; retry NextIteration afterwards';
   expect(menu.forecast('5')).toEqual({ ok: false, text: refusal });
-  expect(await take(menu, '5')).toEqual([refusal]);
+  expect(await take(menu, '5')).toEqual([expect.stringMatching(/^NextIteration was not run/)]);
   end();
   expect((await first).slice(-2)).toEqual([
     '> Disconnect S2',

@@ -19,6 +19,9 @@ const take = async (line: string) => {
   return `${taken}: ${lines.join('\n')}`;
 };
 
+const notRun = (name: string) =>
+  `failed: ${name} was not run, because an earlier command had not finished; enter it again`;
+
 describe('what a line would do now', () => {
   const lines: readonly (readonly [line: string, text: string])[] = [
     ['1 S1', '✓ shows the spendable balance of S1 as S1 knows it'],
@@ -38,6 +41,11 @@ describe('what a line would do now', () => {
     ['Connect S3', '✓ links S3 to S1, S2'],
     ['Connect R1', '✓ enables all links of R1'],
     ['OpenAccount cy S2', '✓ opens cy with home S2, by a block'],
+    ['Transfer S1 S2 5', '✓ pays 5 from S1 to S2, at S1'],
+    ['Transfer S1 S1 5', '✗ S1 cannot pay itself'],
+    ['Transfer S1 S2 0', '✗ amount: must be at least 1'],
+    ['Withdraw S1 m1', '✓ takes back transfer m1 of S1, if it is still pending at S1'],
+    ['ReadToken 101 R2', '✓ R2 reads token 101 from a majority of its 2 replicas'],
     ['Tokens', '✓ shows 1 token and the local state of each replica'],
     ['ReadToken 101', '✓ reads token 101 from a majority of R1, R2'],
     ['WriteToken 101 abc 1 5 25', '✓ writes "abc" [1, 5, 25) to token 101, at R1'],
@@ -79,6 +87,8 @@ describe('what a line would do now', () => {
     expect(forecast('RestartServer S2')).toBe('✓ restarts S2 from its data');
     expect(forecast('Disconnect S2')).toBe('✗ S2 has crashed: RestartServer S2 restarts it');
     expect(forecast('Connect S3')).toBe('✓ links S3 to S1');
+    expect(forecast('Transfer S2 S1 5')).toBe('✗ S2 has crashed: RestartServer S2 restarts it');
+    expect(forecast('ReadToken 101 R1')).toBe('✗ R1 has crashed: RestartServer R1 restarts it');
     expect(forecast('DropToken 101')).toBe(
       '✗ only R1 can change token 101: R1 has crashed: RestartServer R1 restarts it',
     );
@@ -91,8 +101,8 @@ test('what changes links is done one at a time; the process of a server can be k
   const cut = take('Disconnect S3');
   const refusal = 'the links of S3 are being cut; retry NextIteration afterwards';
   expect(forecast('NextIteration')).toBe(`✗ ${refusal}`);
-  expect(await take('NextIteration')).toBe(`failed: ${refusal}`);
-  expect(await take('Connect S3')).toBe('failed: the links of S3 are being cut; retry Connect afterwards');
+  expect(await take('NextIteration')).toBe(notRun('NextIteration'));
+  expect(await take('Connect S3')).toBe(notRun('Connect'));
   expect(forecast('6 S1')).toBe('✓ kills the process of S1 (SIGKILL), while the links of S3 are being cut');
   expect(await take('6 S1')).toMatch(/^done: S1 was killed/);
   stand();
@@ -104,8 +114,11 @@ test('a set is played once at a time, and after a failure it is the next one aga
   let fail: (error: SynodError) => void = () => {};
   fake.ledger.linking = new Promise((_, reject) => (fail = reject));
   const playing = take('NextIteration');
-  expect(await take('5')).toBe('failed: set 1 is being played; retry NextIteration afterwards');
-  expect(await take('Disconnect S1')).toBe('failed: set 1 is being played; retry Disconnect afterwards');
+  // A preview is redrawn. A result stays on the screen, and must still be true when the set is done.
+  expect(forecast('5')).toBe('✗ set 1 is being played; retry NextIteration afterwards');
+  expect(await take('5')).toBe(notRun('NextIteration'));
+  expect(await take('Transfer S1 S2 5')).toBe(notRun('Transfer'));
+  expect(await take('Disconnect S1')).toBe(notRun('Disconnect'));
   expect(forecast('PrintLog S1')).toBe('✓ shows the local log of S1 and pending transfers');
   fail(new SynodError('unavailable', 'S3 did not connect within 10 s'));
   expect(await playing).toBe('failed: set 1 stopped early: S3 did not connect within 10 s');

@@ -4,11 +4,12 @@ import type { SetResult } from '../play/run-result.js';
 import type { Command, CommandOptions } from './command.js';
 import { commands } from './commands.js';
 import type { Facts } from './facts.js';
-import { runs, type KnownNames } from './known-names.js';
+import { find, runs, type KnownNames, type System } from './known-names.js';
 import { helpLines } from './menu-text.js';
 import type { Operator } from './operator.js';
-import { parseLine } from './parse.js';
+import { commandIn, parseLine } from './parse.js';
 import { render } from './render.js';
+import { wordsOf } from './words.js';
 
 /** The outcome of a line: `failed` if it could not be parsed or run. */
 export type Taken = 'done' | 'failed' | 'nothing' | 'quit';
@@ -58,7 +59,7 @@ export class Interpreter {
    */
   async take(line: string, print: PrintLines): Promise<Taken> {
     try {
-      const learning = this.#operator.learnAccounts();
+      const learning = this.#learnFor(line);
       if (learning) await learning;
       const parsed = parseLine(line, this.names);
       if (parsed.kind === 'nothing' || parsed.kind === 'quit') return parsed.kind;
@@ -87,6 +88,27 @@ export class Interpreter {
   /** Maps a transfer's id on the wire to its id in the file, such as `S1-3`. */
   shortId(id: string): string {
     return this.#operator.shortId(id);
+  }
+
+  /** Learns of the accounts and the layout that other clients have changed, so that `names` and previews follow. */
+  async learn(system: System): Promise<void> {
+    await (system === 'ledger' ? this.#operator.learnAccounts() : this.#operator.learnLayout());
+  }
+
+  /** Learns what a command may name. Returns undefined if it can begin at once, before any line that follows it. */
+  #learnFor(line: string): Promise<unknown> | undefined {
+    const command = commandIn(line);
+    // The player learns the accounts itself.
+    if (!command || command.name === 'NextIteration') return undefined;
+    const accounts = command.of === 'registers' ? undefined : this.#operator.learnAccounts();
+    const needsLayout = command.of === 'registers' || (command.of === undefined && !this.#namesLedgerServer(line));
+    const layout = needsLayout ? this.#operator.learnLayout() : undefined;
+    if (!accounts && !layout) return undefined;
+    return Promise.all([accounts, layout]);
+  }
+
+  #namesLedgerServer(line: string): boolean {
+    return wordsOf(line).some((word) => find(word, 'ledger server', this.names) !== undefined);
   }
 
   async #show(facts: Facts, { json }: CommandOptions, print: PrintLines): Promise<void> {

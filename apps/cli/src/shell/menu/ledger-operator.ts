@@ -1,5 +1,5 @@
 import { SynodError, type NodeId } from '@synod/kernel';
-import type { AccountId, LedgerBlock } from '@synod/ledger';
+import type { AccountId, LedgerBlock, ShortPolicy } from '@synod/ledger';
 import type { TransactionSet } from '@synod/ledger/file';
 import { LedgerView, type LedgerCluster } from '@synod/lab';
 import { missingBlocks } from '@synod/lab/internal/cluster';
@@ -10,6 +10,7 @@ import { askServers } from './ask-servers.js';
 import type { Facts, PerformanceFacts, SetFacts } from './facts.js';
 import { LedgerPreview, noFile } from './ledger-preview.js';
 import { OneAtATime } from './one-at-a-time.js';
+import { Payments } from './payments.js';
 import { said, startedElsewhere } from './said.js';
 import type { Processes, ServerCommands } from './server-commands.js';
 import { count } from './count.js';
@@ -21,22 +22,25 @@ export interface LedgerOperatorOptions {
   readonly processes?: Processes;
   /** Undefined if there is no file to play. */
   readonly player?: Player;
+  /** What becomes of a `Transfer` that stays short. Default: `queue`. */
+  readonly short?: ShortPolicy;
 }
 
 /** Runs the ledger commands on a running ledger and its transaction file. */
 export class LedgerOperator implements ServerCommands {
   readonly forecast: LedgerPreview;
+  readonly payments: Payments;
   readonly #cluster: LedgerCluster;
   readonly #processes: Processes | undefined;
   readonly #player: Player | undefined;
   readonly #view: LedgerView;
   #accounts: readonly AccountId[] = [];
-  /** Held by commands that change links. */
+  /** Held by commands that change links or move money. */
   readonly #turns = new OneAtATime();
   /** Held while the commands after a set run. Separate from `#turns`, because they may change links themselves. */
   readonly #fileCommands = new OneAtATime();
 
-  constructor({ cluster, processes, player }: LedgerOperatorOptions) {
+  constructor({ cluster, processes, player, short = 'queue' }: LedgerOperatorOptions) {
     this.#cluster = cluster;
     this.#processes = processes;
     this.#player = player;
@@ -48,6 +52,7 @@ export class LedgerOperator implements ServerCommands {
       turns: this.#turns,
       fileCommands: this.#fileCommands,
     });
+    this.payments = new Payments({ cluster, player, preview: this.forecast, turns: this.#turns, short });
   }
 
   get servers(): readonly NodeId[] {
@@ -90,7 +95,7 @@ export class LedgerOperator implements ServerCommands {
 
   /** Maps a transfer's id on the wire to its id in the file, such as `S1-3`. */
   shortId(id: string): string {
-    return this.#player?.shortId(id) ?? id;
+    return this.payments.shortId(id);
   }
 
   async balances(accounts: readonly AccountId[]): Promise<Facts> {
@@ -134,7 +139,7 @@ export class LedgerOperator implements ServerCommands {
   async nextIteration(): Promise<SetFacts | undefined> {
     const player = this.#player;
     if (!player) throw noFile(this.hasProcesses);
-    this.#fileCommands.require('NextIteration');
+    this.#fileCommands.admit('NextIteration');
     const set = player.next;
     return this.#turns.run('NextIteration', `set ${set?.set} is being played`, async () => {
       const crashed = set?.live.filter((server) => !this.#cluster.isRunning(server)) ?? [];

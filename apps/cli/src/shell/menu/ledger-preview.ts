@@ -11,7 +11,7 @@ export interface LedgerPreviewOptions {
   readonly cluster: LedgerCluster;
   readonly player: Player | undefined;
   readonly hasProcesses: boolean;
-  /** Held by commands that change links. */
+  /** Held by commands that change links or move money. */
   readonly turns: OneAtATime;
   /** Held while the commands after a set run. */
   readonly fileCommands: OneAtATime;

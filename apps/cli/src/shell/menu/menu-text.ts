@@ -1,11 +1,12 @@
 import { usage, type Command } from './command.js';
 import { commands } from './commands.js';
+import { moneyCommands } from './money-commands.js';
 import { runs, type KnownNames } from './known-names.js';
 
-/** The menu as it is printed: the numbered commands, and those of the registers, that can be used here. */
+/** The menu as it is printed: the numbered commands, and those for money and registers, that can be used here. */
 export function menuLines(names: KnownNames): string[] {
   return available(names)
-    .filter(({ number, of }) => number !== undefined || of === 'registers')
+    .filter((row) => row.number !== undefined || row.of === 'registers' || moneyCommands.includes(row))
     .map(({ number, ...command }) => `${number === undefined ? '  ' : `${number}.`} ${usage(command)}`);
 }
 

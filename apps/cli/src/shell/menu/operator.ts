@@ -57,6 +57,11 @@ export class Operator {
     return this.#ledger?.learnAccounts();
   }
 
+  /** See `RegisterOperator.learnLayout`. Returns undefined if there are no registers. */
+  learnLayout(): Promise<void> | undefined {
+    return this.#registers?.learnLayout();
+  }
+
   /** The operator of the system that this server belongs to. */
   of(server: NodeId): ServerCommands {
     return this.#ledger?.servers.includes(server) ? this.#ledger : this.registers;

@@ -9,14 +9,15 @@ describe('commands of tokens', () => {
   test.each([
     ['Tokens', 'Tokens'],
     ['tokens --json', 'Tokens --json'],
-    ['ReadToken 007', 'ReadToken 007'],
-    ['readtoken Key', 'ReadToken Key'],
-    ['ReadToken key', 'ReadToken key'],
-    ['ReadToken "Two Words"', 'ReadToken two words'],
-    ['ReadToken, {}', 'ReadToken {}'],
+    ['ReadToken 007', 'ReadToken 007 undefined'],
+    ['readtoken Key', 'ReadToken Key undefined'],
+    ['ReadToken key', 'ReadToken key undefined'],
+    ['ReadToken "Two Words"', 'ReadToken two words undefined'],
+    ['ReadToken, {}', 'ReadToken {} undefined'],
     ['WriteToken 101 abc 1 5 25', 'WriteToken 101 abc 1 5 25'],
     ['WriteToken 101, "a, b", 1, 5, 18446744073709551615', 'WriteToken 101 a, b 1 5 18446744073709551615'],
     ['WriteToken 101 all 1 5 25', 'WriteToken 101 all 1 5 25'],
+    ['ReadToken 101 r1', 'ReadToken 101 R1'],
     ['DropToken 101', 'DropToken 101'],
     ['CreateToken 101', 'CreateToken 101'],
     ['Silence r1', 'Silence R1 undefined'],
@@ -39,10 +40,10 @@ describe('commands of tokens', () => {
 
   const ids = '101, 007, Key, key, "two words", {}';
   test.each([
-    ['ReadToken', `usage: ReadToken <id> (${ids})`],
+    ['ReadToken', `usage: ReadToken <id> [server] (${ids}; R1, 127.0.0.1:8001)`],
     ['ReadToken 7', `unknown token "7": ${ids}`],
     ['ReadToken KEY', `unknown token "KEY": ${ids}`], // it could be either
-    ['ReadToken 101 102', `ReadToken takes one name, not "101 102": ${ids}`],
+    ['DropToken 101 102', `DropToken takes one name, not "101 102": ${ids}`],
     ['ReadToken ""', `unknown token "": ${ids}`],
     ['WriteToken 101 abc', `usage: WriteToken <id> <name> <low> <mid> <high> (${ids})`],
     [
@@ -103,10 +104,12 @@ describe('the printed menu', () => {
     '5. NextIteration',
     '6. CrashServer <server>',
     '7. BalanceMap <server>',
+    '   Transfer <from> <to> <amount>',
+    '   Withdraw <from> <id>',
   ];
   const tokens = [
     '   Tokens',
-    '   ReadToken <id>',
+    '   ReadToken <id> [server]',
     '   WriteToken <id> <name> <low> <mid> <high>',
     '   CreateToken <id>',
     '   DropToken <id>',

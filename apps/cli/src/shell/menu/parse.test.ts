@@ -100,7 +100,7 @@ describe('what can not be understood is answered with what would have been right
   test.each([
     [
       'Print S1',
-      'unknown command "Print": a number from 1 to 7, PrintBalance, PrintLog, PrintDB, Performance, NextIteration, CrashServer, BalanceMap, RestartServer, Disconnect, Connect, OpenAccount, all, help, quit',
+      'unknown command "Print": a number from 1 to 7, PrintBalance, PrintLog, PrintDB, Performance, NextIteration, CrashServer, BalanceMap, Transfer, Withdraw, RestartServer, Disconnect, Connect, OpenAccount, all, help, quit',
     ],
     ['PrintLog', 'usage: PrintLog <server> or all (S1, S2, S10, or all)'],
     ['1', 'usage: PrintBalance <client> or all (alice, bob, S1, or all)'],
@@ -145,3 +145,35 @@ test('clientN and serverN mean SN unless such a name is configured', () => {
   expect(understood('PrintBalance client1', names)).toBe('PrintBalance client1');
   expect(refusal('CrashServer client1', names)).toContain('unknown server "client1"');
 });
+
+test.each([
+  ['6. CrashServer S2', 'CrashServer S2'],
+  ['5 nextiteration', 'NextIteration'],
+  [': CrashServer S2', 'CrashServer S2'],
+  [':all', 'all'],
+])('%s, as the menu or a hint prints it, is %s', (line, meant) => {
+  expect(understood(line)).toBe(meant);
+});
+
+test('an account that has the name of the command is still its argument', () => {
+  const names = { ledger: { servers: ['S1'], accounts: ['PrintBalance'] }, registers: undefined };
+  expect(understood('1 PrintBalance', names)).toBe('PrintBalance PrintBalance');
+});
+
+test.each([
+  ['CrashSever S1', 'CrashServer'],
+  ['pirntlog S1', 'PrintLog'],
+  ['Crash S1', 'CrashServer'],
+  ['hlep', 'help'],
+  ['PrintBalance alcie', 'alice'],
+  ['PrintLog al', 'all'],
+])('the slip in %s gets "did you mean %s?"', (line, meant) => {
+  expect(refusal(line)).toContain(`(did you mean ${meant}?)`);
+});
+
+test.each(['Print S1', 'xyzzy', 'CrashServer S11', 'x'.repeat(100_000)])(
+  'what is near no one name gets no guess (%#)',
+  (line) => {
+    expect(refusal(line)).not.toContain('did you mean');
+  },
+);

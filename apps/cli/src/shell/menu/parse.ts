@@ -2,6 +2,7 @@ import { SynodError } from '@synod/kernel';
 import { shownName } from '@synod/lab/internal/text';
 import { usage, type Argument, type Command, type CommandOptions } from './command.js';
 import { commands } from './commands.js';
+import { meantBy } from './did-you-mean.js';
 import { choicesFor, find, runs, type ArgumentKind, type KnownNames, type System } from './known-names.js';
 import { wordsOf } from './words.js';
 
@@ -20,17 +21,41 @@ export type ParsedLine =
 
 /** Parses a menu line. Throws `SynodError` `invalid_argument` with a message that lists the valid choices. */
 export function parseLine(line: string, names: KnownNames): ParsedLine {
-  const words = wordsOf(line);
-  const json = words.some(isJsonFlag);
-  const [first, ...rest] = words.filter((word) => !isJsonFlag(word));
+  const json = wordsOf(line).some(isJsonFlag);
+  const [first, ...rest] = commandWordsOf(line);
   if (first === undefined) return { kind: 'nothing' };
-  const word = first.replace(/\.$/, '').toLowerCase();
+  const word = folded(first);
   if (word === 'help' || word === '?') return alone('help', rest);
   if (word === 'quit' || word === 'exit' || word === 'q') return alone('quit', rest);
-  const command = commands.find(({ number, name }) => String(number) === word || name.toLowerCase() === word);
+  const command = commandIn(line);
   if (!command) throw unknownCommand(first, names);
   if (!runs(command.of, names)) throw absent(command.name, command.of!, names);
-  return { kind: 'command', command, values: valuesOf(command, rest, names), options: { json } };
+  const given = word === String(command.number) ? withoutName(command, rest, names) : rest;
+  return { kind: 'command', command, values: valuesOf(command, given, names), options: { json } };
+}
+
+/** The command that a line names, whatever its arguments. */
+export function commandIn(line: string): Command | undefined {
+  const word = folded(commandWordsOf(line)[0] ?? '');
+  return commands.find(({ number, name }) => String(number) === word || name.toLowerCase() === word);
+}
+
+/** The words of a line, without `--json` and the colon that opens the command line of the terminal UI. */
+function commandWordsOf(line: string): string[] {
+  return wordsOf(line.replace(/^\s*:/, '')).filter((word) => !isJsonFlag(word));
+}
+
+function folded(word: string): string {
+  return word.replace(/\.$/, '').toLowerCase();
+}
+
+/** The menu prints the name after the number, so both may be typed. An account or a server may have that name too. */
+function withoutName(command: Command, words: readonly string[], names: KnownNames): readonly string[] {
+  const [first, ...rest] = words;
+  if (first?.toLowerCase() !== command.name.toLowerCase()) return words;
+  const [expected] = command.arguments;
+  const isArgument = rest.length === 0 && expected !== undefined && find(first, expected.kind, names) !== undefined;
+  return isArgument ? words : rest;
 }
 
 function alone(kind: 'help' | 'quit', words: readonly string[]): ParsedLine {
@@ -83,7 +108,8 @@ function valueOf(argument: Argument, word: string, names: KnownNames): string {
     const wrong = isOpen
       ? `unclosed quote before ${quote(word.slice(1))}`
       : `unknown ${noun(kind, names)} ${quote(word)}`;
-    throw invalid(`${wrong}: ${choiceText(argument, names)}`);
+    const meant = isOpen ? undefined : meantBy(word, [...choicesFor(kind, names), ...(all ? ['all'] : [])]);
+    throw invalid(`${wrong}${suggestion(meant)}: ${choiceText(argument, names)}`);
   }
   const isAccountAlone = kind === 'server or account' && !names.ledger?.servers.includes(found);
   return isAccountAlone ? `account:${found}` : found;
@@ -109,7 +135,13 @@ function unknownCommand(word: string, names: KnownNames): SynodError {
   const usable = commands.filter((command) => runs(command.of, names));
   const numbers = names.ledger ? 'a number from 1 to 7' : 'a menu number';
   const choices = [...usable.map(({ name }) => name), 'help', 'quit'];
-  return invalid(`unknown command ${quote(word)}: ${numbers}, ${choices.join(', ')}`);
+  return invalid(
+    `unknown command ${quote(word)}${suggestion(meantBy(word, choices))}: ${numbers}, ${choices.join(', ')}`,
+  );
+}
+
+function suggestion(meant: string | undefined): string {
+  return meant === undefined ? '' : ` (did you mean ${shownName(meant)}?)`;
 }
 
 /** Lists names as they must be typed, and truncates a long list. */

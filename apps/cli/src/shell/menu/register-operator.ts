@@ -2,9 +2,10 @@ import type { TokenHandle } from '@synod/client';
 import type { NodeId } from '@synod/kernel';
 import type { Domain } from '@synod/tokens/vocabulary';
 import type { RegisterCluster } from '@synod/lab';
+import { naming } from '@synod/lab/internal/cluster';
 import { shownName } from '@synod/lab/internal/text';
 import { tokenAnswer } from '../../commands/answers/token-answers.js';
-import type { RegisterReport } from '@synod/transport/client';
+import type { RegisterReport, TokenRead } from '@synod/transport/client';
 import { RegisterView } from '../../cluster/register-view.js';
 import { askServers } from './ask-servers.js';
 import type { Facts, PerformanceFacts } from './facts.js';
@@ -14,7 +15,7 @@ import { said, startedElsewhere } from './said.js';
 import type { Processes, ServerCommands } from './server-commands.js';
 import { tokenFacts } from './token-facts.js';
 
-/** How long links may take to come up, or to end. */
+/** How long a read may take, and how long links may take to come up or to end. */
 const timeoutMs = 10_000;
 
 export interface RegisterOperatorOptions {
@@ -63,14 +64,25 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
   /** Lists every token with the local state of each replica. */
   async tokens(): Promise<Facts> {
     const { tokens } = this.#cluster.layout;
-    const { answers, silent } = await askServers(this.servers, (server) => this.#view.look(server));
+    const { answers, silent } = await askServers(
+      this.nodes.map(({ id }) => id),
+      (server) => this.#view.look(server),
+    );
     const looks = new Map(answers.map((look) => [look.server, look]));
     const state = (server: NodeId) => this.#view.state(server);
     return { kind: 'tokens', tokens: tokens.map((token) => tokenFacts(token, looks, state)), silent };
   }
 
-  async read(id: string): Promise<Facts> {
-    const { token, tag } = await this.#cluster.client.token(id).read();
+  /** Learns of the layout that `synod cluster apply` may have put in force. */
+  learnLayout(): Promise<void> {
+    return this.#cluster.learnLayout();
+  }
+
+  /** Without a `reader`, the client chooses one, and tries others if it fails. */
+  async read(id: string, reader: NodeId | undefined): Promise<Facts> {
+    const { token, tag } = await (reader === undefined
+      ? this.#cluster.client.token(id).read()
+      : this.#readAt(id, reader));
     return { kind: 'token', ...tokenAnswer(token, tag) };
   }
 
@@ -110,14 +122,14 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
   }
 
   async crash(server: NodeId): Promise<Facts> {
-    if (!this.#processes) throw startedElsewhere(server, 'kill');
+    if (!this.#processes || !this.forecast.isOwn(server)) throw startedElsewhere(server, 'kill');
     this.forecast.requireRunning(server);
     await this.#processes.crash(server);
     return said(`${server} was killed (SIGKILL). Tokens still shows its data; RestartServer ${server} restarts it.`);
   }
 
   async restart(server: NodeId): Promise<Facts> {
-    if (!this.#processes) throw startedElsewhere(server, 'start');
+    if (!this.#processes || !this.forecast.isOwn(server)) throw startedElsewhere(server, 'start');
     await this.#processes.restart(server);
     const how = !this.#cluster.isLinked(server) ? `, without links until Connect ${server}` : ' and is ready';
     return said(`${server} restarted from its data${how}.`);
@@ -146,6 +158,11 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
     const stands = ({ peers }: RegisterReport) => peers.every(({ node, linked }) => linked === others.includes(node));
     await board.until([server], stands, 'connect', timeoutMs);
     return board.get(server)!.peers.flatMap(({ node, linked }) => (linked ? [node] : []));
+  }
+
+  #readAt(id: string, reader: NodeId): Promise<TokenRead> {
+    this.forecast.requireReader(id, reader);
+    return naming(reader, this.#cluster.connection(reader).tokens.read(id, { timeoutMs }));
   }
 
   /** Returns the handle for changing a token. Throws if its writer is not running. */

@@ -22,8 +22,11 @@ export class RegisterPreview implements ServerPreview {
     return `shows ${count(tokens.length, 'token')} and the local state of each replica`;
   }
 
-  read(id: string): string {
-    return `reads token ${shownName(id)} from a majority of ${this.#token(id).replicas.join(', ')}`;
+  read(id: string, reader: NodeId | undefined): string {
+    const { replicas } = this.#token(id);
+    if (reader === undefined) return `reads token ${shownName(id)} from a majority of ${replicas.join(', ')}`;
+    this.requireReader(id, reader);
+    return `${reader} reads token ${shownName(id)} from a majority of its ${count(replicas.length, 'replica')}`;
   }
 
   write(id: string, name: string, { low, mid, high }: Domain): string {
@@ -53,13 +56,13 @@ export class RegisterPreview implements ServerPreview {
   }
 
   crash(server: NodeId): string {
-    if (!this.#hasProcesses) throw startedElsewhere(server, 'kill');
+    if (!this.isOwn(server)) throw startedElsewhere(server, 'kill');
     this.requireRunning(server);
     return `kills the process of ${server} (SIGKILL)`;
   }
 
   restart(server: NodeId): string {
-    if (!this.#hasProcesses) throw startedElsewhere(server, 'start');
+    if (!this.isOwn(server)) throw startedElsewhere(server, 'start');
     if (this.#cluster.isRunning(server)) throw new SynodError('invalid_argument', `${server} is already running`);
     return `restarts ${server} from its data${this.#cluster.isLinked(server) ? '' : ', without links'}`;
   }
@@ -76,10 +79,23 @@ export class RegisterPreview implements ServerPreview {
     return `enables all links of ${server}`;
   }
 
+  /** Whether the server's process was started here. That of a node which a later layout has added was not. */
+  isOwn(server: NodeId): boolean {
+    return this.#hasProcesses && !this.#cluster.hasJoined(server);
+  }
+
   /** Throws `SynodError` `unavailable`. */
   requireRunning(server: NodeId): void {
     if (this.#cluster.isRunning(server)) return;
-    throw this.#hasProcesses ? hasCrashed(server) : doesNotAnswer(server);
+    throw this.isOwn(server) ? hasCrashed(server) : doesNotAnswer(server);
+  }
+
+  /** Throws `SynodError` if the server is no replica of the token, or is not running. */
+  requireReader(id: string, server: NodeId): void {
+    const { replicas } = this.#token(id);
+    if (!replicas.includes(server))
+      throw new SynodError('unauthorised', `${server} may not read token ${shownName(id)}: ask ${replicas.join(', ')}`);
+    this.requireRunning(server);
   }
 
   /** Throws `SynodError` if the server is not running, or is known to refuse faults. */
@@ -95,7 +111,7 @@ export class RegisterPreview implements ServerPreview {
   writerOf(id: string): NodeId {
     const { writer } = this.#token(id);
     if (this.#cluster.isRunning(writer)) return writer;
-    const why = this.#hasProcesses ? hasCrashed(writer) : doesNotAnswer(writer);
+    const why = this.isOwn(writer) ? hasCrashed(writer) : doesNotAnswer(writer);
     throw new SynodError('unavailable', `only ${writer} can change token ${shownName(id)}: ${why.message}`);
   }
 

@@ -3,9 +3,10 @@ import { showBallot } from '@synod/paxos';
 import { table, shownName } from '@synod/lab/internal/text';
 import { renderCreated, renderDropped, renderToken } from '../../commands/answers/token-answers.js';
 import type { TransferRow } from '../play/played-transfer.js';
-import type { BlockFacts, Facts, LogFacts, PerformanceFacts, SetFacts } from './facts.js';
+import type { BlockFacts, Facts, LogFacts, PerformanceFacts, SetFacts, TransferFacts } from './facts.js';
 import { mark } from './mark.js';
 import { renderTokens } from './render-tokens.js';
+import { lineOf } from './words.js';
 import { count } from './count.js';
 
 /** Renders a result as lines of text. `shortId` maps ids on the wire to ids in the file. */
@@ -57,6 +58,8 @@ function renderFacts(facts: Exclude<Facts, { kind: 'all' }>, shownId: (id: strin
     }
     case 'set':
       return renderSet(facts);
+    case 'transfer':
+      return renderTransfer(facts);
     case 'tokens':
       return renderTokens(facts.tokens);
     case 'token':
@@ -116,6 +119,18 @@ function renderPerformance(
   lines.push(`  ${count(decided, what)}${decided > 0 ? `: ${figures}` : ''}`);
   for (const { id, status, ms: took } of recent) lines.push(`    ${shownId(id)}  ${status}  ${ms(took)} ms`);
   return lines;
+}
+
+function renderTransfer(transfer: TransferFacts): string[] {
+  const { id, from, to, status, committed, reason } = transfer;
+  const name = `${showTransfer(transfer)}  [${shownName(id)}]`;
+  if (status === 'rejected') return [`${name} is withdrawn, and will never be paid.`];
+  if (status === 'pending') {
+    const command = lineOf(['Withdraw', from, id]);
+    return [`${name} pending: ${reason}`, `  It is paid when ${from} has the money; ${command} takes it back.`];
+  }
+  const credit = committed ? `A block holds it, so ${to} is credited.` : `${to} is credited when a block holds it.`;
+  return [`${name} ${status}`, `  ${credit}`];
 }
 
 function renderSet({ result, transfers, crashed }: SetFacts): string[] {

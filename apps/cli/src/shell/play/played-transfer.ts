@@ -44,9 +44,9 @@ export interface PlayObserver {
   setBegan?(set: BegunSet): void;
   /** Called in the order of the responses, which may differ from that of the file. */
   decided?(played: PlayedTransfer, done: number, total: number): void;
-  /** A pending transfer, of this set or an earlier one, was executed. */
+  /** A pending transfer, of this set or an earlier one, was executed or withdrawn. That may be after the set's end. */
   leftQueue?(played: PlayedTransfer, isOfThisSet: boolean): void;
-  /** The last event of a set. `stopped` is the error that ended it early, in which case it is played again next. */
+  /** The end of a set. `stopped` is the error that ended it early, in which case it is played again next. */
   setEnded?(stopped?: Error): void;
 }
 

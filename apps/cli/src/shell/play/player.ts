@@ -98,6 +98,23 @@ export class Player {
     }
   }
 
+  /** Between two sets: finds out which pending transfers have been paid or withdrawn since the last one. */
+  async reviewPending(): Promise<void> {
+    if (this.#waiting.size === 0) return;
+    const stillPending = new Set(await this.#pendingIds());
+    const ofLastSet = new Set(this.#file.sets[this.#next - 1]?.transfers.map(({ id }) => id));
+    for (const played of this.pending) {
+      const { id, from } = played.transfer;
+      if (stillPending.has(id)) continue;
+      const found = await this.#cluster.ledger.lookup(from, this.#prefix + id);
+      const isWithdrawn = found?.status === 'rejected';
+      this.#waiting.delete(id);
+      played.fate = isWithdrawn ? 'rejected' : 'consensus';
+      played.reason = isWithdrawn ? found.reason : '';
+      this.#options.observer.leftQueue?.(played, ofLastSet.has(id));
+    }
+  }
+
   #stopped({ set }: TransactionSet, error: SynodError): SynodError {
     let why = error.message.replaceAll(this.#prefix, '');
     for (const { id, address } of this.#cluster.addresses) why = why.replaceAll(address, id);

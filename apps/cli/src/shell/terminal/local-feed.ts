@@ -31,6 +31,8 @@ export class LocalFeed implements Feed, PlayObserver {
   readonly #rows = new Map<string, TransferRow>();
   readonly #late: TransferRow[] = [];
   #isOutdated = false;
+  /** Set once the current set has ended: why it ended early, or empty. */
+  #ending: string | undefined;
 
   constructor(options: LocalFeedOptions) {
     this.#options = options;
@@ -56,6 +58,7 @@ export class LocalFeed implements Feed, PlayObserver {
     this.#rows.clear();
     this.#late.length = 0;
     this.#isOutdated = false;
+    this.#ending = undefined;
     this.#sendPlan(set.number);
     this.#sendSet(set);
   }
@@ -69,6 +72,7 @@ export class LocalFeed implements Feed, PlayObserver {
     if (isOfThisSet) {
       this.#rows.set(row.id, row);
       this.#isOutdated = true;
+      if (this.#ending !== undefined) this.#sendEnd(this.#ending);
     } else {
       this.#late.push(row);
       this.#send({ type: 'late', row });
@@ -76,14 +80,19 @@ export class LocalFeed implements Feed, PlayObserver {
   }
 
   setEnded(stopped?: Error): void {
+    this.#ending = stopped?.message ?? '';
+    this.#sendEnd(this.#ending);
+    if (this.#set && stopped) this.#sendPlan(this.#set.number - 1);
+  }
+
+  #sendEnd(stopped: string): void {
     // A row that was sent cannot be corrected, so send the whole set again in its final state.
     if (this.#set && this.#isOutdated) {
       this.#sendSet(this.#set);
       for (const row of this.#rows.values()) this.#sendRow(row);
       for (const row of this.#late) this.#send({ type: 'late', row });
     }
-    this.#send({ type: 'set-ended', stopped: stopped?.message ?? '' });
-    if (this.#set && stopped) this.#sendPlan(this.#set.number - 1);
+    this.#send({ type: 'set-ended', stopped });
   }
 
   #sendPlan(begun: number): void {

@@ -5,6 +5,7 @@ import { notifyLauncher } from '../launch/launched.js';
 import type { Interpreter } from '../menu/interpreter.js';
 import type { Screen } from '../screen.js';
 import { historyPath } from './history-path.js';
+import { withLearning } from './with-learning.js';
 import { TerminalCommands } from './terminal-commands.js';
 
 /**
@@ -37,7 +38,7 @@ export async function showTerminal(shown: ShownTerminal): Promise<void> {
   notifyLauncher({ hasScreen: true });
   try {
     await runTui({
-      feed: mergeFeeds(...feeds, local),
+      feed: withLearning(mergeFeeds(...feeds, local), interpreter),
       commands: new TerminalCommands(interpreter, screen),
       historyFile: historyPath(process.env, homedir()),
       signal: leave.signal,

@@ -42,7 +42,7 @@ describe('the rows', () => {
       NextIteration: ['', ''],
       'CrashServer <server>': ['S1 S2 S3 R1 R2', ''],
       'BalanceMap <server>': ['S1 S2 S3 all', ''],
-      'ReadToken <id>': ['101', ''],
+      'ReadToken <id> [server]': ['101', 'R1 R2'],
       'WriteToken <id> <name> <low> <mid> <high>': ['101', ''],
       'Silence <server> [token]': ['R1 R2', '101'],
     });
