@@ -48,7 +48,7 @@ test('a withdrawn transfer of the file is not reported as paid', async () => {
   expect(await synod.ask('5')).not.toContain('1-1');
 });
 
-test('an open terminal UI follows a layout that adds a node and a token (large)', async () => {
+test('an open terminal UI follows a layout that adds a node and a token, and a silence marks only its token', async () => {
   const [a, b, c] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`) as [string, string, string];
   const first = { token: 101, writer: a, readers: [b] };
   await bench.write('before.yaml', JSON.stringify([first]));

@@ -3,7 +3,7 @@ import { fit, lineWidth } from '../layout/width.js';
 import type { Commands } from '../commands.js';
 import type { Binding } from '../input/action.js';
 import { complete } from '../input/completion.js';
-import { bindings, showKey } from '../input/keymap.js';
+import { bindingFor, bindings, showKey } from '../input/keymap.js';
 import type { Model } from '../model/model.js';
 import { placesOf } from '../ui/places.js';
 import type { Ui } from '../ui/ui.js';
@@ -12,9 +12,12 @@ import type { Ui } from '../ui/ui.js';
 export function footer(ui: Ui, model: Model, commands: Commands): Line {
   const { columns } = ui.size;
   if (ui.mode === 'command line' && ui.editor.text.trim() !== '') return fit(preview(ui, commands), columns);
-  const hints = placesOf(ui, model).flatMap((place) =>
-    bindings.flatMap((binding) => (binding.places.includes(place) ? hintsOf(binding) : [])),
-  );
+  const places = placesOf(ui, model);
+  const hints = places
+    .flatMap((place) => bindings.filter((binding) => binding.places.includes(place)))
+    // An earlier place may give the key another meaning.
+    .filter((binding) => bindingFor(binding.keys[0]!, places) === binding)
+    .flatMap(hintsOf);
   // The hints for help and quit are always shown.
   const last = hints.filter(({ action }) => action.type === 'help' || action.type === 'quit');
   let room = columns - last.reduce((sum, { line }) => sum + lineWidth(line), 0);

@@ -11,6 +11,8 @@ export interface EachServerOptions {
 }
 
 interface Asked {
+  /** With its latest reports. */
+  server: Answering;
   version: string | undefined;
   readonly refresh: Refresh;
   readonly lost: AbortController;
@@ -29,6 +31,7 @@ export class EachServer implements Fetching {
     const version = this.#options.versionOf(server);
     if (version === undefined) return;
     const asked = this.#asked.get(server.id) ?? this.#add(server);
+    asked.server = server;
     if (asked.version === version) return;
     asked.version = version;
     asked.refresh.changed();
@@ -49,14 +52,14 @@ export class EachServer implements Fetching {
     const lost = new AbortController();
     const refresh = new Refresh(async () => {
       try {
-        await this.#options.fetch(server, lost.signal);
+        await this.#options.fetch(asked.server, lost.signal);
       } catch (error) {
         if (!(error instanceof SynodError)) throw error;
         // Retry at the next report.
         asked.version = undefined;
       }
     });
-    const asked: Asked = { version: undefined, refresh, lost };
+    const asked: Asked = { server, version: undefined, refresh, lost };
     this.#asked.set(server.id, asked);
     return asked;
   }

@@ -33,6 +33,7 @@ export const viewKeys: readonly Binding[] = [
     hint: 'open',
     description: 'show what the selected arrows carried, and what came of it',
   },
+  { keys: ['enter'], places: ['message'], action: { type: 'command', text: '' }, description: 'open the command line' },
   {
     keys: ['left'],
     places: ['message'],

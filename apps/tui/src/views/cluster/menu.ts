@@ -2,12 +2,15 @@ import { join, span, type Line } from '../../layout/line.js';
 import { flow } from '../../layout/stack.js';
 import type { CommandRow } from '../../commands.js';
 
-/** The commands without a number that the menu lists too. */
-const listedNames = new Set(['Transfer', 'Withdraw']);
+/** The commands without a number that the menu lists too. Those for tokens have room only without a ledger. */
+const moneyNames = ['Transfer', 'Withdraw'];
+const tokenNames = ['Tokens', 'ReadToken', 'WriteToken'];
 
-/** The numbered commands and those that move money, in as few lines as possible. */
+/** The main commands, in as few lines as possible. */
 export function menuLines(commands: readonly CommandRow[], columns: number): Line[] {
-  const listed = commands.filter(({ number, name }) => number !== undefined || listedNames.has(name));
+  const hasLedger = commands.some(({ name }) => moneyNames.includes(name));
+  const listedNames = hasLedger ? moneyNames : tokenNames;
+  const listed = commands.filter(({ number, name }) => number !== undefined || listedNames.includes(name));
   return flow(listed.map(itemOf), columns);
 }
 

@@ -63,7 +63,7 @@ export const timelineView: View = {
 
   open(model, state) {
     const rows = rowsOf(model, state);
-    if (rows.length === 0 || state.isOpen) return undefined;
+    if (rows.length === 0) return undefined;
     return { ...select(rows, state, selectedIndex(rows, state)), isOpen: true, left: 0 };
   },
 
