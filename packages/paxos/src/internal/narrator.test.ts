@@ -62,7 +62,7 @@ beforeEach(() => {
     const disk: Server['disk'] = new Map();
     const definition = replicatedLog({ self, members, genesis, codec: textCodec, random: seededRandom(i + 1) });
     const machine = definition.recover({ get: (key) => disk.get(key) }, now).build();
-    servers.set(self, { machine, disk, narrator: new PaxosNarrator(self, members, String) });
+    servers.set(self, { machine, disk, narrator: new PaxosNarrator<string>(self, members, String) });
   }
   for (const self of members)
     for (const peer of members) if (peer !== self) step(self, { kind: 'link', peer, up: true });

@@ -50,6 +50,13 @@ describe('an opened row', () => {
     expect(show(round, earlier)).toMatch(/S2 → S1.*\n {2}log of S2\n {2}S1 waited.\n.*S3 → S1.*\n {2}log of S3\n/);
   });
 
+  test('tells replies in the order of their arrival', () => {
+    const [sent, received] = both(0, { type: 'promise', from: 'S2', to: 'S1', reaction: 'Second.' });
+    const quick = both(1, { type: 'promise', from: 'S3', to: 'S1', reaction: 'First.' });
+    const model = traced(freshBank(), sent!, ...quick, { ...received!, timeUs: received!.timeUs + 9_000 });
+    expect(show(model, opened(model))).toMatch(/First[^]*Second/);
+  });
+
   test('stays while new messages arrive', () => {
     const state = opened(round);
     expect(show(traced(round, ...both(9, { type: 'commit' })), state)).toBe(show(round, state));

@@ -9,7 +9,7 @@ import { arrowsIn, type TimelineRow } from './timeline-rows.js';
 /** What the messages of a row carried, and what each receiver did. Contents that are the same for all come once. */
 export function rowDetail(row: TimelineRow, nowUs: number, columns: number): Line[] {
   if (row.kind === 'state') return [line(`${row.server} was seen to be ${row.state} at ${clock(row.timeUs / 1000)}.`)];
-  const arrows = arrowsIn(row);
+  const arrows = inOrderOfHandling(arrowsIn(row));
   const [first] = arrows;
   if (!first) return [];
   const isShared = arrows.every(({ contents }) => contents?.join('\n') === first.contents?.join('\n'));
@@ -21,6 +21,13 @@ export function rowDetail(row: TimelineRow, nowUs: number, columns: number): Lin
     lines.push(...paragraph(sentenceOf(arrow, nowUs), 2, columns));
   }
   return lines;
+}
+
+/** Replies are counted as they arrive, so they are told in that order. */
+function inOrderOfHandling(arrows: readonly Arrow[]): readonly Arrow[] {
+  if (!arrows.some(({ type }) => messageType(type).isReply)) return arrows;
+  const arrivalOf = ({ receivedUs }: Arrow): number => receivedUs ?? Number.MAX_SAFE_INTEGER;
+  return arrows.toSorted((a, b) => arrivalOf(a) - arrivalOf(b));
 }
 
 function title({ type, from, to, sentUs, receivedUs }: Arrow): Line {
