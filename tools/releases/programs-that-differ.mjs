@@ -1,3 +1,34 @@
+/** Shared by the releases from df7de959 on. */
+const refusedWhileBusy = [
+  {
+    file: 'apps/cli/src/shell/menu/interpreter.test.ts',
+    reason: 'Reworded: a command that is refused while another runs says so in the past tense.',
+    tests: [
+      'what changes links is done one at a time; the process of a server can be killed meanwhile',
+      'a set is played once at a time, and after a failure it is the next one again',
+    ],
+  },
+  {
+    file: 'apps/cli/src/shell/menu/file-commands.test.ts',
+    reason: 'Reworded: a command that is refused while another runs says so in the past tense.',
+    tests: ['the next set can begin when the commands behind the last one are done, not before'],
+  },
+];
+
+/** Shared by the releases from a0db18cf on. For the earlier ones, these tests already differ by other commands. */
+const moneyCommands = [
+  {
+    file: 'apps/cli/src/shell/menu/interpreter.test.ts',
+    reason: 'Added: the menu commands `Transfer` and `Withdraw`.',
+    tests: ['what a line would do now is said of every command'],
+  },
+  {
+    file: 'apps/cli/src/shell/menu/parse.test.ts',
+    reason: 'Added: the menu commands `Transfer` and `Withdraw`.',
+    tests: ['what can not be understood is answered with what would have been right Print S1'],
+  },
+];
+
 /**
  * The tests of each release that fail against today's packages for a reviewed reason: a corrected result, a reworded
  * message, or an addition to something that the test compares exactly. Anything else is a break, and must be mended.
@@ -337,6 +368,7 @@ export const differences = {
     },
   ],
   df7de959: [
+    ...refusedWhileBusy,
     {
       file: 'packages/replica/src/replica.test.ts',
       reason: 'Added: a command may have 1.5 MiB, as in etcd, so this one is not refused for its size.',
@@ -398,6 +430,8 @@ export const differences = {
     },
   ],
   a0db18cf: [
+    ...refusedWhileBusy,
+    ...moneyCommands,
     {
       file: 'apps/kv-server/e2e/client.test.ts',
       reason:
@@ -411,6 +445,8 @@ export const differences = {
     },
   ],
   '5a8709b2': [
+    ...refusedWhileBusy,
+    ...moneyCommands,
     {
       file: 'packages/ledger/src/file/transaction-file.test.ts',
       reason: 'Corrected: a new account keeps the spelling of its name, as in 0.3.0.',
