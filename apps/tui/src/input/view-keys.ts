@@ -5,6 +5,14 @@ const tails: readonly Place[] = ['blocks', 'log', 'events', 'timeline'];
 
 /** Keys of single views, and of the result and help panels. */
 export const viewKeys: readonly Binding[] = [
+  // As everywhere, but first in the footer, because the next keys act on the selected row.
+  {
+    keys: ['up'],
+    places: ['cluster', 'timeline'],
+    action: { type: 'move', motion: -1 },
+    hint: 'move',
+    description: 'select the row above',
+  },
   {
     keys: ['x'],
     places: ['cluster'],
