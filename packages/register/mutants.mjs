@@ -191,8 +191,8 @@ const directed = [
     name: 'a reply of another phase counted',
     rule: 'Replies count only if they carry the request id of the running phase',
     file: 'src/coordinator/coordinator.ts',
-    find: 'for (const { number } of items) {\n      const round = this.#rounds.get(number);',
-    replace: 'for (let i = 0; i < items.length; i++) {\n      const round = [...this.#rounds.values()].at(-1);',
+    find: 'this.#rounds.get(item.number);\n      if (round?.phase!.imposed)',
+    replace: '[...this.#rounds.values()].at(-1);\n      if (round?.phase!.imposed)',
     killedBy: { file: scenarios, test: '01-write' },
   },
   {
