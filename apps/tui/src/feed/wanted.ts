@@ -104,15 +104,16 @@ export class Wanted {
   #beginStatement({ account, home }: Extract<Want, { type: 'statement' }>): Fetching {
     const { client, shortId, send } = this.#around;
     return new EachServer({
-      // A link that returns may end a warning.
-      versionOf: ({ id, ledger }) =>
-        id === home && ledger ? `${ledger.status.height} ${ledger.status.connected.length}` : undefined,
+      // A link that returns may end a warning, and a payment in the local log may begin one.
+      versionOf: ({ id, ledger }) => {
+        if (id !== home || !ledger) return undefined;
+        const { height, connected, logLength } = ledger.status;
+        return `${height} ${connected.length} ${logLength}`;
+      },
       fetch: async (_server, signal) => {
         const movements: Movement[] = [];
-        let warning: string | undefined;
-        const onWarning = ({ message }: StatementWarning): void => {
-          warning = message;
-        };
+        const warnings: string[] = [];
+        const onWarning = ({ message }: StatementWarning): void => void warnings.push(message);
         try {
           for await (const movement of client.ledger.statement(account, { last: recentMovements, signal, onWarning })) {
             movements.push({ ...movement, id: shortId(movement.id) });
@@ -122,7 +123,7 @@ export class Wanted {
             send({ type: 'statement', account, movements: [], problem: error.message });
           throw error;
         }
-        send({ type: 'statement', account, movements, problem: '', warning });
+        send({ type: 'statement', account, movements, problem: '', warning: warnings.join('\n') || undefined });
       },
     });
   }

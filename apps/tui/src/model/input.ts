@@ -33,6 +33,7 @@ export type News =
       readonly movements: readonly Movement[];
       readonly problem: string;
       /** Why the movements may not be all. */
+      /** A line for each warning. */
       readonly warning?: string | undefined;
     }
   | { readonly type: 'log'; readonly log: LocalLog }

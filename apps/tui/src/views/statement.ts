@@ -29,7 +29,7 @@ export function drawStatement(model: Model, { account, home }: AccountBalance, s
     return [head(`from ${home}`), line(isUp ? '  Loading …' : `  Waiting for its home, ${home} …`, 'quiet')];
   }
   const total = movements.at(-1)?.number ?? 0;
-  const warnings = drawWarning(model);
+  const warnings = drawWarnings(model);
   if (total === 0) return [head(`from ${home}`), ...warnings, line('  No committed movements yet.', 'quiet')];
   const from = clamp(scrolled, 0, lastScroll(model, size));
   const shown = movements.toReversed().slice(from, from + size.rows - 2 - warnings.length);
@@ -40,11 +40,11 @@ export function drawStatement(model: Model, { account, home }: AccountBalance, s
 
 /** How far the statement can be scrolled. */
 export function lastScroll(model: Model, { rows }: Size): number {
-  return Math.max(0, (model.statement?.movements.length ?? 0) - (rows - 2 - drawWarning(model).length));
+  return Math.max(0, (model.statement?.movements.length ?? 0) - (rows - 2 - drawWarnings(model).length));
 }
 
-function drawWarning({ statement }: Model): Line[] {
-  return statement?.warning === undefined ? [] : [line(`  ${statement.warning}`, 'warn')];
+function drawWarnings({ statement }: Model): Line[] {
+  return (statement?.warning?.split('\n') ?? []).map((warning) => line(`  ${warning}`, 'warn'));
 }
 
 /** `2026-05-31 18:00:00` */

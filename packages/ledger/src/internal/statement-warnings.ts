@@ -92,5 +92,6 @@ function timeAhead({ firstPage, now }: Reading): Warning | undefined {
 }
 
 function show(time: number): string {
+  // oxlint-disable-next-line no-restricted-globals -- it reads no clock
   return new Date(time).toISOString();
 }
