@@ -256,6 +256,12 @@ describe('a command that is typed without a colon', () => {
     expect([saved, left]).toEqual([[], 0]);
   });
 
+  test.each(['get 5', 't 5', 'restart S2'])('keeps all of %j, although its first word consists of keys', (line) => {
+    const { view } = session.shown().ui;
+    press(line);
+    expect(session.shown().ui).toMatchObject({ view, editor: { text: line } });
+  });
+
   test('runs from the help, which lists it', () => {
     press('?CrashServer S5<enter>help<enter>');
     expect([commands.given, session.shown().ui.mode]).toEqual([['CrashServer S5'], 'help']);

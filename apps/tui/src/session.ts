@@ -159,8 +159,9 @@ export class Session implements Display {
   /** The UI after a key that spells a command; undefined for any other key. */
   #spell({ name, text }: KeyPress, isBound: boolean): Ui | undefined {
     if (/^\p{L}$/u.test(name)) return this.#spelling.take(text, this.#ui, isBound, this.commands.rows);
+    const word = text === ' ' ? this.#spelling.takeSpace(this.#ui, this.commands.rows) : undefined;
     this.#spelling.end();
-    return undefined;
+    return word;
   }
 
   /** Outside the command line, a pasted command is filled in and waits for Enter. Other text is ignored. */

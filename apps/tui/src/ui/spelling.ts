@@ -5,6 +5,8 @@ import type { Ui } from './ui.js';
 
 /** More than the longest name of a command. */
 const keptLetters = 40;
+/** Fewer letters may begin a command by chance. */
+const leastPrefix = 3;
 
 /** A letter, and the state of the UI before it was pressed. */
 interface Letter {
@@ -44,6 +46,19 @@ export class Spelling {
     const begun = this.#longest(this.#typed, (spelled) => words.some((word) => word.startsWith(spelled)));
     if (begun) return lineOf(begun);
     return isTyping ? undefined : beginLine(ui, text);
+  }
+
+  /**
+   * A space is no key, so the keys just before it were meant as a word. Otherwise `get 5` would leave `5`, which plays a
+   * set. Returns the UI with that word in the command line, or undefined if there is none.
+   */
+  takeSpace(ui: Ui, commands: readonly CommandRow[]): Ui | undefined {
+    const isTyping = ui.mode === 'command line' || ui.mode === 'filter';
+    if (isTyping || this.#letters.length === 0) return undefined;
+    const words = commandWords(commands);
+    const begun = this.#longest(leastPrefix, (spelled) => words.some((word) => word.startsWith(spelled)));
+    const letters = begun ?? this.#letters;
+    return beginLine(letters[0]!.before, `${textOf(letters)} `);
   }
 
   /** Keys alone open the command line only if they spell a whole name, as `all` does in the timeline. */

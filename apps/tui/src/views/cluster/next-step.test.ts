@@ -27,6 +27,12 @@ test('while a majority is left the others go on; without one it says what waits'
   );
 });
 
+test('servers without links make no majority, and none of them is blamed for the others', () => {
+  const cut = after(freshBank(), ...['S4', 'S5'].map((id) => report(id, { status: { connected: [] } })));
+  expect(step(cut)).toMatch(/^S4, S5 have no links\. : Connect <server>/);
+  expect(step(without(cut, 'S1'))).toMatch(/^S1 is down, no majority is left/);
+});
+
 test('who has no link is to be joined again, unless the set leaves it out', () => {
   const cutOff = (set: readonly string[]): Model => {
     const begins = { type: 'set-began', set: '1', live: set, total: 0 } as const;

@@ -44,8 +44,13 @@ function stepFor(model: Model, commands: readonly CommandRow[]): readonly (strin
   if (down.length > 0) {
     return [stopped === '' ? whatIsLeft(model, down) : `${stopped}. `, ...startAgain(down[0]!.id, commands)];
   }
-  const cut = servers.find((server) => stateOf(server) === 'disconnected' && !isLeftOut(server, set));
-  if (cut) return [`${cut.id} has no link. `, key(`: Connect ${cut.id}`), ' reconnects it'];
+  const cut = servers.filter((server) => stateOf(server) === 'disconnected' && !isLeftOut(server, set));
+  if (cut.length === 1) return [`${cut[0]!.id} has no link. `, key(`: Connect ${cut[0]!.id}`), ' reconnects it'];
+  // A server also loses its last link when only its peers were disconnected, and no report tells which it was.
+  if (cut.length > 1) {
+    const names = cut.map(({ id }) => id).join(', ');
+    return [`${names} have no links. `, key(': Connect <server>'), ' reconnects one that was disconnected'];
+  }
   const muted = servers.find((server) => silencesOf(server).some(({ active }) => active));
   if (muted) return [`${muted.id} has a silence. `, key(`: Unsilence ${muted.id}`), ' lifts it'];
   const iterate = commands.find(({ name }) => name === 'NextIteration');
@@ -73,19 +78,24 @@ function isLeftOut({ id, ledger }: ServerModel, set: Model['set']): boolean {
 /** Describes what still works without the servers that are down. */
 function whatIsLeft(model: Model, down: readonly ServerModel[]): string {
   const names = `${down.map(({ id }) => id).join(', ')} ${down.length === 1 ? 'is' : 'are'} down`;
-  const lacksMajority = (all: readonly ServerModel[]): boolean =>
-    all.filter((server) => !isDown(server)).length < quorumSize(all.length);
   const waits = [
     ...(servesLedger(model) && lacksMajority(ledgerServers(model)) ? ['transfers without funds wait'] : []),
-    ...registerWaits(model, lacksMajority),
+    ...registerWaits(model),
   ];
   return waits.length === 0
     ? `${names}; the others continue. `
     : `${names}, no majority is left: ${waits.join(', ')}. `;
 }
 
+/** A server without links counts only if it is a majority by itself. */
+function lacksMajority(all: readonly ServerModel[]): boolean {
+  const running = all.filter((server) => !isDown(server));
+  const linked = all.length === 1 ? running : running.filter((server) => stateOf(server) !== 'disconnected');
+  return linked.length < quorumSize(all.length);
+}
+
 /** Each token and register needs a majority of its own replicas. Without a layout, all nodes count as replicas. */
-function registerWaits(model: Model, lacksMajority: (all: readonly ServerModel[]) => boolean): string[] {
+function registerWaits(model: Model): string[] {
   if (!servesRegisters(model)) return [];
   const all = ['registers cannot be read or written'];
   const { layout, servers } = model;
