@@ -198,3 +198,32 @@ test('a statement lists the oldest 1,000 payments that no block holds, and sums 
   expect(uncommitted).toMatchObject({ amount: 2_002n, executedAfter: undefined });
   expect(uncommitted!.transfers.map(({ id }) => id)).toEqual(Array.from({ length: 1_000 }, (_, i) => `p${i + 2}`));
 });
+
+/** Commits a payment of S1 in a block with this time, if the home's clock is not behind it. */
+function commitAt(home: LoneHome, time: number): void {
+  home.link('S2');
+  home.transfer(`at ${time}`, '1 to S2', { durability: 'committed' });
+  home.promiseWith('S2', { time });
+  home.accept('S2');
+}
+
+function readFirstPage(home: LoneHome, until: number): StatementPage {
+  return readPage(home, { until, isLaterPage: false, waitMs: 0 });
+}
+
+test('a period is final only with a block at or after its end, whatever the clock says', () => {
+  const home = new LoneHome({ wallClock: () => 9_000 });
+  commitAt(home, 100);
+  expect([100, 101].map((until) => readFirstPage(home, until).final)).toEqual([true, false]);
+});
+
+test('a statement says which block came before the oldest payment that no block holds', () => {
+  const home = new LoneHome({ wallClock: () => 9_000 });
+  commitAt(home, 100);
+  home.transfer('early', '1 to S2', { durability: 'committed' });
+  home.promiseWith('S2', { time: 200 });
+  home.transfer('late', '1 to S2');
+  home.accept('S2');
+  const { chainTime, uncommitted } = readFirstPage(home, 150);
+  expect([chainTime, uncommitted]).toMatchObject([200, { transfers: [{ id: 'late' }], executedAfter: 100 }]);
+});

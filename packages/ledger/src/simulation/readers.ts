@@ -1,7 +1,7 @@
 import { invariant, type NodeId, type Random } from '@synod/kernel';
+import { warningsOf } from '@synod/kernel/internal/statement-warnings';
 import { clockToleranceMs } from '@synod/kernel/internal/time-of-day';
 import { drawIndex } from '@synod/simulator';
-import { warningsOf } from '../internal/statement-warnings.js';
 import type { LedgerBlock, LedgerCommand, LedgerResult, Movement, StatementPage } from '../protocol.js';
 import type { AccountId } from '../transfer.js';
 import type { SimulatedBank } from './simulated-bank.js';

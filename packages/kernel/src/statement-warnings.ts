@@ -1,7 +1,6 @@
-// Why a statement may not be what its reader takes it for. The client and the simulator share these rules.
-import { clockToleranceMs, showSpan } from '@synod/kernel/internal/time-of-day';
-import type { StatementPage } from '../protocol.js';
-import type { AccountId } from '../transfer.js';
+// Why a statement of the ledger may not be what its reader takes it for. The client and the simulator share these rules,
+// which are here because the client loads no code of the ledger.
+import { clockToleranceMs, showSpan } from './time-of-day.js';
 
 export interface Warning {
   readonly code:
@@ -13,12 +12,22 @@ export interface Warning {
   readonly message: string;
 }
 
+/** What the rules need of the ledger's `StatementPage`. */
+interface FirstPage {
+  readonly confirmed?: boolean | undefined;
+  readonly undated?: number | undefined;
+  readonly final?: boolean | undefined;
+  readonly chainTime?: number | undefined;
+  readonly serverTime?: number | undefined;
+  readonly uncommitted?: { readonly amount: bigint; readonly executedAfter?: number | undefined } | undefined;
+}
+
 /** A statement as its reader has it. */
 export interface Reading {
-  readonly account: AccountId;
+  readonly account: string;
   readonly since?: number | undefined;
   readonly until?: number | undefined;
-  readonly firstPage: Omit<StatementPage, 'type' | 'movements' | 'more'>;
+  readonly firstPage: FirstPage;
   /** The reader's time of day. */
   readonly now: number;
 }

@@ -6,7 +6,7 @@ const until = Date.parse('2026-06-01');
 const day = 86_400_000;
 const sound = { confirmed: true, final: false, chainTime: until - day, serverTime: now };
 const final = { ...sound, final: true, chainTime: until };
-const paid = (executedAfter?: number) => ({ uncommitted: { transfers: [], amount: 5n, executedAfter } });
+const paid = (executedAfter?: number) => ({ uncommitted: { amount: 5n, executedAfter } });
 
 test.each<[string, Partial<Reading>, string[]]>([
   ['a final statement', { firstPage: final }, []],
