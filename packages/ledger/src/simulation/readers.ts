@@ -4,7 +4,7 @@ import { clockToleranceMs } from '@synod/kernel/internal/time-of-day';
 import { drawIndex } from '@synod/simulator';
 import type { LedgerBlock, LedgerCommand, LedgerResult, Movement, StatementPage } from '../protocol.js';
 import type { AccountId } from '../transfer.js';
-import type { SimulatedBank } from './simulated-bank.js';
+import type { Payment, SimulatedBank } from './simulated-bank.js';
 
 /** Not a multiple of the index's page size. */
 const pageSize = 21;
@@ -100,7 +100,7 @@ export class Readers {
   #readStatement(home: NodeId, account: AccountId, period: Period): void {
     const committed = this.#bank.audit.chain.length;
     const chainTime = this.#bank.audit.chain.at(-1)?.time;
-    const payments = [...this.#bank.payments].filter(([, { entry }]) => entry.value.from === account);
+    const payments = [...this.#bank.payments.values()].filter(({ entry }) => entry.value.from === account);
     let held = 0;
     this.#invoke(home, { type: 'status' }, (result) => {
       if (result.type === 'status') held = result.status.height;
@@ -115,12 +115,7 @@ export class Readers {
       const warnings = warningsOf({ account, ...period, firstPage: result, now: this.#bank.clocks.now });
       const codes = warnings.map(({ code }) => code);
       this.#checkFinality({ account, period, page: result }, codes, warns ? undefined : chainTime);
-      this.#checkPayments(
-        result,
-        codes,
-        period,
-        payments.map(([key]) => key),
-      );
+      this.#checkPayments(result, codes, period, payments);
     });
   }
 
@@ -145,13 +140,14 @@ export class Readers {
     this.#count('time ahead');
   }
 
-  /** `keys`: those of the payments that were acknowledged before the call. */
-  #checkPayments(page: StatementPage, codes: readonly string[], period: Period, keys: readonly string[]): void {
+  /** `earlier`: the payments that were acknowledged before the call. A replacement of their home may have lost some since. */
+  #checkPayments(page: StatementPage, codes: readonly string[], period: Period, earlier: readonly Payment[]): void {
     const { audit, payments } = this.#bank;
     const { until = Infinity } = period;
-    for (const key of keys) {
-      const { entry, chainTime = -Infinity } = payments.get(key) ?? {};
-      if (!entry || entry.sequence <= audit.committedSequence(entry.owner)) continue;
+    const kept = new Set(payments.values());
+    for (const payment of earlier) {
+      const { entry, chainTime = -Infinity } = payment;
+      if (!kept.has(payment) || entry.sequence <= audit.committedSequence(entry.owner)) continue;
       const { id } = entry.value;
       const isListed = page.uncommitted?.transfers.some((transfer) => transfer.id === id);
       invariant(isListed, `a statement hides the payment ${id}, which is in no block`);

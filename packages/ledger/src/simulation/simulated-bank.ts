@@ -35,6 +35,12 @@ export const genesis = '0'.repeat(64);
 /** How long a server is down for its upgrade. */
 const upgradeMs = 20;
 
+/** @internal */
+export interface Payment {
+  readonly entry: LoggedTransfer;
+  readonly chainTime: number | undefined;
+}
+
 /** A simulated ledger with an audit. The first event that breaks an invariant ends the run. */
 export class SimulatedBank {
   readonly servers: readonly NodeId[];
@@ -43,7 +49,7 @@ export class SimulatedBank {
   readonly audit: LedgerAudit;
   readonly clocks: WallClocks;
   /** @internal The transfers that clients know to be executed, each with the time of the chain when they first learned that. */
-  readonly payments = new Map<string, { readonly entry: LoggedTransfer; readonly chainTime: number | undefined }>();
+  readonly payments = new Map<string, Payment>();
   readonly disturbances = new Disturbances();
   readonly causes = new FailureCauses(this);
   /** How often each node has started. */
