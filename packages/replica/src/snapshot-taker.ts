@@ -40,6 +40,11 @@ export class SnapshotTaker {
   readonly #machine: Machine;
   readonly #versions: Versions;
   readonly #owner: Owner;
+  /**
+   * A block is applied before its commit is written. A durable state whose `apply` skips may therefore include the block that
+   * was only accepted at the start, and a snapshot before that block would hold more than it says.
+   */
+  readonly #mayIncludeUpTo: number;
   #writer: SnapshotWriter | undefined;
   #requests: Request[] = [];
   /** The index at the last snapshot, and how many bytes of blocks have followed. */
@@ -51,6 +56,7 @@ export class SnapshotTaker {
     this.#machine = machine;
     this.#versions = versions;
     this.#owner = owner;
+    this.#mayIncludeUpTo = ports.context.log.accepted?.block.height ?? 0;
   }
 
   addBytes(bytes: number): void {
@@ -67,11 +73,12 @@ export class SnapshotTaker {
   }
 
   /** Also answers the requests that need no snapshot, or cannot get one. */
-  isDue({ index }: Head, isDisputed: boolean): boolean {
+  isDue({ height, index }: Head, isDisputed: boolean): boolean {
     if (this.#writer) return false;
     if (this.#requests.length > 0) this.#answerRequests();
     if (!this.#function) return false;
     if (this.#requests.length > 0) return true;
+    if (height < this.#mayIncludeUpTo) return false;
     if (isDisputed && this.#logBytes < disputedLogBytes) return false;
     const { snapshotEvery } = this.#machine;
     if (snapshotEvery !== undefined) return index - this.#index >= snapshotEvery;

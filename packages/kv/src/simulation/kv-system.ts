@@ -231,6 +231,9 @@ class Run implements RunningSystem<Operation> {
     const turn = Math.floor(this.simulation.seed / 8);
     const embedded = (): Client | undefined => this.#servers.get(intact[turn % intact.length]!)!.client;
     await this.#until('every member starts', () => embedded() !== undefined);
+    // With small messages, a learner that has joined late fetches one block in each round trip.
+    const hasCaughtUp = (id: NodeId): boolean => this.#servers.get(id)!.node.replica?.status().lag === 0;
+    await this.#until('every member catches up', () => intact.every(hasCaughtUp));
     await sleep(this.#clock, Math.max(0, workload.disturbances.calmAt - this.simulation.now));
     workload.isHealed = true;
     const callers = [this.#remote[turn % remoteClients]!, embedded()!];

@@ -278,6 +278,19 @@ describe('a copy of a right state', () => {
 });
 
 describe('a healthy server is not taken for diverged', () => {
+  test('nor takes a snapshot of a state that is ahead of its log', () => {
+    const c = new Counters(3);
+    const [, follower] = c.s.roles;
+    c.submit(follower, '1');
+    c.s.run(settleMs);
+    c.begin(follower, '2');
+    c.s.until(() => c.counters.get(follower)!.total === 3);
+    c.s.cut(follower, ...c.s.simulation.nodes.filter((node) => node !== follower));
+    c.start(follower, (counter, usual) => ({ ...skipUpTo(2, 3)(counter, usual), snapshotEvery: 1 }));
+    c.s.run(settleMs);
+    expect(c.s.status(follower)).toMatchObject({ index: 1, snapshot: undefined });
+  });
+
   test('nor refused by a replay in full, if a crash lost the record of a throw that `after` then skipped', () => {
     const c = new Counters(3);
     const [, follower] = c.s.roles;
