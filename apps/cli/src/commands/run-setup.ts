@@ -3,7 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { defaultCluster, freeAddresses, loadCluster, maxServers, type Cluster } from '@synod/cluster';
 import { SynodError } from '@synod/kernel';
 import { homesIn, refuseTaken, storedHomesIn } from '@synod/lab/internal/cluster';
-import { exampleFor, readText, readTransactions, type Transactions } from './transaction-source.js';
+import { exampleFor, readTransactions, type Transactions } from './transaction-source.js';
 
 /** The flags that describe the cluster which `synod up` and `synod run` start. */
 export interface RunOptions {
@@ -36,12 +36,10 @@ export async function setUp(given: string | undefined, options: RunOptions): Pro
   const hasRun = source !== undefined && remembered && existsSync(remembered);
   const accounts = hasRun ? await storedHomesIn(cluster, dirname(remembered)) : homesIn(cluster);
   const names = { servers: cluster.servers.map(({ id }) => id), accounts };
-  const explain = async (error: unknown): Promise<never> => {
-    const mayChooseServers = options.config === undefined && error instanceof SynodError;
-    throw mayChooseServers ? withServersAdvice(error, await readText(source!), cluster, Boolean(hasRun)) : error;
-  };
-  const transactions =
-    source === undefined ? await exampleFor(names) : await readTransactions(source, names).catch(explain);
+  const mayChooseServers = options.config === undefined;
+  const explain = (error: SynodError, text: string): SynodError =>
+    mayChooseServers ? withServersAdvice(error, text, cluster, Boolean(hasRun)) : error;
+  const transactions = source === undefined ? await exampleFor(names) : await readTransactions(source, names, explain);
   return { cluster, transactions, data: options.data && resolve(options.data) };
 }
 

@@ -40,9 +40,18 @@ export function readSets(source: string, text: string, names: TransactionFileOpt
   }
 }
 
-/** Rejects with `SynodError` `invalid_argument`. */
-export async function readTransactions(source: string, names: TransactionFileOptions): Promise<Transactions> {
-  return { source, file: readSets(source, await readText(source), names) };
+/** Rejects with `SynodError` `invalid_argument`. `explain` may add advice to the refusal of the file's text. */
+export async function readTransactions(
+  source: string,
+  names: TransactionFileOptions,
+  explain: (error: SynodError, text: string) => SynodError = (error) => error,
+): Promise<Transactions> {
+  const text = await readText(source);
+  try {
+    return { source, file: readSets(source, text, names) };
+  } catch (error) {
+    throw error instanceof SynodError ? explain(error, text) : error;
+  }
 }
 
 /** What the reader assumed about the file, as lines to print. */
