@@ -39,7 +39,8 @@ test('three instances on empty volumes go from version 1 to 2 under load, and no
 
   list(addresses.slice(0, 3));
   const old = await Promise.all([0, 1, 2].map((i) => start(i, '1')));
-  const [fresh, reports] = [[], []];
+  const fresh = [];
+  const reports = [];
   for (const i of [0, 1, 2]) {
     list(addresses.slice(i, i + 4));
     fresh.push(await start(i + 3, '2'));

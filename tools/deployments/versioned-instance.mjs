@@ -25,15 +25,17 @@ const first = {
   version: 1,
   apply: applyFirst,
   snapshot: () => Buffer.from(String(counts.add)),
-  restore: async (/** @type {AsyncIterable<Uint8Array>} */ data) =>
-    void (counts = { add: Number(await json(data)), bonus: 0 }),
+  restore: async (/** @type {AsyncIterable<Uint8Array>} */ data) => {
+    counts = { add: Number(await json(data)), bonus: 0 };
+  },
 };
 const second = {
   version: 2,
   apply: applySecond,
   snapshot: () => Buffer.from(JSON.stringify(counts)),
-  restore: async (/** @type {AsyncIterable<Uint8Array>} */ data) =>
-    void (counts = /** @type {typeof counts} */ (await json(data))),
+  restore: async (/** @type {AsyncIterable<Uint8Array>} */ data) => {
+    counts = /** @type {typeof counts} */ (await json(data));
+  },
   earlierVersions: [first],
 };
 const replica = await startReplica({

@@ -32,6 +32,7 @@ function trial(name) {
   return JSON.parse(stdout);
 }
 
+// The recipes need a newer Node than the project does, and micromamba installs it.
 (hasMicromamba ? describe : describe.skip)('the recipe (needs micromamba)', () => {
   test(
     'for SQLite halts on a locked database, goes on after a restart, and reports a row that was changed by hand',

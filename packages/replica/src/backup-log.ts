@@ -62,7 +62,7 @@ export async function* recordsOf(log: Log): AsyncGenerator<[string, MultiRecord]
   }
 }
 
-/** Of logs that are equally long, it prefers one whose server has not diverged. */
+/** If several logs are equally long, it prefers one whose server has not diverged. */
 export async function longestLog(images: readonly Image[]): Promise<Log> {
   const logs = await Promise.all(images.map(readLog));
   logs.sort((a, b) => compareLength(b, a));

@@ -101,7 +101,7 @@ export function registerKeyOf(token: string): string {
   return `token/${token}`;
 }
 
-/** Who writes and holds a key. An exact key takes precedence over patterns, and a longer pattern over a shorter one. */
+/** The writer and the replicas of a key. An exact key takes precedence over patterns, and a longer pattern over a shorter one. */
 export function placeOf(
   key: string,
   layout: RegisterLayout | undefined,

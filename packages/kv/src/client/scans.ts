@@ -134,7 +134,9 @@ export function* eventsOf(events: readonly Event[], listedAt?: number): Generato
   for (let place = 0; following; place++) {
     const kv: KeyValue = following;
     following = events[place + 1]?.kv;
-    const [keyBytes, key, revision] = [kv.key, kv.key.toString(), revisionOfKey(kv)];
+    const keyBytes = kv.key;
+    const key = keyBytes.toString();
+    const revision = revisionOfKey(kv);
     const last = following === undefined || revisionOfKey(following) !== revision;
     yield events[place]!.type === EventType.PUT
       ? { type: 'put', key, keyBytes, revision, last, entry: new StoredEntry(kv) }

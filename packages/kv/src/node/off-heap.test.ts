@@ -7,7 +7,9 @@ import { KvNode } from './kv-node.js';
 test('values that are moved out of the heap keep their bytes, in a replay and in a restore', async () => {
   const random = seeded(1);
   const newNode = () => new KvNode({ cluster: 'c', id: 'S1', keepRevisions: Infinity, heapBytes: MiB });
-  const [plain, replayed, restored] = [new KvMachine(), newNode(), newNode()];
+  const plain = new KvMachine();
+  const replayed = newNode();
+  const restored = newNode();
   for (let index = 1; index <= 200; index++) {
     const command = commands.put(`k${index % 7}`, `${index}é\0`.repeat(random() * 8_000));
     plain.apply(command, { index });

@@ -189,7 +189,9 @@ export class Upkeep {
     if (revision === undefined) return;
     this.#isCompacting = true;
     const request = { revision: BigInt(revision), physical: false };
-    const done = (): void => void (this.#isCompacting = false);
+    const done = (): void => {
+      this.#isCompacting = false;
+    };
     replica.submit({ type: 'compact', request, quotaBytes }, { timeoutMs }).then(done, done);
   }
 

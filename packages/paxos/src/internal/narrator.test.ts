@@ -69,7 +69,7 @@ beforeEach(() => {
   while (flying.length > 0) hand(flying[0]!);
 });
 
-test('each message of a round is told with its contents and what it caused', () => {
+test('each message of a round is described with its contents and what it caused', () => {
   append('S1', 'rent');
   expect(deliver('prepare', 'S1', 'S1')).toBe(
     'S1 promised ballot (1, S1), because it had promised no higher one, and sent 1 entry of its local log.',
@@ -134,7 +134,7 @@ test('nothing is claimed about the count of a round that began before the narrat
   expect(gather('S1', ['S2'])).toContain('its round started before the trace did');
 });
 
-test('under loss, repeats and any order, a block is chosen exactly at the vote that is told to be the second', () => {
+test('under loss, repeats and any order, a block is chosen exactly at the vote that the narrator calls the second', () => {
   const random = seededRandom(77);
   const votes = new Map<string, number>();
   let chosen = 0;

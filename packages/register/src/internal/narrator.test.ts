@@ -64,7 +64,7 @@ beforeEach(() => {
   settle();
 });
 
-test('each message of a write is told with its contents and what it caused', () => {
+test('each message of a write is described with its contents and what it caused', () => {
   invoke('S1', write('a'));
   expect(contents(next('read'))).toEqual(['a: asks for the tag only']);
   expect(hand(next('read'))).toMatch(/^S\d answered that it holds nothing, because S1 must find the newest tag/);

@@ -44,7 +44,7 @@ test('an answer that a silence withholds is not said to be sent', () => {
   expect(traced[0]?.reaction).toBe('S1 answered; but it is silent, so nothing was sent.');
 });
 
-test('the narrator works only while somebody listens, and is told of each gap', () => {
+test('the narrator works only while somebody listens, and learns of each gap', () => {
   const { trace, calls, listen } = open();
   trace.released(input, output);
   const stop = listen();

@@ -16,7 +16,9 @@ function setUp() {
   const kinds: string[] = [];
   const slowdowns = new Slowdowns((_level, kind) => kinds.push(kind), { clock, disk });
   let finish = (): void => {};
-  const write = (_batch: unknown, done: () => void): void => void (finish = done);
+  const write = (_batch: unknown, done: () => void): void => {
+    finish = done;
+  };
   const storage = slowdowns.watched(Object.assign(new MemoryStorage(), { write }));
   slowdowns.start();
   const writeWhile = async (pass: () => unknown): Promise<void> => {

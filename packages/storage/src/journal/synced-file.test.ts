@@ -102,7 +102,10 @@ describe('on a disk whose syncs take the given times', () => {
 
   /** Numbers of the writes that blocked the event loop. Time passes only in a sync, while the loop is blocked or idle. */
   async function blocking(writes: number, msOf: (write: number) => number): Promise<number[]> {
-    let [now, ms, readings, idleReadings] = [0, 0, 0, 0];
+    let now = 0;
+    let ms = 0;
+    let readings = 0;
+    let idleReadings = 0;
     jest.spyOn(realTime, 'now').mockImplementation(() => (readings++ === 0 ? now : now + ms));
     const idle = {
       get idleTime() {
@@ -114,7 +117,9 @@ describe('on a disk whose syncs take the given times', () => {
     const blocked: number[] = [];
     try {
       for (let write = 0; write < writes; write++, now += ms) {
-        [ms, readings, idleReadings] = [msOf(write), 0, 0];
+        ms = msOf(write);
+        readings = 0;
+        idleReadings = 0;
         await file.write(Buffer.from('a'), 0);
         if (idleReadings === 0) blocked.push(write); // the idle time is read only around a sync off the loop
       }

@@ -23,7 +23,7 @@ export function rowDetail(row: TimelineRow, nowUs: number, columns: number): Lin
   return lines;
 }
 
-/** Replies are counted as they arrive, so they are told in that order. */
+/** Replies are counted as they arrive, so they are listed in that order. */
 function inOrderOfHandling(arrows: readonly Arrow[]): readonly Arrow[] {
   if (!arrows.some(({ type }) => messageType(type).isReply)) return arrows;
   const arrivalOf = ({ receivedUs }: Arrow): number => receivedUs ?? Number.MAX_SAFE_INTEGER;
