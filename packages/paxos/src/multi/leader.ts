@@ -227,7 +227,10 @@ export class Leader {
         continue;
       }
       batches.push(batch);
-      bytes += batch.data.length;
+      // A batch without commands is a server's notice to its peers. A server has only one of them in flight, so they
+      // cannot fill a block, and they must not take the room of commands.
+      const hasCommands = batch.count > 0;
+      if (hasCommands) bytes += batch.data.length;
       if (this.#early.size > 0) this.#queueSuccessorOf(batch);
     }
     this.#queue = this.#queue.slice(taken);

@@ -202,6 +202,17 @@ describe('a leader', () => {
     expect(proposed(s)).toMatchObject([{ batches: [{ sequence: 1 }] }]);
   });
 
+  test('does not let a notice take the room of commands in a block', () => {
+    const s = new LoneServer({ tuning: { blockBytes: 1 } });
+    s.lead();
+    s.inOneTurn(() => {
+      forward(s, { count: 0 });
+      forward(s, { sequence: 2 });
+      forward(s, { sequence: 3 });
+    });
+    expect(proposed(s)).toMatchObject([{ batches: [{ sequence: 1 }, { sequence: 2 }] }]);
+  });
+
   test('keeps a batch that has overtaken its predecessor, and proposes both in their order', () => {
     const s = new LoneServer();
     s.lead();
