@@ -42,6 +42,7 @@ export class Calls {
   readonly #clock: Clock;
   readonly #quorumTimeoutMs: number;
   readonly #whyNotReady: (call: Call) => string | undefined;
+  readonly #whyNoAnswer: () => string;
   readonly #onSubmitted: CallListener | undefined;
   readonly #alarm: Alarm;
   #alarmAt: Time = Infinity;
@@ -52,11 +53,13 @@ export class Calls {
     clock: Clock,
     quorumTimeoutMs: number,
     whyNotReady: (call: Call) => string | undefined,
+    whyNoAnswer: () => string,
     onSubmitted?: CallListener,
   ) {
     this.#clock = clock;
     this.#quorumTimeoutMs = quorumTimeoutMs;
     this.#whyNotReady = whyNotReady;
+    this.#whyNoAnswer = whyNoAnswer;
     this.#onSubmitted = onSubmitted;
     this.#alarm = new Alarm(clock, () => this.#sweep());
   }
@@ -184,7 +187,7 @@ export class Calls {
       const cause = why === undefined ? '' : ` (${why})`;
       return this.#giveUp(call, 'deadline', `no answer within ${call.timeoutMs} ms${cause}`);
     }
-    if (why === undefined) return this.#giveUp(call, 'no_quorum', 'no majority answered in time');
+    if (why === undefined) return this.#giveUp(call, 'no_quorum', this.#whyNoAnswer());
     this.settle(call, { threw: true, value: new SynodError('not_ready', why) });
     call.onGiveUp?.();
   }

@@ -76,6 +76,7 @@ export class ReplicaNode<Command, Result> {
       options.clock,
       options.quorumTimeoutMs,
       (call) => this.#whyWaiting(call),
+      () => this.#whyNoAnswer(),
       options.onSubmitted,
     );
     const applied = (): number => (this.mismatch ? 0 : this.#applier.height);
@@ -411,6 +412,15 @@ export class ReplicaNode<Command, Result> {
     if (call.request.type === 'snapshot') return 'the snapshot is not stored yet';
     const isHeld = this.#held.has(call) && this.#log.route !== undefined;
     return this.#whyNotReady() ?? (isHeld ? this.#applier.versions.problem : undefined);
+  }
+
+  /** A server is one block behind its leader most of the time, so only a greater lag is the cause. */
+  #whyNoAnswer(): string {
+    const { id, leader, lag } = this.status();
+    const isCatchingUp = leader !== undefined && lag > 1;
+    return isCatchingUp
+      ? `${id} is ${lag} blocks behind, and did not catch up in time`
+      : 'no majority answered in time';
   }
 
   #whyNotReady(): string | undefined {
