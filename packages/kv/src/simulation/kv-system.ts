@@ -89,7 +89,9 @@ export const kvSystem: System = {
     // Its commands and snapshots are larger than those of the replica's own system.
     const snapshotEvery = limits['snapshotEvery']! * 4;
     const blockBytes = limits['blockBytes']! * 10;
-    return { ...schedule, limits: { ...limits, snapshotEvery, blockBytes, chunkBytes: 4_096 } };
+    // With one small block in a page, a server that is behind would fetch no faster than the others commit.
+    const pageBytes = Math.max(blockBytes, 4_096);
+    return { ...schedule, limits: { ...limits, snapshotEvery, blockBytes, pageBytes, chunkBytes: 4_096 } };
   },
   start: (schedule, probe) => new Run(schedule as Schedule<Operation>, probe),
 };
@@ -231,7 +233,7 @@ class Run implements RunningSystem<Operation> {
     const turn = Math.floor(this.simulation.seed / 8);
     const embedded = (): Client | undefined => this.#servers.get(intact[turn % intact.length]!)!.client;
     await this.#until('every member starts', () => embedded() !== undefined);
-    // With small messages, a learner that has joined late fetches one block in each round trip.
+    // A learner may have joined just before the end.
     const hasCaughtUp = (id: NodeId): boolean => this.#servers.get(id)!.node.replica?.status().lag === 0;
     await this.#until('every member catches up', () => intact.every(hasCaughtUp));
     await sleep(this.#clock, Math.max(0, workload.disturbances.calmAt - this.simulation.now));

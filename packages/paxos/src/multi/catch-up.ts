@@ -82,8 +82,9 @@ export class CatchUp {
   #serveBlocks(to: NodeId, from: number): void {
     const { log, snapshots, tuning } = this.#context;
     if (from < snapshots.first) return this.#offer(to);
+    const { pageBytes = tuning.blockBytes } = tuning;
     const blocks: Block[] = [];
-    for (let height = from, bytes = 0; height <= log.head.height && bytes < tuning.blockBytes; height++) {
+    for (let height = from, bytes = 0; height <= log.head.height && bytes < pageBytes; height++) {
       const block = log.block(height);
       blocks.push(block);
       bytes += sizeOf(block);

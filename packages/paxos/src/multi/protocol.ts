@@ -149,8 +149,10 @@ export interface Tuning {
   readonly heartbeatMs: number;
   /** A leader that is silent for this long, plus up to a heartbeat, is suspected. It grows while network or disks are slow. */
   readonly electionMs: number;
-  /** A block, or a page of blocks, is full at this size. */
+  /** A block is full at this size. */
   readonly blockBytes: number;
+  /** @internal A page of blocks, which a server that is behind fetches in one round trip, is full at this size. Default `blockBytes`. */
+  readonly pageBytes?: number;
   /** How many blocks before a snapshot are kept, so that a server which is slightly behind does not need it. */
   readonly keptBlocks: number;
   /** For a peer that is further behind, the log is kept up to this size or twice that of the snapshot. Default 64 MiB. */
