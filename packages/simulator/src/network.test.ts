@@ -1,6 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { delivered, links, startPost } from '../test/post.js';
-import type { Simulation } from './simulation.js';
+import type { Flight } from './network.js';
+import { Simulation } from './simulation.js';
 import type { Post } from '../test/post.js';
 
 const texts = (count: number): string[] => Array.from({ length: count }, (_, i) => `${i}`);
@@ -197,4 +198,67 @@ test('calm ends every fault at once', () => {
   simulation.run({ for: 100 });
   expect([delivered(simulation, 'S2'), delivered(simulation, 'S3')]).toEqual([['after the calm'], ['after the calm']]);
   expect(simulation.nodes.every((node) => simulation.isUp(node))).toBe(true);
+});
+
+describe('a single message', () => {
+  /** S1 has sent `a` and `b` to S2. `seen` is what a wiretap has seen of them since. */
+  function twoInFlight() {
+    const seen: string[] = [];
+    const note =
+      (what: string) =>
+      ({ message }: Flight, cause?: unknown) => {
+        seen.push([what, message, ...(typeof cause === 'string' ? [cause] : [])].join(' '));
+      };
+    const wiretap = { sent: note('sent'), arrived: note('arrived'), delivered: note('delivered'), lost: note('lost') };
+    const simulation = startPost({ network: { delayMs: [10, 10] }, wiretap });
+    post(simulation, 'S2', ['a', 'b']);
+    expect(seen.splice(0)).toEqual(['sent a', 'sent b']);
+    return { simulation, seen, first: simulation.inFlight[0]!, controls: Simulation.flights(simulation) };
+  }
+
+  test('can be dropped, once', () => {
+    const { simulation, seen, first, controls } = twoInFlight();
+    controls.drop(first);
+    expect(() => controls.drop(first)).toThrow('is in flight');
+    simulation.run({ for: 100 });
+    expect(delivered(simulation, 'S2')).toEqual(['b']);
+    expect(seen).toEqual(['lost a dropped', 'arrived b', 'delivered b']);
+  });
+
+  test('can be delayed, and is then overtaken', () => {
+    const { simulation, first, controls } = twoInFlight();
+    controls.delay(first, 50);
+    simulation.run({ for: 59 });
+    expect(delivered(simulation, 'S2')).toEqual(['b']);
+    simulation.run({ for: 2 });
+    expect(delivered(simulation, 'S2')).toEqual(['b', 'a']);
+  });
+
+  test('can be duplicated, and the copy outlives the loss of the original', () => {
+    const { simulation, first, controls } = twoInFlight();
+    controls.duplicate(first, 5);
+    controls.duplicate(first, 6);
+    controls.drop(first);
+    simulation.run({ for: 100 });
+    expect(delivered(simulation, 'S2')).toEqual(['b', 'a', 'a']);
+  });
+
+  test('arrives at a paused node, and is delivered when that resumes', () => {
+    const { simulation, seen } = twoInFlight();
+    simulation.pause('S2');
+    simulation.run({ for: 100 });
+    expect(seen.splice(0)).toEqual(['arrived a', 'arrived b']);
+    simulation.resume('S2');
+    simulation.run({ for: 1 });
+    expect(seen).toEqual(['delivered a', 'delivered b']);
+  });
+
+  test('is reported as lost with the cause', () => {
+    const { simulation, seen } = twoInFlight();
+    simulation.crash('S2');
+    simulation.cut('S1', 'S3');
+    post(simulation, 'S3', ['c']);
+    simulation.run({ for: 100 });
+    expect(seen).toEqual(['lost c cut', 'lost a down', 'lost b down']);
+  });
 });

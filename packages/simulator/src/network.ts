@@ -11,7 +11,7 @@ import {
 import type { Process } from './process.js';
 import { drawFrom, type Range } from './random.js';
 import type { Recorder } from './recorder.js';
-import type { Timeline } from './timeline.js';
+import type { Scheduled, Timeline } from './timeline.js';
 
 /** The behaviour of the simulated network. */
 export interface NetworkConditions {
@@ -59,6 +59,37 @@ export interface Flight<M = unknown> {
   readonly arrival: Time;
 }
 
+/** @internal Sees what becomes of each message. It may call the controls of the network from `sent`. */
+export interface Wiretap<M = unknown> {
+  /** `original`: the flight of which this one is a duplicate. */
+  sent(flight: Flight<M>, original?: Flight<M>): void;
+  /** The flight has reached the receiver's machine, where it waits while the process is paused. */
+  arrived(flight: Flight<M>): void;
+  /** The receiver's loop takes the message now. */
+  delivered(flight: Flight<M>): void;
+  /** A message that is lost as it leaves its sender was never `sent`. */
+  lost(flight: Flight<M>, cause: LossCause): void;
+}
+
+/** @internal */
+export type LossCause = 'cut' | 'down' | 'refused' | 'dropped';
+
+/** @internal Acts on single messages. Each must be in flight. None draws a random number, so the rest of a run keeps its draws. */
+export interface FlightControls<M = unknown> {
+  drop(flight: Flight<M>): void;
+  /** Raises its `arrival`. Later messages may overtake it. */
+  delay(flight: Flight<M>, byMs: Time): void;
+  /** Sends a copy, which arrives so much later than the original. */
+  duplicate(flight: Flight<M>, laterMs: Time): void;
+}
+
+/** A flight, as the network keeps it. */
+interface Carried<M> {
+  readonly flight: Omit<Flight<M>, 'arrival'> & { arrival: Time };
+  readonly sender: Sender;
+  landing: Scheduled;
+}
+
 /** What goes with all that one process sends. */
 interface Sender {
   readonly standing: DiskState;
@@ -98,7 +129,7 @@ interface Endpoint<M> {
  * Carries messages between processes. A message arrives if its direction is open when it is sent and when it arrives
  * and the receiver runs then, be it in a later incarnation: what a former incarnation was sent or has sent still travels.
  */
-export class SimulatedNetwork<M> {
+export class SimulatedNetwork<M> implements FlightControls<M> {
   readonly #timeline: Timeline;
   readonly #random: Random;
   readonly #announcing: Random;
@@ -108,9 +139,9 @@ export class SimulatedNetwork<M> {
   readonly #transitMs: (message: M) => Time;
   readonly #topology: Topology | undefined;
   readonly #endpoints = new Map<NodeId, Endpoint<M>>();
-  /** In order of sending. */
-  readonly inFlight = new Set<Flight<M>>();
+  readonly #carried = new Map<Flight<M>, Carried<M>>();
   conditions: NetworkConditions;
+  wiretap: Wiretap<M> | undefined;
 
   constructor(
     nodes: readonly NodeId[],
@@ -134,6 +165,11 @@ export class SimulatedNetwork<M> {
     this.#directions = new Map(nodes.map((from) => [from, directionsOf(from)]));
     this.#topology = topology;
     topology?.start(this);
+  }
+
+  /** In order of sending. */
+  get inFlight(): Iterable<Flight<M>> {
+    return this.#carried.keys();
   }
 
   join(node: NodeId, process: Process, events: TransportEvents<M>): void {
@@ -173,7 +209,7 @@ export class SimulatedNetwork<M> {
       const direction = this.#directions.get(from)?.get(to);
       const { loss, duplication } = this.conditions;
       if (!direction || direction.cut || this.#random() < loss) {
-        this.#recorder.incident('lose', from, to, message);
+        this.#lose({ from, to, message, arrival: this.#timeline.now }, direction?.cut ? 'cut' : 'dropped');
         continue;
       }
       numbers.set(to, number);
@@ -228,6 +264,25 @@ export class SimulatedNetwork<M> {
     this.#review(from, to);
   }
 
+  drop(flight: Flight<M>): void {
+    this.#carriedAs(flight).landing.task = undefined;
+    this.#carried.delete(flight);
+    this.#lose(flight, 'dropped');
+  }
+
+  delay(flight: Flight<M>, byMs: Time): void {
+    const carried = this.#carriedAs(flight);
+    carried.landing.task = undefined;
+    carried.flight.arrival += byMs;
+    carried.landing = this.#scheduleLanding(flight, carried.sender);
+  }
+
+  duplicate(flight: Flight<M>, laterMs: Time): void {
+    const { sender } = this.#carriedAs(flight);
+    this.#recorder.incident('duplicate', flight.from, flight.to, flight.message);
+    this.#launch({ ...flight, arrival: flight.arrival + laterMs }, sender, flight);
+  }
+
   #carry(from: NodeId, to: NodeId, message: M, direction: Direction, sender: Sender): void {
     direction.busyUntil = Math.max(direction.busyUntil, this.#timeline.now) + this.#transitMs(message);
     let arrival = direction.busyUntil + drawFrom(this.#random, this.conditions.delayMs);
@@ -236,19 +291,42 @@ export class SimulatedNetwork<M> {
       arrival = Math.max(arrival, direction.lastArrival);
       direction.lastArrival = arrival;
     }
-    const flight: Flight<M> = { from, to, message, arrival };
-    this.inFlight.add(flight);
-    this.#timeline.schedule(arrival, () => {
-      this.inFlight.delete(flight);
+    this.#launch({ from, to, message, arrival }, sender);
+  }
+
+  #launch(flight: Carried<M>['flight'], sender: Sender, original?: Flight<M>): void {
+    this.#carried.set(flight, { flight, sender, landing: this.#scheduleLanding(flight, sender) });
+    this.wiretap?.sent(flight, original);
+  }
+
+  #scheduleLanding(flight: Flight<M>, sender: Sender): Scheduled {
+    const { from, to } = flight;
+    return this.#timeline.schedule(flight.arrival, () => {
+      this.#carried.delete(flight);
       const endpoint = this.#endpoints.get(to);
-      if (direction.cut || !endpoint) this.#recorder.incident('lose', from, to, message);
-      else endpoint.process.run(() => this.#arrive(endpoint, flight, sender));
+      if (this.#direction(from, to).cut) return this.#lose(flight, 'cut');
+      if (!endpoint) return this.#lose(flight, 'down');
+      this.wiretap?.arrived(flight);
+      endpoint.process.run(() => this.#deliver(endpoint, flight, sender));
     });
   }
 
-  #arrive(endpoint: Endpoint<M>, { from, to, message }: Flight<M>, sender: Sender): void {
-    if (this.#hear(endpoint, from, to, sender)) endpoint.events.deliver(from, message);
-    else this.#recorder.incident('lose', from, to, message);
+  #deliver(endpoint: Endpoint<M>, flight: Flight<M>, sender: Sender): void {
+    const { from, to, message } = flight;
+    if (!this.#hear(endpoint, from, to, sender)) return this.#lose(flight, 'refused');
+    this.wiretap?.delivered(flight);
+    endpoint.events.deliver(from, message);
+  }
+
+  #lose(flight: Flight<M>, cause: LossCause): void {
+    this.#recorder.incident('lose', flight.from, flight.to, flight.message);
+    this.wiretap?.lost(flight, cause);
+  }
+
+  #carriedAs(flight: Flight<M>): Carried<M> {
+    const carried = this.#carried.get(flight);
+    invariant(carried, `the message from ${flight.from} to ${flight.to} is in flight`);
+    return carried;
   }
 
   /**

@@ -14,7 +14,8 @@ import type { DiskImage } from './disk-image.js';
 import { defaultDisk, SimulatedDisk, type DiskConditions, type DiskFaults } from './disk.js';
 import type { Disturbances } from './disturbances.js';
 import type { Fault } from './fault.js';
-import { defaultNetwork, SimulatedNetwork, type Flight, type NetworkConditions, type Topology } from './network.js';
+import { defaultNetwork, SimulatedNetwork } from './network.js';
+import type { Flight, FlightControls, NetworkConditions, Topology, Wiretap } from './network.js';
 import { SimulatedNode } from './node.js';
 import type { Process } from './process.js';
 import { seededRandom } from './random.js';
@@ -45,6 +46,8 @@ export interface SimulationOptions<P extends Protocol> {
   readonly transitMs?: (message: P['message']) => Time;
   /** @internal Decides which nodes link. */
   readonly topology?: Topology | undefined;
+  /** @internal */
+  readonly wiretap?: Wiretap | undefined;
   /** Overrides the default disk conditions. */
   readonly disk?: Partial<DiskConditions>;
   /** @internal How often each node may have started in earlier simulations, whose disks this one mounts. */
@@ -137,6 +140,7 @@ export class Simulation<P extends Protocol> {
       transitMs,
       options.topology,
     );
+    this.#network.wiretap = options.wiretap;
     const create = (id: NodeId): SimulatedNode<P> => {
       const conditions = { ...defaultDisk, ...options.disk };
       const disk = new SimulatedDisk(id, this.#timeline, this.random(`disk ${id}`), conditions, options.earlierStarts);
@@ -231,6 +235,19 @@ export class Simulation<P extends Protocol> {
       if (!this.#step(end))
         throw this.violation(`${limit.goal ?? 'the goal'} is not reached within ${limit.within} ms`);
     }
+  }
+
+  /**
+   * @internal Runs the next event, if it is due by the time `limit`. Otherwise moves the time to exactly `limit`, and returns
+   * false. It is static, because {@link SimulationControls} must gain no member.
+   */
+  static step<P extends Protocol>(simulation: Simulation<P>, limit: Time): boolean {
+    return simulation.#step(limit);
+  }
+
+  /** @internal The controls for single messages. */
+  static flights<P extends Protocol>(simulation: Simulation<P>): FlightControls {
+    return simulation.#network;
   }
 
   /** Whether a node's process is running. */

@@ -1,0 +1,1 @@
+export type { FlightControls, LossCause, Wiretap } from '../network.js';
