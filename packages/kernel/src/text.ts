@@ -6,12 +6,11 @@
 import { Buffer, isUtf8 } from 'node:buffer';
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { SynodError } from './errors.js';
+import { decoderFor, encodingOf, headBytes, notUtf8, refusal, textOf } from './input/text-encoding.js';
+import type { Decoder, Encoding } from './input/text-encoding.js';
 
 const mebibyte = 2 ** 20;
 const maxLineMiB = 64;
-/** Enough to recognise an encoding or a file format. */
-const headBytes = 4;
 
 export interface TextFileOptions {
   /** The size limit of the file. */
@@ -39,12 +38,7 @@ export async function readTextFile(path: string, options: TextFileOptions): Prom
     checkSize((size += piece.length));
     pieces.push(piece);
   }
-  const bytes = Buffer.concat(pieces);
-  const encoding = encodingOf(bytes, format);
-  if (encoding === 'utf-8' && !lenient && !isUtf8(bytes)) throw notUtf8(format);
-  const text = decoderFor(encoding, format)(bytes, true);
-  if (text.includes('\0')) throw refusal(`contains binary data, not text: save it as ${format}`);
-  return text;
+  return textOf(Buffer.concat(pieces), { format, lenient });
 }
 
 /**
@@ -88,45 +82,10 @@ export function foldName(name: string): string {
   return name.toLowerCase().normalize('NFC');
 }
 
-type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';
-type Decoder = (bytes: Uint8Array, isLast: boolean) => string;
-
-/** Our formats begin with ASCII, so a zero byte shows UTF-16 without a byte order mark. */
-function encodingOf(bytes: Uint8Array, format: string): Encoding {
-  const head = Buffer.from(bytes.subarray(0, headBytes)).toString('hex');
-  if (head === '504b0304' || head === 'd0cf11e0') {
-    throw refusal(`this is a workbook or another archive, not text: save it as ${format}`);
-  }
-  if (head.startsWith('1f8b')) throw refusal('is compressed with gzip: unpack it first');
-  if (head === '25504446' || head === '7b5c7274') throw refusal(`is a PDF or RTF document: save it as ${format}`);
-  if (head === 'fffe0000' || head === '0000feff') throw notUtf8(format);
-  if (/^(fffe|(?!00)..00(?!00)..00)/.test(head)) return 'utf-16le';
-  return /^(feff|00(?!00)..00(?!00))/.test(head) ? 'utf-16be' : 'utf-8';
-}
-
-function decoderFor(encoding: Encoding, format: string): Decoder {
-  const decoder = new TextDecoder(encoding, { fatal: encoding !== 'utf-8' });
-  return (bytes, isLast) => {
-    try {
-      return decoder.decode(bytes, { stream: !isLast });
-    } catch {
-      throw refusal(`is damaged UTF-16 text: save it as ${format} in UTF-8`);
-    }
-  };
-}
-
 /** The length of `bytes` without a last UTF-8 character that may continue in the next piece. */
 function wholeCharacters(bytes: Uint8Array): number {
   for (let at = bytes.length - 1; at >= Math.max(0, bytes.length - 3) && bytes[at]! >= 0x80; at--) {
     if (bytes[at]! >= 0xc0) return at;
   }
   return bytes.length;
-}
-
-function notUtf8(format: string): SynodError {
-  return refusal(`is not UTF-8 text: save it as ${format} in UTF-8`);
-}
-
-function refusal(what: string): SynodError {
-  return new SynodError('invalid_argument', what);
 }

@@ -1,11 +1,11 @@
 import type { NodeId } from '@synod/kernel';
 import type { LedgerBlock, LoggedTransfer, Transfer } from '@synod/ledger';
+import type { TransferDisposition } from '@synod/ledger/internal/set-play';
 import type { Change } from '@synod/paxos';
 import type { LedgerView } from '../cluster/ledger-view.js';
 import { missingBlocks } from '../cluster/missing-blocks.js';
 
-/** What became of a transfer: executed (`local`, `consensus`), queued, rejected, or never sent. */
-export type TransferDisposition = 'local' | 'consensus' | 'pending' | 'rejected' | 'skipped';
+export type { TransferDisposition };
 
 function isExecuted(fate: TransferDisposition): boolean {
   return fate === 'local' || fate === 'consensus';

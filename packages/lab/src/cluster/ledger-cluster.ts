@@ -1,12 +1,12 @@
 import { connect, type LedgerClient, type SynodClient } from '@synod/client';
 import { compareNatural, quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import type { AccountBalance, AccountId, LedgerCommand, LedgerResult, ServerReport } from '@synod/ledger';
+import { waitLimitMs } from '@synod/ledger/internal/set-play';
 import type { AdminConnection, ServerAddress } from '@synod/transport/client';
 import { naming } from './out-of-reach.js';
 import { StatusBoard } from './status-board.js';
 
-/** How long running servers may take to connect, catch up or respond. */
-export const waitLimitMs = 10_000;
+export { waitLimitMs };
 
 /** The most accounts that a server lists in one selection. */
 const accountsPerPage = 10_000;

@@ -1,5 +1,4 @@
-import { invariant, SynodError, type Clock, type NodeId, type Random } from '@synod/kernel';
-import { sameBallot, type Ballot } from '@synod/paxos';
+import { SynodError, type Clock, type NodeId, type Random } from '@synod/kernel';
 import { firstHead, isMajority, multiKeys, multiRecordCodec } from '@synod/paxos/multi';
 import type {
   Config,
@@ -17,6 +16,7 @@ import type { StateMachine } from '../applier.js';
 import { HaltError } from '../halt-error.js';
 import { ReplicaNode } from '../replica-node.js';
 import { Replica } from '../replica.js';
+import { Agreement } from './agreement.js';
 
 /** How a server without an admitted disk starts. */
 export type Start = 'founder' | 'join' | 'learner' | 'replacement';
@@ -71,7 +71,7 @@ export class SimulatedCluster<Command, Result> {
   readonly #ends = new Map<NodeId, () => void>();
   readonly #live = new WeakSet<ReplicaNode<Command, Result>>();
   readonly #soleVoterAt = new Map<NodeId, number>();
-  readonly #chosen = new Map<number, Ballot>();
+  readonly #agreement = new Agreement();
 
   constructor(options: SimulatedClusterOptions<Command>) {
     this.#options = options;
@@ -233,11 +233,8 @@ export class SimulatedCluster<Command, Result> {
   }
 
   #committed(head: Head): void {
-    const { height, ballot } = head;
-    const chosen = this.#chosen.get(height);
-    if (!chosen) this.#chosen.set(height, ballot);
-    else invariant(sameBallot(chosen, ballot), () => `one block is committed at height ${height}`);
-    if (height <= this.head.height) return;
+    this.#agreement.committed(head);
+    if (head.height <= this.head.height) return;
     if (head.config.height !== this.head.config.height) this.membersChangedAt = this.simulation.now;
     this.head = head;
   }

@@ -41,7 +41,7 @@ export class Monitor {
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<Progress>((resolve) => {
       const problem = `${this.#self} is stalled: its disk or its event loop did not respond within ${answerMs / 1000} s`;
-      timer = realTime.setTimeout(resolve, answerMs, { hasMajority: false, problem });
+      timer = realTime.setTimeout(() => resolve({ hasMajority: false, problem }), answerMs);
     });
     const progress = await Promise.race([this.#asking, late]).finally(() => realTime.clearTimeout(timer));
     const { states: peers, commonVersion, history } = this.#links;

@@ -2,10 +2,10 @@ import { randomBytes } from 'node:crypto';
 import { compareNatural, SynodError, type NodeId } from '@synod/kernel';
 import type { BalanceMap, ShortPolicy, Transfer } from '@synod/ledger';
 import type { TransactionFile, TransactionSet } from '@synod/ledger/file';
+import { SetPlay } from '@synod/ledger/internal/set-play';
 import { LedgerView, type LedgerCluster } from '@synod/lab';
 import type { TransferDisposition, PlayedTransfer, PlayObserver } from './played-transfer.js';
 import type { SetResult } from './run-result.js';
-import { SetPlay } from './set-play.js';
 import { Settlement } from './settlement.js';
 
 export interface PlayerOptions {

@@ -4,9 +4,9 @@ import type { LedgerClient } from '@synod/client';
 import { until } from '@synod/kernel/testing';
 import type { TransferOutcome } from '@synod/ledger';
 import { readTransactionFile } from '@synod/ledger/file';
+import { SetPlay, type PlayOptions } from '@synod/ledger/internal/set-play';
 import { FakeLedger } from '../../../test/fake-ledger.js';
 import type { PlayedTransfer } from './played-transfer.js';
-import { SetPlay, type PlayOptions } from './set-play.js';
 
 let cluster: FakeLedger;
 beforeEach(() => {

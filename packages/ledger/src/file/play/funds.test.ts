@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import type { LedgerClient } from '@synod/client';
 import { Funds } from './funds.js';
+import type { PlayedLedger } from './played-cluster.js';
 
 const transfer = (amount: bigint, from = 'S1') => ({ id: `${from}-${amount}`, from, to: 'S9', amount });
 
@@ -11,7 +11,7 @@ function fundsWith(spendable: bigint, pending = 0): { funds: Funds; looks: strin
     looks.push(account);
     return { account, home: account, committed: spendable, spendable, pending };
   };
-  return { funds: new Funds({ balance } as unknown as LedgerClient), looks };
+  return { funds: new Funds({ balance } as unknown as PlayedLedger), looks };
 }
 
 test('nothing is certain of an account that nobody looked at', () => {

@@ -1,6 +1,5 @@
-import type { LedgerClient } from '@synod/client';
-import type { AccountId, Transfer } from '@synod/ledger';
-import { waitLimitMs } from '@synod/lab/internal/cluster';
+import type { AccountId, Transfer } from '../../transfer.js';
+import { waitLimitMs, type PlayedLedger } from './played-cluster.js';
 
 /**
  * Predicts which transfers need no consensus round, so that the next one can be sent without waiting. Between two
@@ -8,10 +7,10 @@ import { waitLimitMs } from '@synod/lab/internal/cluster';
  * sent since is a lower bound. A new block invalidates it.
  */
 export class Funds {
-  readonly #ledger: LedgerClient;
+  readonly #ledger: PlayedLedger;
   readonly #known = new Map<AccountId, { spendable: bigint; pending: number }>();
 
-  constructor(ledger: LedgerClient) {
+  constructor(ledger: PlayedLedger) {
     this.#ledger = ledger;
   }
 

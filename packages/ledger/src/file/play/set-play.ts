@@ -1,11 +1,9 @@
 import { SynodError, type NodeId } from '@synod/kernel';
-import type { AccountId, ShortPolicy, Transfer } from '@synod/ledger';
-import type { FileTransfer, TransactionSet } from '@synod/ledger/file';
-import type { LedgerCluster } from '@synod/lab';
-import { waitLimitMs } from '@synod/lab/internal/cluster';
-import { settleAll } from '@synod/lab/internal/record';
-import { isRefusal, type PlayedTransfer, type PlayObserver } from './played-transfer.js';
+import type { AccountId, ShortPolicy, Transfer } from '../../transfer.js';
+import type { FileTransfer, TransactionSet } from '../set-reader.js';
 import { Funds } from './funds.js';
+import { waitLimitMs, type PlayedCluster } from './played-cluster.js';
+import { isRefusal, type PlayedTransfer, type PlayObserver } from './played-transfer.js';
 
 export interface PlayOptions {
   readonly short: ShortPolicy;
@@ -23,7 +21,7 @@ const sentAheadMost = 10_000;
 
 /** Plays one set on a running cluster. */
 export class SetPlay {
-  readonly #cluster: LedgerCluster;
+  readonly #cluster: PlayedCluster;
   readonly #set: TransactionSet;
   readonly #options: PlayOptions;
   readonly #funds: Funds;
@@ -41,12 +39,12 @@ export class SetPlay {
   #known: ReadonlySet<AccountId> = new Set();
   #sentAhead: Promise<PlayedTransfer>[] = [];
 
-  constructor(cluster: LedgerCluster, set: TransactionSet, options: PlayOptions) {
+  constructor(cluster: PlayedCluster, set: TransactionSet, options: PlayOptions) {
     this.#cluster = cluster;
     this.#set = set;
     this.#options = options;
     this.#funds = new Funds(cluster.ledger);
-    this.live = cluster.running(set.live);
+    this.live = set.live.filter((server) => cluster.isRunning(server));
     this.crashed = set.live.filter((server) => !cluster.isRunning(server));
   }
 
@@ -64,8 +62,9 @@ export class SetPlay {
 
   /** The live servers hold the same chain by now, so one of them speaks for all. */
   async #learnAccounts(): Promise<void> {
-    if (this.live.length === 0) return;
-    const { balances } = await this.#cluster.ledger.balanceMap(this.live[0], { timeoutMs: waitLimitMs });
+    const [first] = this.live;
+    if (first === undefined) return;
+    const { balances } = await this.#cluster.ledger.balanceMap(first, { timeoutMs: waitLimitMs });
     this.#cluster.addAccounts(balances);
     this.#known = new Set(balances.map(({ account }) => account));
   }
@@ -139,7 +138,9 @@ export class SetPlay {
       isStopped = true;
       throw error;
     };
-    await settleAll([...byAccount.values()].map((own) => inItsOrder(own).catch(stop)));
+    const results = await Promise.allSettled([...byAccount.values()].map((own) => inItsOrder(own).catch(stop)));
+    const failed = results.find((result) => result.status === 'rejected');
+    if (failed) throw failed.reason;
   }
 
   #sendAhead(transfer: FileTransfer, short = this.#options.short): Promise<void> {

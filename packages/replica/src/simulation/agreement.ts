@@ -1,0 +1,15 @@
+import { invariant } from '@synod/kernel';
+import { sameBallot, type Ballot } from '@synod/paxos';
+import type { Head } from '@synod/paxos/multi';
+
+/** Checks that all servers commit the same block at each height. */
+export class Agreement {
+  readonly #chosen = new Map<number, Ballot>();
+
+  /** Throws if another block was committed at that height. Its height and its ballot identify a block. */
+  committed({ height, ballot }: Pick<Head, 'height' | 'ballot'>): void {
+    const chosen = this.#chosen.get(height);
+    if (!chosen) this.#chosen.set(height, ballot);
+    else invariant(sameBallot(chosen, ballot), () => `one block is committed at height ${height}`);
+  }
+}
