@@ -24,6 +24,7 @@ const may = {
   'register-server': ['kernel', 'register', 'tokens', 'transport', 'server'],
   pty: [],
   tui: ['kernel', 'ledger', 'client'],
+  playground: ['kernel', 'paxos', 'ledger', 'register', 'tokens', 'replica', 'simulator'],
   lab: [
     'kernel',
     'paxos',

@@ -52,6 +52,7 @@ function build() {
   if (!existsSync(tsc)) run('npm', ['ci', '--include=dev', '--include=optional', '--prefer-offline']);
   run('npm', ['run', 'codegen', '--workspaces', '--if-present']);
   run(process.execPath, [tsc, '-b', 'tsconfig.build.json', '--noCheck']);
+  run(process.execPath, [join(repository, 'tools', 'build', 'playground.mjs')]);
 }
 
 /** @param {string} target */

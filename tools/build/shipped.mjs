@@ -5,8 +5,8 @@ import { fileURLToPath } from 'node:url';
 
 export const repository = realpathSync(fileURLToPath(new URL('../..', import.meta.url)));
 
-/** Only tests use it, and it would bring a native terminal library along. */
-const leftOut = '@synod/pty';
+/** Only tests use the first, which would bring a native terminal library along. The second ships as a file of the command. */
+const leftOut = ['@synod/pty', '@synod/playground'];
 
 /**
  * @typedef {{ name: string, exports: Record<string, string | object>, dependencies?: Record<string, string>,
@@ -30,5 +30,5 @@ export function shippedWorkspaces() {
         entryPoints: paths.map((path) => manifest.name.replace('@synod/', '') + path.slice(1)),
       };
     })
-    .filter(({ manifest }) => manifest.name !== leftOut);
+    .filter(({ manifest }) => !leftOut.includes(manifest.name));
 }

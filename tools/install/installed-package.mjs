@@ -134,6 +134,7 @@ export async function tryCommands(bin, env) {
   for (const command of commands) expect(await run(join(bin, command), ['--help'], folder, env)).toContain('Usage');
   const play = (/** @type {string[]} */ args) => run(join(bin, 'synod'), args, folder, env);
   expect(JSON.parse(await play(['run', '--json'])).sets.length).toBeGreaterThan(0);
+  expect(await play(['playground', '--out', '/dev/stdout'])).toContain('<title>Synod playground</title>');
   expect(await play(['up', '--plain'])).toMatch(/Set 1\b/);
 }
 

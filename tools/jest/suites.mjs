@@ -25,7 +25,7 @@ const toolSuites = [
 export const tiers = {
   quick: ['test'],
   ci: ['compatibility', 'slow', 'e2e'],
-  long: ['large', 'processes', 'torture', 'tooling', 'mutants', 'disks', 'benchmarks', ...toolSuites],
+  long: ['large', 'processes', 'torture', 'tooling', 'mutants', 'disks', 'benchmarks', 'browser', ...toolSuites],
 };
 
 /** Patterns for paths relative to the repository. The first match wins, and the last one matches every path. */
@@ -37,6 +37,8 @@ const rules = [
   ...toolSuites.map((suite) => ({ suite, path: new RegExp(`^tools/(checks|docs|e2e|install)/${suite}\\b`) })),
   ...toolSuites.map((suite) => ({ suite, path: new RegExp(`^tools/${suite}/`) })),
   { suite: 'benchmarks', path: /\/e2e\/(bench|versus)\./ },
+  { suite: 'browser', path: /^apps\/playground\/e2e\/browser\./ },
+  { suite: 'e2e', path: /^apps\/playground\/e2e\// },
   { suite: 'test', path: /\/e2e\/smoke\// },
   { suite: 'torture', path: /^apps\/cli\/e2e\/torture\./ },
   { suite: 'processes', path: /^apps\/kv-server\/e2e\/(examples|operating)\./ },

@@ -15,6 +15,7 @@ export const commandGroups: readonly {
   { names: ['up'], load: async () => (await import('./up.js')).addUp },
   { names: ['tui'], load: async () => (await import('./tui.js')).addTui },
   { names: ['run'], load: async () => (await import('./run.js')).addRun },
+  { names: ['playground'], load: async () => (await import('./playground.js')).addPlayground },
   { names: ['check'], load: async () => (await import('./check.js')).addCheck },
   { names: ['record'], load: async () => (await import('./record.js')).addRecord },
   { names: ['torture'], load: async () => (await import('./torture.js')).addTorture },

@@ -1,0 +1,128 @@
+import type { NodeId, Time } from '@synod/kernel';
+import type { CallView, Message, ServerView } from '../run/records.js';
+import { Run } from '../run/run.js';
+import type { Action, Setup } from '../run/script.js';
+
+/** A lesson that waits longer than this for something has lost its thread. */
+const patienceMs = 5_000;
+
+/** A real run, and the moments at which it stops to explain itself. */
+export interface Lesson {
+  readonly title: string;
+  readonly setup: Setup;
+  /** Acts, waits for what the servers do, and names the moments. The first moment is the start of the run. */
+  readonly direct: (director: Director) => Promise<void>;
+}
+
+export interface Moment {
+  readonly time: Time;
+  readonly title: string;
+  readonly text: string;
+  /** The id of the message that it is about. */
+  readonly message: number | undefined;
+}
+
+export interface RecordedLesson {
+  readonly run: Run;
+  readonly moments: readonly Moment[];
+}
+
+/** Selects messages by their type and their ends. */
+interface Wanted {
+  readonly type: string;
+  readonly from?: NodeId;
+  readonly to?: NodeId;
+  /** The sentence on what its receiver did contains this. */
+  readonly says?: string;
+}
+
+/** Rejects if one of the lesson's moments does not occur. */
+export async function recordLesson({ setup, direct }: Lesson): Promise<RecordedLesson> {
+  const director = new Director(new Run(setup));
+  await direct(director);
+  return director;
+}
+
+/** Drives a run as a person would. It waits for events and never for times, so a lesson cannot claim what did not happen. */
+export class Director implements RecordedLesson {
+  readonly run: Run;
+  readonly moments: Moment[] = [];
+
+  constructor(run: Run) {
+    this.run = run;
+  }
+
+  stop(title: string, text: string, message?: Message): void {
+    this.moments.push({ time: this.run.now, title, text, message: message?.id });
+  }
+
+  async act(...actions: Action[]): Promise<void> {
+    for (const action of actions) await this.run.act(action);
+  }
+
+  /** Lets messages that were just sent get a visible distance from their sender. */
+  async letTravel(): Promise<void> {
+    await this.run.advance(this.run.now + 5);
+  }
+
+  async until(goal: string, isReached: () => boolean): Promise<void> {
+    await this.run.advance(this.run.now + patienceMs, isReached);
+    if (!isReached()) throw new Error(`the lesson waited in vain until ${goal}`);
+  }
+
+  /** Waits until such messages are in flight, and returns them. */
+  async sent(wanted: Wanted): Promise<Message[]> {
+    const inFlight = (): Message[] => this.#matching(wanted).filter(({ landedAt }) => landedAt === undefined);
+    await this.until(`a ${wanted.type} is sent`, () => inFlight().length > 0);
+    return inFlight();
+  }
+
+  /** Waits until the next such message is handled or lost, and returns it. */
+  async ended(wanted: Wanted): Promise<Message> {
+    const since = this.run.now;
+    const isEnded = ({ end }: Message): boolean =>
+      end !== undefined && end.time >= since && end.sentence.includes(wanted.says ?? '');
+    const find = (): Message | undefined => this.#matching(wanted).find(isEnded);
+    await this.until(`a ${wanted.type} ends with "${wanted.says ?? 'anything'}"`, () => find() !== undefined);
+    return find()!;
+  }
+
+  async drop(messages: readonly Message[]): Promise<void> {
+    for (const { id } of messages) await this.act({ type: 'drop', message: id });
+  }
+
+  /** Waits until the latest request at a server has this outcome. */
+  answered(server: NodeId, outcome: CallView['outcome']): Promise<void> {
+    return this.until(
+      `the request at ${server} is ${outcome}`,
+      () => this.server(server).calls.at(-1)?.outcome === outcome,
+    );
+  }
+
+  /** Waits until the disks of these servers show a milestone, such as `block 1`. */
+  stored(milestone: string, servers: readonly NodeId[]): Promise<void> {
+    const hasIt = (server: NodeId): boolean => this.server(server).disk.milestone === milestone;
+    return this.until(`${servers.join(', ')} hold ${milestone}`, () => servers.every(hasIt));
+  }
+
+  /** Waits until no message other than a heartbeat has been in flight for a while. */
+  calm(): Promise<void> {
+    const { marks } = this.run.recording.track(false);
+    return this.until('all is calm', () => this.run.now - marks.at(-1)!.time > 20);
+  }
+
+  get servers(): readonly ServerView[] {
+    return this.run.recording.frames.at(-1)!.servers;
+  }
+
+  server(id: NodeId): ServerView {
+    return this.servers.find((server) => server.id === id)!;
+  }
+
+  #matching({ type, from, to }: Wanted): Message[] {
+    return this.run.recording.messages.filter((message) => {
+      const hasEnds = (from === undefined || message.from === from) && (to === undefined || message.to === to);
+      return message.type === type && hasEnds && !message.isHeartbeat;
+    });
+  }
+}

@@ -1,0 +1,151 @@
+// What each lesson says at a stop must be what the run shows there.
+import { expect, test } from '@jest/globals';
+import { answerAt, heights, messagesOf, row } from '../../test/reading.js';
+import { Run } from '../run/run.js';
+import { traceOf } from '../run/trace.js';
+import { Director, recordLesson } from './lesson.js';
+import { lessons } from './lessons.js';
+
+async function lesson(number: number) {
+  const { run, moments } = await recordLesson(lessons[number - 1]!);
+  const stop = (title: string) => {
+    const { time, message } = moments.find((moment) => moment.title === title)!;
+    return { ...run.recording.frameAt(time), time, message: run.recording.message(message ?? 0)! };
+  };
+  return { run, stop };
+}
+
+test.each(lessons.map(({ title }, index): [number, string] => [index + 1, title]))(
+  'lesson %i, "%s", has its stops in order, and its script replays it',
+  async (number) => {
+    const { run, moments } = await recordLesson(lessons[number - 1]!);
+    const times = moments.map(({ time }) => time);
+    expect(times).toEqual([...new Set(times)].sort((a, b) => a - b));
+    expect(times.length).toBeGreaterThanOrEqual(3);
+    expect(run.violation !== undefined).toBe(number === 8);
+    expect(traceOf(await Run.replay(run.script))).toBe(traceOf(run));
+  },
+);
+
+test('a lesson fails if a moment that it waits for does not occur', async () => {
+  const director = new Director(new Run({ system: 'bank', servers: 3, seed: 1 }));
+  await expect(director.sent({ type: 'prepare' })).rejects.toThrow('waited in vain until a prepare is sent');
+});
+
+test('a shortage starts a round, which gathers the payments of all servers', async () => {
+  const { run, stop } = await lesson(1);
+  const paid = stop('Paying needs no message');
+  expect(row(paid, 'Local log')).toEqual(['', 'S2 → S1: 30', 'S3 → S1: 45']);
+  expect(row(paid, 'Balances')[0]).toBe('S1 100, S2 100, S3 100');
+  expect(messagesOf(run, 'prepare').map(({ from, sentAt }) => [from, sentAt > paid.time])).toEqual([
+    ['S1', true],
+    ['S1', true],
+  ]);
+  expect(stop('One block holds everybody’s payments').message.contents().join()).toMatch(/S2 → S1: 30.*S3 → S1: 45/);
+  const end = stop('Now S1 can pay');
+  expect(heights(end)).toEqual([1, 1, 1]);
+  expect(row(end, 'Local log')).toEqual(['S1 → S2: 150', '', '']);
+  expect(row(end, 'Balances')[0]).toBe('S1 25, S2 70, S3 55');
+});
+
+test('of two proposers, the lower ballot gives up, and one block serves both', async () => {
+  const { run, stop } = await lesson(2);
+  expect(row(stop('S1 and S3 are both short'), 'Promised')).toEqual(['(1, S1)', '', '(1, S3)']);
+  const toS2 = messagesOf(run, 'prepare').filter(
+    ({ to, end }) => to === 'S2' && end && end.time <= stop('S2 promises twice').time,
+  );
+  expect(toS2.map(({ end }) => end!.sentence.slice(0, 26))).toEqual([
+    'S2 promised ballot (1, S1)',
+    'S2 promised ballot (1, S3)',
+  ]);
+  expect(stop('The lower ballot loses').message.end!.sentence).toBe(
+    'S1 gave up ballot (1, S1), because S3 has promised ballot (1, S3).',
+  );
+  const end = stop('One block serves both');
+  expect([answerAt(end, 'S1'), answerAt(end, 'S3'), Math.max(...heights(end))]).toEqual([
+    'paid after a round',
+    'paid after a round',
+    1,
+  ]);
+  expect(new Set(messagesOf(run, 'accept').map(({ from }) => from))).toEqual(new Set(['S3']));
+});
+
+test('the next proposer finishes the block of one that died after one accept', async () => {
+  const { stop } = await lesson(3);
+  const death = stop('S1 dies in the middle of its round');
+  expect(death.servers[0]!.state).toBe('down');
+  expect(row(death, 'Accepted')).toEqual(['block 1 under (1, S1)', 'block 1 under (1, S1)', '']);
+  expect(heights(death)).toEqual([0, 0, 0]);
+  expect(stop('S3 must finish the block of S1').message.end!.sentence).toMatch(
+    /^S3 proposed the block of ballot \(1, S1\) unchanged/,
+  );
+  for (const { disk } of stop('S1 returns, and finds its own block').servers) {
+    const blocks = disk.fields.Chain!.map(({ detail }) => detail);
+    expect(blocks).toEqual([
+      'ballot (1, S1), 1 entry: S2 → S1: 60',
+      expect.stringMatching(/S3\), 1 entry: S3 → S2: 10$/),
+    ]);
+  }
+});
+
+test('a minority commits nothing while the majority does, and catches up later', async () => {
+  const { stop } = await lesson(4);
+  expect(stop('S1 reaches only S2').message.end!.sentence).toContain('2 promises so far');
+  expect(heights(stop('The majority goes on'))).toEqual([0, 0, 1, 1, 1]);
+  const waiting = stop('The minority gives up for now');
+  expect([heights(waiting), row(waiting, 'Pending')[0]]).toEqual([[0, 0, 1, 1, 1], 'S1 → S3: 130']);
+  const end = stop('All chains are equal again');
+  expect([heights(end), new Set(row(end, 'Chain')).size]).toEqual([[2, 2, 2, 2, 2], 1]);
+  expect(answerAt(end, 'S1')).toBe('paid after waiting for money');
+});
+
+test('a read that has asked a silent server ends with another majority', async () => {
+  const { stop } = await lesson(5);
+  const silence = stop('S3 falls silent');
+  expect([silence.message.end!.isLost, answerAt(silence, 'S2')]).toEqual([true, 'waits for the answer']);
+  const end = stop('Any majority will do');
+  expect(end.servers[2]!.isSilent).toBe(true);
+  expect(answerAt(end, 'S2')).toBe('"abc", tag (1, S1), final x=15 (hash 902613196918738813)');
+});
+
+test('a read returns an unfinished write only after imposing it, so that a later read finds it too', async () => {
+  const { stop } = await lesson(6);
+  const halfway = ['(2, S1)', '(2, S1)', '(1, S1)', '(1, S1)', '(1, S1)'];
+  expect(row(stop('The writer dies halfway'), 'Tag of 101')).toEqual(halfway);
+  const found = stop('A read finds "new" on one server');
+  expect([row(found, 'Tag of 101'), answerAt(found, 'S2')]).toEqual([halfway, 'waits for the answer']);
+  const returned = stop('Only now does the read return');
+  expect(answerAt(returned, 'S2')).toMatch(/^"new"/);
+  expect(
+    row(returned, 'Tag of 101')
+      .slice(1)
+      .filter((tag) => tag === '(2, S1)').length,
+  ).toBeGreaterThanOrEqual(3);
+  const end = stop('A later read agrees');
+  expect(end.servers.map(({ state }) => state)).toEqual(['down', 'down', 'running', 'running', 'running']);
+  expect(answerAt(end, 'S5')).toMatch(/^"new"/);
+});
+
+test('another leader takes over, and commits the open command once', async () => {
+  const { run, stop } = await lesson(7);
+  const first = run.recording.frames[0]!.servers.findIndex(({ role }) => role === 'leader');
+  const death = stop('The leader dies');
+  expect([death.servers[first]!.state, heights(death)]).toEqual(['down', [1, 1, 1]]);
+  const end = stop('The old leader returns as a follower');
+  const leaders = end.servers.filter(({ role }) => role === 'leader');
+  expect(leaders).toHaveLength(1);
+  expect(end.servers[first]!.role).toBe(`follows ${leaders[0]!.id}`);
+  expect(row(end, 'Commands')).toEqual(['x = 1, x = 2', 'x = 1, x = 2', 'x = 1, x = 2']);
+});
+
+test('a disk that lies loses a confirmed payment, and the audit finds that at the crash', async () => {
+  const { stop } = await lesson(8);
+  const paid = stop('S1 says that it has paid');
+  expect([answerAt(paid, 'S1'), paid.violation]).toEqual(['paid without a round', undefined]);
+  const { violation, time } = stop('A crash loses the payment');
+  expect(violation).toMatchObject({
+    time,
+    server: 'S1',
+    what: expect.stringContaining('was acknowledged, and is in no block'),
+  });
+});

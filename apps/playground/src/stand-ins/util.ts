@@ -1,0 +1,4 @@
+// Stands in for `node:util`, which only words the refusal of a malformed history.
+export function inspect(value: unknown): string {
+  return JSON.stringify(value);
+}

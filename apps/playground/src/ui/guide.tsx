@@ -1,0 +1,152 @@
+import { counted } from '@synod/kernel/internal/narrator';
+import { useEffect, useRef, type ReactNode } from 'react';
+import type { Moment } from '../lessons/lesson.js';
+import { lessons } from '../lessons/lessons.js';
+import type { SetView } from '../run/records.js';
+import type { SystemName } from '../run/script.js';
+import { Button, classes } from './controls.js';
+import type { View, ViewProps } from './view.js';
+
+const introductions: Readonly<Record<SystemName, { readonly title: string; readonly text: string }>> = {
+  bank: {
+    title: 'The bank',
+    text: 'Each server pays from its own account without asking anybody. Transfer more than an account holds, and its server leads a round of Paxos. You can also drop a transaction file on this page.',
+  },
+  tokens: {
+    title: 'The token manager',
+    text: 'S1 writes token 101, and S2 writes token 102. Any server reads both. There is no leader: each read and each write needs only some majority.',
+  },
+  'multi-paxos': {
+    title: 'The replica’s Multi-Paxos',
+    text: 'One server leads, and the others forward their clients’ commands to it. Submit a command, and then try to keep it from being committed.',
+  },
+};
+
+/** Says what is going on: the lesson, the transaction file, or the system. */
+export function Guide({ view }: ViewProps): ReactNode {
+  const { lesson, run } = view;
+  if (lesson?.moments) return <LessonGuide view={view} number={lesson.number} moments={lesson.moments} />;
+  if (run.setup.file) return <FileGuide view={view} name={run.setup.file.name} />;
+  const { title, text } = introductions[run.setup.system];
+  return (
+    <section className="panel guide" aria-label="Guide">
+      <p className="eyebrow">{lesson ? `Your own run, from lesson ${lesson.number}` : 'Your own run'}</p>
+      <h2>{title}</h2>
+      <p className="text">{text}</p>
+      <footer>
+        {lesson && <Button onPress={() => view.player.openLesson(lesson.number)}>Back to the lesson</Button>}
+        <Button onPress={() => view.player.openSetup(run.setup)}>Start again</Button>
+      </footer>
+    </section>
+  );
+}
+
+function LessonGuide({
+  view,
+  number,
+  moments,
+}: {
+  readonly view: View;
+  readonly number: number;
+  readonly moments: readonly Moment[];
+}): ReactNode {
+  const { player, cursor, motion } = view;
+  const index = moments.findLastIndex(({ time }) => time <= cursor);
+  const { title, text, time } = moments[index]!;
+  const isLast = index === moments.length - 1;
+  return (
+    <section className="panel guide" aria-label="Guide">
+      <p className="eyebrow">
+        Lesson {number}, stop {index + 1} of {moments.length}
+      </p>
+      <div className={classes('moment', time !== cursor && !isLast && 'passed')} aria-live="polite">
+        <h2>{title}</h2>
+        <p className="text">{text}</p>
+      </div>
+      <footer>
+        <ol className="dots" aria-hidden="true">
+          {moments.map((moment) => (
+            <li key={moment.time} className={moment.time <= cursor ? 'reached' : undefined} />
+          ))}
+        </ol>
+        <Button isInactive={cursor === moments[0]!.time} onPress={() => player.previousMoment()}>
+          Back
+        </Button>
+        <Button isPrimary onPress={() => (isLast ? afterLesson(view, number) : player.nextMoment())}>
+          {nextLabel(isLast, number, motion === 'playing')}
+        </Button>
+      </footer>
+    </section>
+  );
+}
+
+function nextLabel(isLastStop: boolean, lesson: number, isPlaying: boolean): string {
+  if (!isLastStop) return isPlaying ? 'Skip' : 'Next';
+  return lesson < lessons.length ? 'Next lesson' : 'Your own run';
+}
+
+function afterLesson({ player, run }: View, number: number): Promise<void> {
+  return number < lessons.length ? player.openLesson(number + 1) : player.openSetup(run.setup);
+}
+
+function FileGuide({ view, name }: { readonly view: View; readonly name: string }): ReactNode {
+  const { player, frame } = view;
+  const { sets } = frame;
+  const next = sets.find(({ state }) => state !== 'played');
+  const current = sets.findLast(({ state }) => state !== 'ahead') ?? sets[0]!;
+  const currentItem = useRef<HTMLLIElement>(null);
+  useEffect(() => {
+    const item = currentItem.current!;
+    item.parentElement!.scrollTop = item.offsetTop;
+  }, [current.name]);
+  return (
+    <section className="panel guide" aria-label="Guide">
+      <p className="eyebrow" title={name}>
+        {counted(sets.length, 'set')} in {name}
+      </p>
+      <ol className="sets" tabIndex={0} aria-label="Sets">
+        {sets.map((set) => (
+          <li key={set.name} ref={set === current ? currentItem : undefined} className={set.state}>
+            <SetRows set={set} />
+          </li>
+        ))}
+      </ol>
+      <footer>
+        <Button onPress={() => player.openSetup(view.run.setup)}>Start again</Button>
+        <Button
+          isPrimary
+          isInactive={!next || next.state === 'playing'}
+          onPress={() => player.act({ type: 'play-set' })}
+        >
+          {playLabel(next)}
+        </Button>
+      </footer>
+    </section>
+  );
+}
+
+function playLabel(next: SetView | undefined): string {
+  if (!next) return 'All played';
+  if (next.state === 'playing') return `Set ${next.name} is playing`;
+  return next.state === 'stopped' ? `Play set ${next.name} again` : `Play set ${next.name}`;
+}
+
+function SetRows({ set: { name, live, transfers, notes } }: { readonly set: SetView }): ReactNode {
+  return (
+    <>
+      <h3>
+        Set {name} <span>live: {live.join(' ') || 'none'}</span>
+      </h3>
+      {transfers.map(({ id, text, status, reason }) => (
+        <p key={id} className="transfer" title={reason} data-transfer={id}>
+          <span>{text}</span> <b className={status}>{status}</b>
+        </p>
+      ))}
+      {notes.map((note, index) => (
+        <p key={index} className="note">
+          {note}
+        </p>
+      ))}
+    </>
+  );
+}

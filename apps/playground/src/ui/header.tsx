@@ -1,0 +1,68 @@
+import { useState, type ReactNode } from 'react';
+import { lessons } from '../lessons/lessons.js';
+import { serverCounts, systemNames, type Setup, type SystemName } from '../run/script.js';
+import { Button, Icon, Segments, Select } from './controls.js';
+import { HelpDialog, ShareDialog } from './dialogs.js';
+import type { ViewProps } from './view.js';
+
+const systemTitles: Readonly<Record<SystemName, string>> = {
+  bank: 'Bank',
+  tokens: 'Tokens',
+  'multi-paxos': 'Multi-Paxos',
+};
+
+/** The choice that stands for a run outside the lessons. */
+const noLesson = 0;
+const lessonChoices = [...lessons.map((_, index) => index + 1), noLesson];
+
+/** Chooses what runs. */
+export function Header({ view }: ViewProps): ReactNode {
+  const { player, run, lesson } = view;
+  const { setup } = run;
+  const [dialog, setDialog] = useState<'share' | 'help'>();
+  const close = (): void => setDialog(undefined);
+  const begin = (changes: Partial<Setup>): Promise<void> => player.openSetup({ ...setup, ...changes });
+  return (
+    <header className="top">
+      <h1>
+        Synod <span>playground</span>
+      </h1>
+      <Select
+        label="Lesson"
+        options={lessonChoices}
+        value={lesson?.moments ? lesson.number : noLesson}
+        show={(number) => (number === noLesson ? 'Your own run' : `${number}. ${lessons[number - 1]!.title}`)}
+        onChange={(number) => (number === noLesson ? begin({}) : player.openLesson(number))}
+      />
+      <Segments
+        label="System"
+        options={systemNames}
+        value={setup.system}
+        show={(system) => systemTitles[system]}
+        onChange={(system) => begin({ system, file: undefined })}
+      />
+      <Select
+        label="Number of servers"
+        options={serverCounts}
+        value={setup.servers}
+        show={(count) => `${count} servers`}
+        onChange={(servers) => begin({ servers })}
+      />
+      <span className="spacer" />
+      <Button onPress={() => setDialog('share')}>Share</Button>
+      <Button onPress={() => setDialog('help')}>Help</Button>
+      <Button label="Light or dark" onPress={toggleTheme}>
+        <Icon name="theme" />
+      </Button>
+      {dialog === 'share' && <ShareDialog player={player} onClose={close} />}
+      {dialog === 'help' && <HelpDialog onClose={close} />}
+    </header>
+  );
+}
+
+function toggleTheme(): void {
+  const { style } = document.documentElement;
+  const isDark =
+    style.colorScheme === '' ? matchMedia('(prefers-color-scheme: dark)').matches : style.colorScheme === 'dark';
+  style.colorScheme = isDark ? 'light' : 'dark';
+}

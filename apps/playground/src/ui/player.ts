@@ -1,0 +1,351 @@
+import { SynodError, type Time } from '@synod/kernel';
+import { recordLesson, type Moment } from '../lessons/lesson.js';
+import { lessons } from '../lessons/lessons.js';
+import { readAddress, type Address } from '../run/address.js';
+import type { Message } from '../run/records.js';
+import { Run, tooManyEvents } from '../run/run.js';
+import { isInterference, refusal, startTime, type Action, type Setup } from '../run/script.js';
+import type { Track } from '../run/track.js';
+import { setupFromFile } from '../systems/transaction-file.js';
+
+/** How many virtual milliseconds pass in a real second at normal speed: with messages in flight, and without. */
+const pace = { busy: 16, idle: 800 };
+/** A write takes at most this long, so what it sends is still shown at the slow pace. */
+const writeMs = 4;
+/** Longer than any timeout after which a server does something by itself. */
+const quietMs = 2_500;
+
+export const speeds = [0.25, 0.5, 1, 2, 4, 8, 32] as const;
+
+export interface Notice {
+  readonly kind: 'error' | 'info';
+  readonly text: string;
+}
+
+export interface PlayerState {
+  readonly run: Run;
+  /** The moment that is shown. It is never after the end of the recording. */
+  readonly cursor: Time;
+  /** `paused`: a person has stopped the time. `resting`: it has stopped by itself, and the next action starts it again. */
+  readonly motion: 'playing' | 'paused' | 'resting';
+  readonly speed: number;
+  readonly showsHeartbeats: boolean;
+  /** The id of the message that was picked. Without one, the page shows the last that has arrived. */
+  readonly picked: number | undefined;
+  /** `moments` is undefined once an action has left the lesson's course. */
+  readonly lesson: { readonly number: number; readonly moments: readonly Moment[] | undefined } | undefined;
+  readonly notice: Notice | undefined;
+  /** Whether something is being done that may take a while, such as a replay. */
+  readonly isBusy: boolean;
+}
+
+/** Holds the run and the moment that the page shows, and carries out what a person asks for, one thing at a time. */
+export class Player {
+  #state: PlayerState;
+  readonly #listeners = new Set<() => void>();
+  #queue: Promise<void> = Promise.resolve();
+  #queued = 0;
+  /** When playing began. Quiet before that does not count, so that a person can always play on. */
+  #playingSince: Time = startTime;
+
+  private constructor(run: Run, moments: readonly Moment[]) {
+    const view = { cursor: startTime, motion: 'resting', speed: 1, showsHeartbeats: false, picked: undefined } as const;
+    this.#state = { ...view, run, lesson: { number: 1, moments }, notice: undefined, isBusy: false };
+  }
+
+  /** A player at the start of the first lesson. */
+  static async create(): Promise<Player> {
+    const { run, moments } = await recordLesson(lessons[0]!);
+    return new Player(run, moments);
+  }
+
+  readonly getState = (): PlayerState => this.#state;
+
+  readonly subscribe = (listener: () => void): (() => void) => {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  };
+
+  /** What another page needs to show the same. */
+  get address(): Address {
+    const { run, lesson, cursor, showsHeartbeats, picked } = this.#state;
+    const source = lesson?.moments
+      ? { lesson: lesson.number }
+      : { script: run.script, fingerprint: run.recording.fingerprint };
+    return { source, cursor: cursor === startTime ? undefined : cursor, showsHeartbeats, message: picked };
+  }
+
+  openLesson(number: number): Promise<void> {
+    return this.#busyWith(async () => this.#show(await this.#lesson(number)));
+  }
+
+  /** Begins a run without a lesson. */
+  openSetup(setup: Setup): Promise<void> {
+    return this.#enqueue(() => this.#show({ run: new Run(setup), lesson: undefined }));
+  }
+
+  /** Begins a run of the bank with a transaction file. If the file is refused, the present run stays. */
+  openFiles(files: readonly File[]): Promise<void> {
+    return this.#busyWith(async () => {
+      const [file] = files;
+      if (!file || files.length > 1) throw refusal('Drop one transaction file at a time.');
+      const setup = await setupFromFile(file, this.#state.run.setup.seed);
+      this.#show({ run: new Run(setup), lesson: undefined });
+    });
+  }
+
+  /** If the address is refused, the present run stays. */
+  openAddress(text: string): Promise<void> {
+    return this.#busyWith(async () => {
+      try {
+        await this.#open(await readAddress(text));
+      } catch (error) {
+        if (!(error instanceof SynodError)) throw error;
+        throw refusal(`This address cannot be opened. ${error.message}`);
+      }
+    });
+  }
+
+  /** Acts at the moment that is shown. In the past, that begins another future. A refusal leaves the recorded one. */
+  act(action: Action): Promise<void> {
+    return this.#busyWith(async () => {
+      const { run: former, lesson, motion } = this.#state;
+      const time = this.#timeFor(action);
+      const run = time < former.now ? await former.branch(time) : former;
+      await run.act(action);
+      // After one message was interfered with, a person often wants to do the same to the next.
+      const resumes = motion === 'resting' && !isInterference(action);
+      this.#playingSince = run.now;
+      this.#set({
+        run,
+        cursor: run.now,
+        motion: resumes ? 'playing' : motion,
+        picked: isInterference(action) ? action.message : undefined,
+        lesson: lesson && { ...lesson, moments: undefined },
+        notice: undefined,
+      });
+    });
+  }
+
+  play(): void {
+    this.#playingSince = this.#state.cursor;
+    this.#set({ motion: 'playing', picked: undefined, notice: undefined });
+  }
+
+  pause(): void {
+    this.#set({ motion: 'paused' });
+  }
+
+  setSpeed(speed: number): void {
+    this.#set({ speed });
+  }
+
+  showHeartbeats(showsHeartbeats: boolean): void {
+    this.#set({ showsHeartbeats });
+  }
+
+  /** Shows a message, and stops the time so that it does not get away. */
+  pick(message: number): void {
+    const { motion } = this.#state;
+    this.#set({ picked: message, motion: motion === 'playing' ? 'paused' : motion });
+  }
+
+  dismissNotice(): void {
+    this.#set({ notice: undefined });
+  }
+
+  /** Shows a recorded moment. */
+  seek(time: Time): Promise<void> {
+    return this.#enqueue(() => this.#moveTo(Math.min(time, this.#state.run.now), 'paused'));
+  }
+
+  rewind(): Promise<void> {
+    return this.seek(startTime);
+  }
+
+  stepBack(): Promise<void> {
+    return this.#enqueue(() => this.#moveTo(this.#track.stopBefore(this.#state.cursor).time, 'paused'));
+  }
+
+  /** Goes on until the next message arrives or is lost. */
+  stepForward(): Promise<void> {
+    return this.#enqueue(async () => {
+      const { cursor } = this.#state;
+      const stop = await this.#nextStop();
+      if (stop !== undefined) return this.#moveTo(stop, 'paused');
+      this.#moveTo(Math.min(cursor + quietMs, this.#state.run.now), 'paused');
+      this.#set({ notice: this.#whyItEnds() ?? { kind: 'info', text: 'No further message was sent within 2.5 s.' } });
+    });
+  }
+
+  /** Plays until the lesson's next moment. If it is playing already, it jumps there. */
+  nextMoment(): Promise<void> {
+    return this.#enqueue(() => {
+      const moment = this.#momentAhead();
+      if (!moment) return;
+      if (this.#state.motion === 'playing') this.#moveTo(moment.time, 'resting');
+      else this.play();
+    });
+  }
+
+  previousMoment(): Promise<void> {
+    return this.#enqueue(() => {
+      const { lesson, cursor } = this.#state;
+      const moment = lesson?.moments?.findLast(({ time }) => time < cursor);
+      if (moment) this.#moveTo(moment.time, 'resting');
+    });
+  }
+
+  /** Lets so many real milliseconds of playing pass. It is skipped while anything else is being done. */
+  tick(realMs: number): Promise<void> {
+    return this.#whilePlaying(async (track) => {
+      const { run, cursor, speed } = this.#state;
+      const lastMark = track.marks[track.markIndexAt(cursor)]!;
+      const isTravelling = track.messagesIn(cursor, cursor).some(({ landedAt = Infinity }) => landedAt > cursor);
+      const isBusy = isTravelling || cursor - lastMark.time < writeMs;
+      const goal = cursor + ((isBusy ? pace.busy : pace.idle) * speed * realMs) / 1_000;
+      // The fast pace must not skip the beginning of what happens next.
+      const nextMark = (): Time | undefined => (isBusy ? undefined : track.markAfter(cursor)?.time);
+      await run.advance(goal, () => nextMark() !== undefined);
+      return Math.min(goal, nextMark() ?? goal);
+    });
+  }
+
+  /** Plays by one whole message, for people who want no motion. */
+  jump(): Promise<void> {
+    return this.#whilePlaying(async () => (await this.#nextStop()) ?? this.#state.run.now);
+  }
+
+  /** `findGoal` simulates as far as it needs, and returns the next time to show. */
+  #whilePlaying(findGoal: (track: Track) => Promise<Time>): Promise<void> {
+    if (this.#queued > 0 || this.#state.motion !== 'playing') return Promise.resolve();
+    return this.#enqueue(async () => {
+      const track = this.#track;
+      const moment = this.#momentAhead();
+      const goal = Math.min(await findGoal(track), this.#state.run.now);
+      if (this.#state.motion !== 'playing') return;
+      if (moment && goal >= moment.time) return this.#moveTo(moment.time, 'resting');
+      const lastEvent = Math.max(track.marks[track.markIndexAt(goal)]!.time, this.#playingSince);
+      const isQuiet = goal - lastEvent >= quietMs;
+      const { run } = this.#state;
+      const isOver = goal === run.now && (run.violation !== undefined || run.isFull);
+      this.#set({ cursor: goal, motion: isQuiet || isOver ? 'resting' : 'playing' });
+      // A violation needs no notice, because the page shows it in its own place.
+      if (isOver && !run.violation) this.#set({ notice: this.#whyItEnds() });
+    });
+  }
+
+  async #nextStop(): Promise<Time | undefined> {
+    const { run, cursor } = this.#state;
+    const track = this.#track;
+    await run.advance(cursor + quietMs, () => track.stopAfter(cursor) !== undefined);
+    return track.stopAfter(cursor)?.time;
+  }
+
+  #whyItEnds(): Notice | undefined {
+    const { run } = this.#state;
+    if (run.violation)
+      return { kind: 'info', text: 'The run has ended in a violation. Go back to try another future.' };
+    return run.isFull ? { kind: 'error', text: `${tooManyEvents} Go back, or start a new run.` } : undefined;
+  }
+
+  /** To interfere with a message that has landed, the run goes back to the middle of its last leg. */
+  #timeFor(action: Action): Time {
+    const { run, cursor } = this.#state;
+    const message = isInterference(action) ? run.recording.message(action.message) : undefined;
+    const landedAt = message?.landedAt ?? Infinity;
+    if (!message || landedAt > cursor + 0.1) return cursor;
+    if (!hasTravelled(message)) throw refusal('This message never left its sender.');
+    return (message.legs.at(-1)!.since + landedAt) / 2;
+  }
+
+  async #open({ source, cursor = startTime, showsHeartbeats, message }: Address): Promise<void> {
+    const opened =
+      'lesson' in source
+        ? await this.#lesson(source.lesson)
+        : { run: await Run.replay(source.script), lesson: undefined };
+    const { run } = opened;
+    const differs = 'script' in source && run.recording.fingerprint !== source.fingerprint;
+    await run.advance(cursor);
+    if (run.isFull && run.now < cursor) throw refusal(tooManyEvents);
+    this.#show(opened);
+    const time = Math.min(Math.max(cursor, startTime), run.now);
+    this.#moveTo(time, 'resting');
+    const wasSent = message !== undefined && (run.recording.message(message)?.sentAt ?? Infinity) <= time;
+    this.#set({ showsHeartbeats, ...(wasSent && { picked: message }) });
+    if (!differs) return;
+    const text = 'This run differs from the one that was shared. It was probably made with another version of Synod.';
+    this.#set({ notice: { kind: 'error', text } });
+  }
+
+  async #lesson(number: number): Promise<Pick<PlayerState, 'run' | 'lesson'>> {
+    const lesson = lessons[number - 1];
+    if (!lesson) throw refusal(`There is no lesson ${number}. The lessons are numbered from 1 to ${lessons.length}.`);
+    const { run, moments } = await recordLesson(lesson);
+    return { run, lesson: { number, moments } };
+  }
+
+  #show(opened: Pick<PlayerState, 'run' | 'lesson'>): void {
+    this.#set({ ...opened, cursor: startTime, motion: 'resting', picked: undefined, notice: undefined });
+  }
+
+  #moveTo(cursor: Time, motion: PlayerState['motion']): void {
+    const moment = this.#state.lesson?.moments?.find(({ time }) => time === cursor);
+    this.#set({ cursor, motion, picked: moment?.message, notice: undefined });
+  }
+
+  #momentAhead(): Moment | undefined {
+    const { lesson, cursor } = this.#state;
+    return lesson?.moments?.find(({ time }) => time > cursor);
+  }
+
+  get #track(): Track {
+    return trackOf(this.#state);
+  }
+
+  #busyWith(task: () => Promise<void>): Promise<void> {
+    return this.#enqueue(() => {
+      this.#set({ isBusy: true });
+      return task();
+    });
+  }
+
+  /** Never rejects: the page shows what went wrong. */
+  #enqueue(task: () => Promise<void> | void): Promise<void> {
+    this.#queued++;
+    this.#queue = this.#queue
+      .then(task)
+      .catch((error: Error) => this.#fail(error))
+      .finally(() => {
+        this.#queued--;
+        if (this.#state.isBusy) this.#set({ isBusy: false });
+      });
+    return this.#queue;
+  }
+
+  #fail(error: Error): void {
+    if (error instanceof SynodError) return this.#set({ notice: { kind: 'error', text: error.message } });
+    const text = `The playground has failed, which is a bug in Synod: ${error.message}\nPlease report it with the page's address.`;
+    this.#set({ motion: 'paused', notice: { kind: 'error', text } });
+  }
+
+  #set(changes: Partial<PlayerState>): void {
+    this.#state = { ...this.#state, ...changes };
+    for (const listener of this.#listeners) listener();
+  }
+}
+
+export function trackOf({ run, showsHeartbeats }: PlayerState): Track {
+  return run.recording.track(showsHeartbeats);
+}
+
+/** The message that the page describes. */
+export function shownMessage(state: PlayerState): Message | undefined {
+  const { run, picked, cursor } = state;
+  return picked === undefined ? trackOf(state).stopAt(cursor).message : run.recording.message(picked);
+}
+
+/** False for a message that was lost as it left its sender. */
+export function hasTravelled({ sentAt, landedAt }: Message): boolean {
+  return landedAt !== sentAt;
+}
