@@ -1,19 +1,12 @@
 import type { Clock, EventLevel, Time } from './index.js';
-import { realTime } from './real-time.js';
+import { backgroundClock } from './system-clock.js';
+
+export { backgroundClock };
 
 /** An episode ends when nothing was noted for this long. */
 const quietMs = 5_000;
 
 export type EpisodeClock = Pick<Clock, 'now' | 'at'>;
-
-/** The process's clock, with timers that do not keep it alive. */
-export const backgroundClock: EpisodeClock = {
-  now: () => realTime.now(),
-  at(time, task) {
-    const timer = realTime.setTimeout(task, Math.max(1, Math.ceil(time - realTime.now()))).unref();
-    return () => realTime.clearTimeout(timer);
-  },
-};
 
 export interface EpisodeOptions {
   /** The kind of the warnings. */

@@ -103,6 +103,9 @@ export const realTime = {
   },
 };
 
+/** False if `realTime.setTimeout` has to ask the global function, which may be a fake. */
+export const hasOriginalTimers: boolean = realTime.setTimeout.name === 'setTimeout';
+
 /** How often the ticks that a fake has queued are run. */
 const fakeTicksMs = 1;
 const servedClocks = new WeakSet<FakeClock>();

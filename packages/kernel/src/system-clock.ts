@@ -1,36 +1,35 @@
 import { BusyLoop } from './busy-loop.js';
 import type { Time } from './machine.js';
 import type { Clock } from './ports.js';
-import { cachedClock, realTime } from './real-time.js';
-
-/** setTimeout takes 32 bits of milliseconds; a longer delay would fire at once. */
-const LONGEST_MS = 2 ** 31 - 1;
+import { cachedClock, hasOriginalTimers, realTime } from './real-time.js';
+import { TimerQueue } from './timer-queue.js';
 
 const busyLoop = new BusyLoop();
+const sharedQueue = newTimerQueue();
 const cachedGlobalNow = cachedClock(() => performance.now());
+
+function newTimerQueue(): TimerQueue {
+  return new TimerQueue((dueAt, now) => busyLoop.timerRan(dueAt, now));
+}
+
+/** A fake that discards one of its timers must not stop all later timers with it. */
+function timerQueue(): TimerQueue {
+  return hasOriginalTimers ? sharedQueue : newTimerQueue();
+}
 
 /** The process's own monotonic clock and event loop. Fake timers do not affect it. */
 export const systemClock: Clock = {
   now: () => realTime.now(),
-  at(time, task) {
-    const dueAt = Math.max(time, realTime.now());
-    let timer: NodeJS.Timeout;
-    const arm = (): void => {
-      timer = realTime.setTimeout(due, Math.min(LONGEST_MS, Math.max(0, Math.ceil(time - realTime.now()))));
-    };
-    const due = (): void => {
-      const now = realTime.now();
-      // Node's timers count in whole milliseconds of their own and may fire a little before `time`.
-      if (now < time) return arm();
-      busyLoop.timerRan(dueAt, now);
-      task();
-    };
-    arm();
-    return () => realTime.clearTimeout(timer);
-  },
+  at: (time, task) => timerQueue().add(time, task, true),
   soon: (task) => void realTime.setImmediate(task),
   hurry: (task) => busyLoop.hurry(task),
   busyMs: () => busyLoop.turnMs(),
+};
+
+/** The same clock, with timers that do not keep the process alive. */
+export const backgroundClock: Pick<Clock, 'now' | 'at'> = {
+  now: () => realTime.now(),
+  at: (time, task) => timerQueue().add(time, task, false),
 };
 
 /**

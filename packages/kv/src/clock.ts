@@ -1,5 +1,6 @@
 // The store and its client take all their time and timers from one clock, so that a test or a simulator can control them.
 import { systemClock, type Clock, type Time } from '@synod/kernel';
+import { backgroundClock } from '@synod/kernel/internal/episode';
 import { realTime } from '@synod/kernel/internal/real-time';
 
 /** The kernel's clock, with two optional methods that matter only in a real process. */
@@ -13,10 +14,7 @@ export interface KvClock extends Clock {
 export const realClock: KvClock = {
   ...systemClock,
   wall: () => realTime.wall(),
-  atInBackground(time, task) {
-    const timer = realTime.setTimeout(task, Math.max(1, Math.ceil(time - systemClock.now()))).unref();
-    return () => realTime.clearTimeout(timer);
-  },
+  atInBackground: (time, task) => backgroundClock.at(time, task),
 };
 
 interface TimerOptions {
