@@ -3,6 +3,7 @@ import { randomInt } from 'node:crypto';
 import type { Random } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type * as pb from '@synod/rpc/etcd';
+import type { JoinRequest, JoinResponse, LeaveRequest, LeaveResponse } from './lock-calls.js';
 
 export * as pb from '@synod/rpc/etcd';
 export { EventType, type Event, type KeyValue } from '@synod/rpc/etcd';
@@ -20,6 +21,8 @@ interface Calls {
   leaseTimeToLive: [pb.LeaseTimeToLiveRequest, pb.LeaseTimeToLiveResponse];
   leaseLeases: [pb.LeaseLeasesRequest, pb.LeaseLeasesResponse];
   status: [pb.StatusRequest, pb.StatusResponse];
+  lockJoin: [JoinRequest, JoinResponse];
+  lockLeave: [LeaveRequest, LeaveResponse];
 }
 
 export type Method = keyof Calls;
@@ -47,6 +50,8 @@ export interface Backend {
   writeBackup?(file: string, options: CallOptions): Promise<void>;
   /** True if the store is known to end the lease of a `ttl` by itself once that has lost its keys. */
   endsTtlLeases?(): boolean;
+  /** True if the store is known to take `lockJoin` and `lockLeave`. They may still reject with `lockCallsNotOffered`. */
+  hasLockCalls?(): boolean;
   /** True if the store may be an etcd that leaves the leases out of a range with `keysOnly`. */
   mayOmitLeases?(): boolean;
   /** Calls `listener` when the store has left its place, so that its leases keep nobody out. Returns what ends that. */

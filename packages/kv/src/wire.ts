@@ -1,6 +1,7 @@
 // The encodings of calls, and what both ends of the batched stream agree on (proto/synod/kv/v1/batch_service.proto).
 import type { MethodDefinition } from '@grpc/grpc-js';
 import * as generated from '@synod/rpc/internal/etcd-encoders';
+import { joinWire, leaveWire } from './lock-calls.js';
 import { pb, type Method, type Request, type Response } from './protocol.js';
 
 /** A method's place here is its number in a batch. Only methods that every client may call belong here. */
@@ -13,6 +14,8 @@ export const batchedMethods: readonly Method[] = [
   'leaseRevoke',
   'leaseKeepAlive',
   'leaseTimeToLive',
+  'lockJoin',
+  'lockLeave',
 ];
 
 /** The most in a message with several calls, and the open calls above which a server stops reading a stream. */
@@ -61,6 +64,9 @@ const methods = {
   leaseGrant: frequent(leaseGrant, pb.LeaseGrantRequest, generated.LeaseGrantResponse),
   leaseRevoke: frequent(leaseRevoke, pb.LeaseRevokeRequest, generated.LeaseRevokeResponse),
   leaseKeepAlive: frequent(leaseKeepAlive, pb.LeaseKeepAliveRequest, generated.LeaseKeepAliveResponse),
+  // These two have no path, because they travel only in batches.
+  lockJoin: joinWire,
+  lockLeave: leaveWire,
 };
 
 /** The path of a method, and the encodings of its messages. */

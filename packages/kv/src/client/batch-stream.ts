@@ -26,6 +26,7 @@ const askAgainMs = { afterRefusal: 60_000, afterFailure: 5_000 };
 export class BatchOffer {
   readonly #clock: KvClock;
   #isConfirmed = false;
+  #hasLockCalls = false;
   #absentUntil = -Infinity;
   #smallOnlyUntil = -Infinity;
 
@@ -36,6 +37,11 @@ export class BatchOffer {
   /** Whether the server has answered a batch. */
   get isConfirmed(): boolean {
     return this.#isConfirmed;
+  }
+
+  /** Whether its last answer has offered them. */
+  get hasLockCalls(): boolean {
+    return this.#hasLockCalls;
   }
 
   /** Whether the server has batches, or is to be asked. */
@@ -52,12 +58,14 @@ export class BatchOffer {
     return !readOnly && wireBytesOf(call) <= streamLimits.bytes && this.#clock.now() >= this.#smallOnlyUntil;
   }
 
-  confirm(): void {
+  confirm(hasLockCalls: boolean): void {
     this.#isConfirmed = true;
+    this.#hasLockCalls = hasLockCalls;
   }
 
   withdraw(forMs: number): void {
     this.#isConfirmed = false;
+    this.#hasLockCalls = false;
     this.#absentUntil = this.#clock.now() + forMs;
   }
 
@@ -158,9 +166,9 @@ export class BatchStream extends ClientStream {
   }
 
   protected received(message: Buffer): void {
-    const { answers } = pb.BatchService.batch.responseDeserialize(message);
+    const { answers, lockCalls = false } = pb.BatchService.batch.responseDeserialize(message);
     this.#isAsking = false;
-    this.#offer.confirm();
+    this.#offer.confirm(lockCalls);
     for (const answer of answers) this.#answered(answer);
     this.#listener.wake();
   }

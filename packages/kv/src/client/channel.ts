@@ -32,6 +32,10 @@ export class Channel {
     return this.#offer.isConfirmed;
   }
 
+  get hasLockCalls(): boolean {
+    return this.#offer.hasLockCalls;
+  }
+
   call<M extends Method>(method: M, request: Request<M>, attempt: Attempt): Promise<Response<M>> {
     this.#use();
     const response = new Promise<Response<M>>((resolve, reject) => {

@@ -2,15 +2,17 @@ import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Condition, Holding, LockOptions, Value } from '../api.js';
 import { after, sleep } from '../clock.js';
-import { ignoring } from '../errors.js';
-import type { BackendOptions, pb } from '../protocol.js';
+import { contenderKeyOf, type JoinResponse } from '../lock-calls.js';
+import type { BackendOptions } from '../protocol.js';
 import type { ClientContext } from './context.js';
+import { now } from './grant.js';
+import { join, leave } from './join-and-leave.js';
 import { RenewedLease } from './lease.js';
 import type { Place, Standing } from './queue-view.js';
-import { contenderKeyOf, joiningOf, marked } from './queue.js';
+import { marked } from './queue.js';
 import { bytesOf, guardOf, invalid, keysOf, rangeOf, revisionOf, txnOf, wholeNumber } from './requests.js';
 import { untilChanged } from './scans.js';
-import { follow, LazyController } from './signals.js';
+import { follow, LazyController, unusedControllers } from './signals.js';
 import type { Waiter } from './waiters.js';
 
 /** A holder begins to watch its own key after this time, so that a short task costs no watch. */
@@ -34,8 +36,10 @@ export class Contender {
   /** As it was asked for. A server may grant a longer one. */
   readonly #ttl: number;
   readonly #followsRelease: boolean;
-  /** Ends the wait and its requests. */
-  readonly #wait = new AbortController();
+  /** Whether its release is to bring a spare lease. */
+  #wantsSpare = false;
+  /** Ends the wait and its requests. Undefined before the wait, and after one that found the lock free. */
+  #wait: AbortController | undefined;
   /** Tells the task to stop. */
   readonly #controller = new LazyController(() => this.isLost);
   /** Set while a task of the program runs whose signal has not fired. */
@@ -67,20 +71,19 @@ export class Contender {
 
   /** Joins the queue. Resolves to `waits` only if it may not wait. */
   async queue(value: Buffer, mayWait: boolean): Promise<Standing> {
-    const { signal } = this.#wait;
-    const isAlone = await this.#join(value, signal);
-    if (isAlone) return 'holds';
-    const place = { key: this.#key, token: this.#token, permits: this.#permits };
-    const standing = mayWait
-      ? await this.#waitForTurn(place, signal)
-      : await this.#context.queues.readerOf(this.#name).readStanding(place, signal);
-    if (standing === 'gone') this.#lease.lose(keyIsGone);
-    return standing;
+    const wait = unusedControllers.take();
+    this.#wait = wait;
+    const { token, isAlone } = await this.#join(marked(this.#permits, value), wait.signal);
+    this.#token = token;
+    if (!isAlone) return this.#findStanding(mayWait, wait.signal);
+    this.#wait = undefined;
+    unusedControllers.giveBack(wait);
+    return 'holds';
   }
 
   /** Makes `queue` reject. */
   stopWaiting(): void {
-    this.#wait.abort();
+    this.#wait?.abort();
   }
 
   /** Runs the task, and releases the lock. */
@@ -101,7 +104,7 @@ export class Contender {
       cancelWatch();
       unfollow();
       endTask();
-      spareLeases.released(this.#ttl, this.#followsRelease);
+      this.#wantsSpare = spareLeases.released(this.#ttl, this.#followsRelease);
       await this.release();
     }
   }
@@ -147,20 +150,33 @@ export class Contender {
     return contenderKeyOf(this.#name, this.#lease.id);
   }
 
-  /** Puts the key under a lease. Resolves to whether no other key is below the name. */
-  async #join(value: Buffer, signal: AbortSignal): Promise<boolean> {
-    const { backend, queues, spareLeases } = this.#context;
+  /** Puts the key under a lease. */
+  #join(value: Buffer, signal: AbortSignal): Promise<JoinResponse> {
+    const { backend, clock, queues, spareLeases } = this.#context;
+    const lease = this.#lease;
     const spare = spareLeases.take(this.#ttl);
-    const granted = spare ? undefined : this.#lease.start({ signal });
-    const renewed = spare && this.#lease.adopt(spare, { signal });
-    const put = (): Promise<pb.TxnResponse> => {
-      const request = joiningOf(this.#name, this.#lease.id, marked(this.#permits, value));
-      return backend.call('txn', request, { signal, isIdempotent: true });
+    if (spare) lease.adopt(spare);
+    const granted = spare ? undefined : lease.start({ signal });
+    const send = (): Promise<JoinResponse> => {
+      const renews = lease.needsRenewal;
+      const sentAt = now(clock);
+      const joined = join(backend, { name: this.#name, lease: lease.id, renews, value }, signal);
+      if (!renews) return joined;
+      return joined.then((response) => {
+        lease.renewed(sentAt);
+        return response;
+      });
     };
-    const [response] = await Promise.all([queues.sendInOrder(this.#name, granted, signal, put), renewed]);
-    const { kvs, count } = response.responses.at(-1)!.response!.value as pb.RangeResponse;
-    this.#token = response.succeeded ? revisionOf(response) : Number(kvs[0]!.createRevision);
-    return response.succeeded && count === 1n;
+    return queues.sendInOrder(this.#name, granted, signal, send);
+  }
+
+  async #findStanding(mayWait: boolean, signal: AbortSignal): Promise<Standing> {
+    const place = { key: this.#key, token: this.#token, permits: this.#permits };
+    const standing = mayWait
+      ? await this.#waitForTurn(place, signal)
+      : await this.#context.queues.readerOf(this.#name).readStanding(place, signal);
+    if (standing === 'gone') this.#lease.lose(keyIsGone);
+    return standing;
   }
 
   async #waitForTurn(place: Place, signal: AbortSignal): Promise<Standing> {
@@ -170,11 +186,11 @@ export class Contender {
       waiter = { ...place, resolve, reject };
     });
     const waiters = this.#context.queues.join(this.#name, waiter);
-    const leave = (reason: unknown): void => {
+    const withdraw = (reason: unknown): void => {
       waiters.leave(waiter);
       waiter.reject(reason);
     };
-    const unfollow = follow({ abort: leave }, signal);
+    const unfollow = follow({ abort: withdraw }, signal);
     try {
       return await decided;
     } finally {
@@ -204,20 +220,11 @@ export class Contender {
     if (!this.#hasHeld) this.stopWaiting();
   }
 
-  /**
-   * Revokes the lease, after which no late request can put the key again. The delete is for a key that somebody has
-   * written without its lease. Both are sent at once, so that they share a commit.
-   */
-  async #removeFromStore(limits: BackendOptions): Promise<void> {
-    const { backend } = this.#context;
-    const deletion = { ...keysOf(this.#key), prevKv: false };
-    const [revoked, deleted] = await Promise.all([
-      backend.call('leaseRevoke', { ID: this.#lease.id }, limits).catch(ignoring('unknown_lease')),
-      backend.call('deleteRange', deletion, limits).catch(() => undefined),
-    ]);
-    // etcd may run them in either order, and a late request may have put the key between them.
-    const isDeleteFinal = revoked && deleted && revisionOf(deleted) >= revisionOf(revoked);
-    if (!isDeleteFinal) await backend.call('deleteRange', deletion, limits);
+  /** Only the first attempt asks for a spare lease. */
+  #removeFromStore(limits: BackendOptions): Promise<void> {
+    const spareTtl = this.#wantsSpare ? this.#ttl : 0;
+    this.#wantsSpare = false;
+    return leave(this.#context, { name: this.#name, lease: this.#lease.id, spareTtl, spare: 0n }, limits);
   }
 
   #holding(): Holding {

@@ -78,6 +78,10 @@ export class Endpoints {
     return this.#current.channel.hasBatches;
   }
 
+  get hasLockCalls(): boolean {
+    return this.#current.channel.hasLockCalls;
+  }
+
   /** Ends a use that began with `link.users++`. */
   release(link: Link): void {
     link.users--;

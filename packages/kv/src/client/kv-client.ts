@@ -41,7 +41,7 @@ import { Watches } from './watches.js';
 
 /** How long `close` waits for the tasks of locks, and for revocations. */
 const closeMs = 3_000;
-const changesKeys: readonly Method[] = ['put', 'deleteRange', 'txn', 'leaseRevoke'];
+const changesKeys: readonly Method[] = ['put', 'deleteRange', 'txn', 'leaseRevoke', 'lockJoin', 'lockLeave'];
 
 const { RangeRequest_SortOrder: Order, RangeRequest_SortTarget: Target } = pb;
 const sortTargets = {
@@ -103,6 +103,7 @@ export class KvClient implements api.FullKv {
     this.#backend = {
       watch: (...given) => backend.watch(...given),
       endsTtlLeases: () => backend.endsTtlLeases?.() === true,
+      hasLockCalls: () => backend.hasLockCalls?.() === true,
       mayOmitLeases: () => backend.mayOmitLeases?.() === true,
       onStoreGone: backend.onStoreGone?.bind(backend),
       close: () => backend.close(),

@@ -95,13 +95,27 @@ export class RenewedLease implements Lease {
   async start({ signal, timeoutMs }: CallOptions): Promise<void> {
     const grant = await requestGrant(this.#context, this.ttl, { signal, timeoutMs });
     if (this.#revoked) void this.#context.cleanups.revoke(grant.id);
+    this.#take(grant);
     // The grant may have waited for a majority for longer than the TTL.
-    await this.#begin(grant, 1 / 3, { signal, timeoutMs });
+    if (this.#hasSpent(1 / 3)) await this.#keepAlive({ signal, timeoutMs });
+    this.#activate();
   }
 
-  /** Takes a lease that was granted earlier. It has its id at once, and nearly its whole TTL when this resolves. */
-  adopt(grant: Grant, options: CallOptions): Promise<void> {
-    return this.#begin(grant, freshShare, options);
+  /** Takes a lease that was granted earlier. Unless it is fresh, its owner must renew it once, and call `renewed`. */
+  adopt(grant: Grant): void {
+    this.#take(grant);
+    if (!this.#hasSpent(freshShare)) this.#activate();
+  }
+
+  /** Whether an adopted lease waits for its owner to renew it. */
+  get needsRenewal(): boolean {
+    return this.#state === 'starting';
+  }
+
+  /** The owner's renewal, which was sent at this moment, has succeeded. */
+  renewed(sentAt: Moment): void {
+    this.#renewedAt = sentAt;
+    this.#activate();
   }
 
   /** Stops the renewals, and fires the signal. */
@@ -129,12 +143,17 @@ export class RenewedLease implements Lease {
     return this.#revoked;
   }
 
-  /** Renews the lease first if more than `spentShare` of its TTL has passed. */
-  async #begin(grant: Grant, spentShare: number, options: CallOptions): Promise<void> {
+  #take(grant: Grant): void {
     this.id = grant.id;
     this.ttl = grant.ttl;
     this.#renewedAt = grant.sentAt;
-    if (msSince(this.#clock, this.#renewedAt) > this.#ttlMs * spentShare) await this.#keepAlive(options);
+  }
+
+  #hasSpent(shareOfTtl: number): boolean {
+    return msSince(this.#clock, this.#renewedAt) > this.#ttlMs * shareOfTtl;
+  }
+
+  #activate(): void {
     if (this.#state === 'lost') return;
     this.#state = 'active';
     this.#renewIn(this.#aligned(this.#ttlMs / 3 - msSince(this.#clock, this.#renewedAt)));

@@ -6,17 +6,18 @@ import { observedClient, Traffic } from '../../test/observed-client.js';
 import { contend } from '../../test/store.js';
 import type { LockOptions } from '../api.js';
 import type { KvNode } from '../node/kv-node.js';
+import { knownLevel } from '../store/commands.js';
 import { ClientProcess } from '../testing/client-process.js';
 import { memoryClient, MemoryPort } from '../testing/memory-channel.js';
 
-/** The types of the commands that a server applies from now on, block by block. */
+/** The types of the commands that a server applies from now on for its clients, block by block. */
 function blocksOf({ machine }: KvNode): string[][] {
   const blocks: string[][] = [];
   const open: string[] = [];
   const apply = machine.apply.bind(machine);
   jest.spyOn(machine, 'apply').mockImplementation((command, position) => {
-    open.push(command.type);
-    if ((position as FullPosition).last) blocks.push(open.splice(0).sort());
+    if (command.type !== 'age') open.push(command.type);
+    if ((position as FullPosition).last && open.length > 0) blocks.push(open.splice(0).sort());
     return apply(command, position);
   });
   return blocks;
@@ -28,11 +29,15 @@ describe.each([
   ['of the leader', 'a', true],
   ['of a follower', 'b', true],
 ] as const)('a client %s that locks again and again', (_, id, isRemote) => {
+  const releaseOfEtcd = ['deleteRange', 'leaseGrant', 'leaseRevoke'];
   test.each([
-    ['at once', 0, ['txn']],
-    ['after a second', 1_000, ['leaseKeepAlive', 'txn']],
-  ])('%s takes one commit to acquire, and one to release', async (_, pauseMs, acquiring) => {
-    const { clock, [id]: server } = await startCluster();
+    ['at once, logs two commands', knownLevel, 0, ['lockJoin'], ['lockLeave']],
+    ['after a second, logs two commands', knownLevel, 1_000, ['lockJoin'], ['lockLeave']],
+    ['at once, takes two commits of 0.4.0', 4, 0, ['txn'], releaseOfEtcd],
+    ['after a second, takes two commits of 0.4.0', 4, 1_000, ['leaseKeepAlive', 'txn'], releaseOfEtcd],
+  ])('%s', async (_, level, pauseMs, acquiring, releasing) => {
+    const { clock, [id]: server } = await startCluster({ level });
+    await clock.advance(1_000);
     const port = new MemoryPort(server.node);
     const random = () => 0;
     const kv = isRemote ? memoryClient(new ClientProcess(clock, random), [() => port], { random }) : server;
@@ -42,8 +47,7 @@ describe.each([
       blocks.length = 0;
       const beforeTask = await kv.lock(`name ${round}`, () => blocks.splice(0));
       await clock.advance(0);
-      if (round >= 2)
-        expect([beforeTask, blocks]).toEqual([[acquiring], [['deleteRange', 'leaseGrant', 'leaseRevoke']]]);
+      if (round >= 2) expect([beforeTask, blocks]).toEqual([[acquiring], [releasing]]);
     }
   });
 });

@@ -3,6 +3,7 @@ import { SynodError } from '@synod/kernel';
 import { restate } from '@synod/kernel/internal/error-fields';
 import type { KvClock } from '../clock.js';
 import { EtcdError } from '../errors.js';
+import { isLockCall, lockCallsNotOffered } from '../lock-calls.js';
 import { isRead, type Method, type Request, type Response } from '../protocol.js';
 import { wireOf } from '../wire.js';
 import type { Transport } from './transport.js';
@@ -65,8 +66,9 @@ export class PendingCall {
     else this.#outcome.reject(definite === error.definite ? error : restate(error, error.code, { cause: error }));
   }
 
-  /** Sends the request by etcd's own method. */
+  /** Sends the request by etcd's own method. A lock call has none, and goes back to its caller. */
   sendAsUnary(transport: Transport, clock: KvClock): void {
+    if (isLockCall(this.method)) return this.#reject(lockCallsNotOffered);
     const { attempt } = this;
     const controller = new AbortController();
     this.state = 'unary';
@@ -77,10 +79,12 @@ export class PendingCall {
     const timeoutMs = Math.max(1, attempt.deadline - clock.now());
     transport.unary(this.method, this.request, { signal: controller.signal, timeoutMs, onBegin }).then(
       (response) => this.succeed(response),
-      (error: unknown) => {
-        if (this.#end()) this.#outcome.reject(error);
-      },
+      (error: unknown) => this.#reject(error),
     );
+  }
+
+  #reject(error: unknown): void {
+    if (this.#end()) this.#outcome.reject(error);
   }
 
   /** Returns false if it had ended before. */

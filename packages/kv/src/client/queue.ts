@@ -3,6 +3,7 @@
 import { isText } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Entry, WatchEvent } from '../api.js';
+import { contenderKeyOf } from '../lock-calls.js';
 import { pb, type Backend, type KeyValue } from '../protocol.js';
 import { invalid, keysOf, putOf, rangeOf, StoredEntry, type Keys } from './requests.js';
 
@@ -13,10 +14,6 @@ export function prefixOf(name: string): string {
   if (typeof name !== 'string' || name === '') throw invalid('name', 'be a text that is not empty', name);
   if (!isText(name)) throw invalid('name', 'be well-formed text', name);
   return `${name}/`;
-}
-
-export function contenderKeyOf(name: string, lease: bigint): string {
-  return `${name}/${lease.toString(16)}`;
 }
 
 export function keysBelow(name: string): Keys {

@@ -75,6 +75,10 @@ export class RemoteBackend implements Backend {
     return this.#endpoints.hasBatches;
   }
 
+  hasLockCalls(): boolean {
+    return this.#endpoints.hasLockCalls;
+  }
+
   mayOmitLeases(): boolean {
     return !this.#endpoints.hasBatches;
   }

@@ -81,6 +81,24 @@ export async function waitWithin(
   return { signal, timeoutMs: isLimited ? Math.max(1, Math.ceil(timeoutMs - (clock.now() - began))) : timeoutMs };
 }
 
+/** Controllers whose signal has not fired, and which nothing uses any more. A new signal is costly. */
+class ControllerPool {
+  readonly #controllers: AbortController[] = [];
+
+  take(): AbortController {
+    return this.#controllers.pop() ?? new AbortController();
+  }
+
+  /** Every call that was given its signal must have ended. */
+  giveBack(controller: AbortController): void {
+    const isWorthKeeping = !controller.signal.aborted && this.#controllers.length < maxUnusedControllers;
+    if (isWorthKeeping) this.#controllers.push(controller);
+  }
+}
+
+const maxUnusedControllers = 1_024;
+export const unusedControllers: ControllerPool = new ControllerPool();
+
 /** A controller that makes its signal and its reason only if somebody asks for the signal, because both are costly. */
 export class LazyController {
   readonly #check: () => unknown;

@@ -1,5 +1,5 @@
 import { after } from '../clock.js';
-import { requestGrant, type Grant, type GrantContext } from './grant.js';
+import type { Grant, GrantContext } from './grant.js';
 import { follow } from './signals.js';
 
 const limits = {
@@ -49,12 +49,32 @@ export class SpareLeases {
     return this.#stocks.get(ttl)?.grants.pop();
   }
 
-  /** A holder releases its lock. `wasInDemand`: what `isInDemand` said when that lock began. */
-  released(ttl: number, wasInDemand: boolean): void {
-    if (this.#context.draining.aborted) return;
+  /**
+   * A holder releases its lock. Returns whether to ask for a spare lease with that release.
+   *
+   * @param wasInDemand - What `isInDemand` said when that lock began.
+   */
+  released(ttl: number, wasInDemand: boolean): boolean {
+    if (this.#context.draining.aborted) return false;
     const stock = this.#stocks.get(ttl) ?? this.#open(ttl);
     stock.releasedAt = this.#context.clock.now();
-    if (wasInDemand && stock.grants.length + stock.requested < limits.leases) void this.#request(ttl, stock);
+    return wasInDemand && stock.grants.length + stock.requested < limits.leases;
+  }
+
+  /** Keeps the lease that has just been asked for, if it is granted and still wanted then. */
+  expect(ttl: number, granted: Promise<Grant | undefined>): void {
+    const stock = this.#stocks.get(ttl);
+    const endHold = this.#context.cleanups.hold();
+    const settle = (grant: Grant | undefined): void => {
+      const isWanted = stock !== undefined && this.#stocks.get(ttl) === stock;
+      if (grant && isWanted) stock.grants.push(grant);
+      else if (grant) void this.#revoke(grant.id);
+      if (stock) stock.requested--;
+      endHold();
+    };
+    if (stock) stock.requested++;
+    // After a failure, the next lock asks for its own lease, and reports what is wrong.
+    granted.then(settle, () => settle(undefined));
   }
 
   /** Revokes all of them. */
@@ -71,21 +91,6 @@ export class SpareLeases {
     this.#stocks.set(ttl, stock);
     this.#sweep(ttl, stock);
     return stock;
-  }
-
-  async #request(ttl: number, stock: Stock): Promise<void> {
-    const endHold = this.#context.cleanups.hold();
-    stock.requested++;
-    try {
-      const grant = await requestGrant(this.#context, ttl, {});
-      if (this.#stocks.get(ttl) === stock) stock.grants.push(grant);
-      else void this.#revoke(grant.id);
-    } catch {
-      // The next lock asks for its own lease, and reports what is wrong.
-    } finally {
-      stock.requested--;
-      endHold();
-    }
   }
 
   async #revoke(ID: bigint): Promise<void> {

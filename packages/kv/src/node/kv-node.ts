@@ -6,9 +6,10 @@ import type { CallOptions, FullPosition, Replica, ReplicaOptions, ReplicaStatus 
 import { waitWithin } from '../client/signals.js';
 import { nextTurn, realClock, type KvClock } from '../clock.js';
 import { EtcdError, type Refusal } from '../errors.js';
+import { lockCallsNotOffered } from '../lock-calls.js';
 import { isLocal, isRead, isTtlLease, newLeaseId } from '../protocol.js';
 import type { Backend, BackendOptions, Event, Method, pb, Request, Response } from '../protocol.js';
-import { importLevel, type Command, type LoggedMethod } from '../store/commands.js';
+import { importLevel, lockLevel, type Command, type LoggedMethod } from '../store/commands.js';
 import { KvMachine } from '../store/kv-machine.js';
 import { rangeInSlices, refuseRange } from '../store/reads.js';
 import { Revisions } from '../store/revisions.js';
@@ -200,10 +201,14 @@ export class KvNode implements Omit<Backend, 'close'> {
     return (this.machine.state.level ?? 1) > 1;
   }
 
+  hasLockCalls(): boolean {
+    return (this.machine.state.level ?? 1) >= lockLevel;
+  }
+
   /** The backend of a client in this process. */
   backend(close: () => Promise<void>): Backend {
     const [call, watch] = [this.call.bind(this), this.watch.bind(this)];
-    return { call, watch, endsTtlLeases: () => this.endsTtlLeases(), close };
+    return { call, watch, endsTtlLeases: () => this.endsTtlLeases(), hasLockCalls: () => this.hasLockCalls(), close };
   }
 
   /** The state of a server that joins or replaces another is too old even for a stale read. */
@@ -280,6 +285,20 @@ export class KvNode implements Omit<Backend, 'close'> {
     },
     leaseRevoke: (request, options) => this.#submit('leaseRevoke', request, options),
     leaseKeepAlive: (request, options) => this.#submit('leaseKeepAlive', request, options),
+    lockJoin: (request, options) => {
+      if (!this.hasLockCalls()) throw lockCallsNotOffered;
+      return this.#submit('lockJoin', request, options);
+    },
+    lockLeave: ({ name, lease, spareTtl }, options) => {
+      if (!this.hasLockCalls()) throw lockCallsNotOffered;
+      const spare = spareTtl > 0 ? newLeaseId(this.#options.random) : 0n;
+      const left = this.#submit('lockLeave', { name, lease, spareTtl, spare }, options);
+      if (!options.onLate) return left;
+      return left.catch((error: SynodError) => {
+        if (!error.definite) options.onLate?.({ header: undefined, spare, spareTtl });
+        throw error;
+      });
+    },
     leaseTimeToLive: async ({ ID, keys: wantsKeys }, options) => {
       await this.#replica.sync(options);
       const lease = this.machine.state.leases.get(ID);

@@ -65,8 +65,9 @@ export class Upkeep {
   /** The state machine has applied a command. */
   applied(command: Command, index: number): void {
     const { leases, agedAt } = this.#server.machine.state;
-    if (command.type === 'leaseGrant' || command.type === 'leaseKeepAlive') {
-      const lease = leases.get(command.request.ID);
+    const renewed = leaseRenewedBy(command);
+    if (renewed !== undefined) {
+      const lease = leases.get(renewed);
       if (lease?.renewal === index) this.leaseClock.renewed(lease);
     } else if (command.type === 'advertise') {
       this.#poll.applied(command, index, this.#options.id);
@@ -204,4 +205,12 @@ export class Upkeep {
     const isLeaderUnaware = leader !== undefined && !this.heaps.hasReported(leader);
     return this.quota.isLowered && isVoter && isLeaderUnaware;
   }
+}
+
+/** The lease whose TTL begins with this command, unless the command is refused. */
+function leaseRenewedBy(command: Command): bigint | undefined {
+  if (command.type === 'leaseGrant' || command.type === 'leaseKeepAlive') return command.request.ID;
+  if (command.type === 'lockJoin' && command.request.renews) return command.request.lease;
+  if (command.type === 'lockLeave') return command.request.spare;
+  return undefined;
 }

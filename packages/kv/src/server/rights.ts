@@ -1,5 +1,6 @@
 // Applies a client's access rules to requests. Each function throws `SynodError` `permission_denied`.
 import type { Rights } from '@synod/rpc/server';
+import { contenderKeyOf } from '../lock-calls.js';
 import { noBytes, type Method, type pb, type Request } from '../protocol.js';
 
 interface Keys {
@@ -17,6 +18,17 @@ const checks: { readonly [M in Method]?: (rights: Rights, request: Request<M>) =
   txn: demandTxn,
   leaseRevoke: (_, { ID }) => [ID],
   leaseTimeToLive: (_, { ID, keys }) => (keys ? [ID] : []),
+  lockJoin: (rights, { name, lease }) => {
+    const key = contenderKeyOf(name, lease);
+    rights.demand('read', key);
+    rights.demand('write', key);
+    rights.demand('read', `${name}/*`);
+    return [lease];
+  },
+  lockLeave: (rights, { name, lease }) => {
+    rights.demand('write', contenderKeyOf(name, lease));
+    return [lease];
+  },
 };
 
 /** Returns the leases whose keys the caller must have the same right for. */

@@ -8,7 +8,7 @@ import { KvClient, partsOf } from '../client/kv-client.js';
 import type { QueueLimits } from '../client/queue-reader.js';
 import { sleep } from '../clock.js';
 import { KvNode } from '../node/kv-node.js';
-import { commandCodec, importLevel, knownLevel, type Command } from '../store/commands.js';
+import { commandCodec, emptiedLevel, importLevel, knownLevel, type Command } from '../store/commands.js';
 import type { Change } from '../store/revisions.js';
 import type { Lease } from '../store/state.js';
 import { ClientProcess } from '../testing/client-process.js';
@@ -39,6 +39,8 @@ const lockKey = /^(run-once\/)?lock\//;
 const temporaryKey = /^(lock|run-once\/(job-)?lock|ttl|service)/;
 /** The share of commands at which a server halts, in one run of three. */
 const haltRate = 0.0005;
+/** The levels of the releases 0.2.0, 0.3.0 and 0.4.0. */
+const earlierLevels = [1, importLevel, emptiedLevel];
 /** With these, a queue of a few contenders makes a client sleep, and read further windows. */
 const shortQueues: QueueLimits = { windows: [3, 5], near: 1, wakeAhead: 2 };
 
@@ -68,6 +70,7 @@ export const kvSystem: System = {
       'enabled',
       'halted',
     ],
+    ...['joined in one command', 'left in one command'],
     ...['held', 'shared', 'released', 'busy', 'lost', 'guarded', 'fenced', 'ran', 'skipped'],
     ...['mirrored', 'observed'],
     ...['job done', 'job left to others', 'job failed', 'job handed on', 'job retried'],
@@ -339,7 +342,7 @@ class Run implements RunningSystem<Operation> {
   /** In one run of four some founders first run an earlier release, until they restart. */
   readonly #machine: Machine = (address, clock, random) => {
     const { seed, now } = this.simulation;
-    const earlierLevel = seed % 8 === 0 ? 1 : importLevel;
+    const earlierLevel = earlierLevels[Math.floor(seed / 4) % earlierLevels.length]!;
     const isEarlierRelease = seed % 4 === 0 && now === 0 && random() < 0.5;
     const level = isEarlierRelease ? earlierLevel : knownLevel;
     const options = {
@@ -362,6 +365,8 @@ class Run implements RunningSystem<Operation> {
         if (command.type === 'enable' && command.level > truth.level)
           this.#enabled(node, command.level, position.index);
         if (command.type === 'expire' && result !== undefined) truth.expired.add(command.id);
+        if (command.type === 'lockJoin') this.#workload.count('joined in one command');
+        if (command.type === 'lockLeave') this.#workload.count('left in one command');
         truth.applied(node.machine.state);
         return result;
       },
@@ -390,7 +395,10 @@ class Run implements RunningSystem<Operation> {
     const process = new ClientProcess(node.clock, this.#random);
     // In one run of four the servers answer as etcd 3.7 does.
     const playsEtcd = this.simulation.seed % 4 === 2;
-    server.port = new MemoryPort(node, server.level > 1 && !playsEtcd, playsEtcd);
+    // In one run of eight some ports have no batches, as behind etcd's proxy, so a repeat may have to take another form.
+    const isBehindProxy = this.simulation.seed % 8 === 1 && this.#random() < 0.5;
+    const takesBatches = server.level > 1 && !playsEtcd && !isBehindProxy;
+    server.port = new MemoryPort(node, takesBatches, playsEtcd);
     const backend = node.backend(async () => {});
     const kv = new KvClient(backend, undefined, process, this.#random);
     server.client = { process, kv, isOnMember: () => this.#cluster.intact?.includes(address) === true };

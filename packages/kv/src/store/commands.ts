@@ -10,11 +10,13 @@ export const format = 'kv-1';
  * The commands that this release knows. The first release of `kv-1` has level 1. The commands of a higher level are
  * logged only after an `enable` of it, so the format keeps its name, and servers are upgraded one at a time.
  */
-export const knownLevel = 4;
+export const knownLevel = 5;
 /** The level of the command `import`. */
 export const importLevel = 3;
 /** From this level on, a bound lease outlives its last key for a while. */
 export const emptiedLevel = 4;
+/** The level of the commands `lockJoin` and `lockLeave`. */
+export const lockLevel = 5;
 
 /** The requests that are logged as Protobuf. A request's place here is its type in the log. */
 const requests = [
@@ -27,11 +29,12 @@ const requests = [
 ] as const;
 /** A put is packed by hand, because the generated code allocates several buffers for each. */
 const [putType, expireType, advertiseType, enableType, bindType, ageType, importType] = [6, 7, 8, 9, 10, 11, 12];
+const lockTypes = { lockJoin: 13, lockLeave: 14 };
 
 /** A heap report follows a poll. Without one it follows this question, which no log reaches, so that 0.4.0 ignores both. */
 const noPoll: Poll = { question: Number.MAX_SAFE_INTEGER, level: 0 };
 
-export type LoggedMethod = 'put' | 'import' | (typeof requests)[number][0];
+export type LoggedMethod = 'put' | 'import' | 'lockJoin' | 'lockLeave' | (typeof requests)[number][0];
 
 /** A client's request. It carries the quota of the server that took it, so that all servers judge it alike. */
 type RequestCommand = {
@@ -111,7 +114,8 @@ export const commandCodec: Codec<Command> = {
       const request = pb.ImportRequest.encode(command.request).finish();
       return writer.number(importType).number(command.quotaBytes).raw(request).finish();
     }
-    const type = requests.findIndex(([name]) => name === command.type);
+    const isOfLock = command.type === 'lockJoin' || command.type === 'lockLeave';
+    const type = isOfLock ? lockTypes[command.type] : requests.findIndex(([name]) => name === command.type);
     const request = wireOf(command.type).requestSerialize(command.request);
     return writer.number(type).number(command.quotaBytes).raw(request).finish();
   },
@@ -119,6 +123,8 @@ export const commandCodec: Codec<Command> = {
     const reader = new ByteReader(bytes);
     const type = reader.number();
     if (type === putType) return readPut(reader, bytes);
+    if (type === lockTypes.lockJoin) return readLockCall('lockJoin', reader, bytes);
+    if (type === lockTypes.lockLeave) return readLockCall('lockLeave', reader, bytes);
     if (type === expireType)
       return { type: 'expire', id: BigInt.asIntN(64, reader.uint64()), renewal: reader.number() };
     if (type === advertiseType) return readAdvertise(reader);
@@ -159,7 +165,17 @@ function readPut(reader: ByteReader, bytes: Uint8Array): Command {
   const lease = id ? BigInt.asIntN(64, id) : 0n; // all keys without a lease share one zero
   const [prevKv, ignoreValue, ignoreLease] = [reader.boolean(), reader.boolean(), reader.boolean()];
   const keyEnd = reader.number() + reader.at;
-  const buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const buffer = bufferOf(bytes);
   const [key, value] = [buffer.subarray(reader.at, keyEnd), buffer.subarray(keyEnd)];
   return { type: 'put', quotaBytes, request: { key, value, lease, prevKv, ignoreValue, ignoreLease } };
+}
+
+function readLockCall(type: keyof typeof lockTypes, reader: ByteReader, bytes: Uint8Array): Command {
+  const quotaBytes = reader.number();
+  const request = wireOf(type).requestDeserialize(bufferOf(bytes).subarray(reader.at));
+  return { type, quotaBytes, request } as Command;
+}
+
+function bufferOf(bytes: Uint8Array): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }

@@ -1,6 +1,8 @@
 import { invariant, SynodError } from '@synod/kernel';
 import type { FullPosition } from '@synod/replica';
 import type { Refusal } from '../errors.js';
+import { contenderKeyOf, type JoinRequest, type JoinResponse } from '../lock-calls.js';
+import type { LeaveRequest, LeaveResponse } from '../lock-calls.js';
 import { headerAt, isTtlLease, spanOf, type KeyValue, type pb, type Response } from '../protocol.js';
 import type { Command, LoggedMethod } from './commands.js';
 import { ageEmptied, markEmptied } from './emptied-leases.js';
@@ -91,23 +93,24 @@ export class KvMachine {
       }
       case 'leaseGrant': {
         const { ID, TTL } = command.request;
-        if (this.#exceeds(command.quotaBytes, overheadBytes)) return 'noSpace';
-        if (TTL > maxTtl) return 'ttlTooLarge';
-        if (leases.has(ID)) return 'leaseExists';
-        const ttl = Math.max(minTtl, Number(TTL));
-        leases.set(ID, { id: ID, ttl, renewal: index, keys: new Set(), ageMs: 0, isBound: false });
-        return { header: headerAt(store.revision), ID, TTL: BigInt(ttl), error: '' };
+        const lease = this.#grant(ID, Number(TTL), command.quotaBytes, index);
+        if (typeof lease === 'string') return lease;
+        return { header: headerAt(store.revision), ID, TTL: BigInt(lease.ttl), error: '' };
       }
       case 'leaseKeepAlive': {
         const { ID } = command.request;
         const lease = leases.get(ID);
-        if (lease) [lease.renewal, lease.ageMs] = [index, 0];
+        if (lease) renew(lease, index);
         return { header: headerAt(store.revision), ID, TTL: BigInt(lease?.ttl ?? 0) };
       }
       case 'leaseRevoke': {
         const lease = leases.get(command.request.ID);
         return lease ? this.#revoke(lease, next) : 'leaseNotFound';
       }
+      case 'lockJoin':
+        return this.#join(command.request, command.quotaBytes, index);
+      case 'lockLeave':
+        return this.#leave(command.request, command.quotaBytes, index);
       case 'expire': {
         const lease = leases.get(command.id);
         return lease?.renewal === command.renewal ? this.#revoke(lease, next) : undefined;
@@ -238,6 +241,51 @@ export class KvMachine {
     return { header: headerAt(store.revision), deleted: BigInt(deleted), prevKvs };
   }
 
+  #grant(id: bigint, askedTtl: number, quotaBytes: number, index: number): Lease | Refusal {
+    const { leases } = this.state;
+    if (this.#exceeds(quotaBytes, overheadBytes)) return 'noSpace';
+    if (askedTtl > maxTtl) return 'ttlTooLarge';
+    if (leases.has(id)) return 'leaseExists';
+    const ttl = Math.max(minTtl, askedTtl);
+    const lease = { id, ttl, renewal: index, keys: new Set<string>(), ageMs: 0, isBound: false };
+    leases.set(id, lease);
+    return lease;
+  }
+
+  /** Has the effect and the refusals of a renewal and the transaction of `joiningOf`. */
+  #join(request: JoinRequest, quotaBytes: number, index: number): JoinResponse | Refusal {
+    const { store, leases } = this.state;
+    const key = storedKeyOf(request);
+    const existing = store.get(key);
+    const lease = leases.get(request.lease);
+    if (!existing && this.#exceeds(quotaBytes, key.length + request.value.length + overheadBytes)) return 'noSpace';
+    const needsLease = request.renews || !existing;
+    if (needsLease && !lease) return 'leaseNotFound';
+    if (request.renews) renew(lease!, index);
+    if (existing) return { header: undefined, token: existing.create, isAlone: false };
+    const token = store.revision + 1;
+    const value = request.value.toString('latin1');
+    this.#record({ key, value, create: token, mod: token, version: 1, lease: lease!.id }, undefined);
+    const name = key.slice(0, key.lastIndexOf('/'));
+    // The digit zero follows the slash.
+    const count = Revisions.indexOf(store).count({ from: `${name}/`, to: `${name}0` }, token);
+    return { header: undefined, token, isAlone: count === 1 };
+  }
+
+  /** Only the request that ends the lease grants a spare one, so that a late copy leaves nothing behind. */
+  #leave(request: LeaveRequest, quotaBytes: number, index: number): LeaveResponse {
+    const { store, leases } = this.state;
+    const revision = store.revision + 1;
+    const lease = leases.get(request.lease);
+    if (lease) this.#revoke(lease, revision);
+    const withoutLease = store.get(storedKeyOf(request));
+    if (withoutLease) this.#delete(withoutLease, revision);
+    const grantsSpare = lease !== undefined && request.spareTtl > 0;
+    const spare = grantsSpare ? this.#grant(request.spare, request.spareTtl, quotaBytes, index) : undefined;
+    if (typeof spare !== 'object') return { header: undefined, spare: 0n, spareTtl: 0 };
+    return { header: undefined, spare: spare.id, spareTtl: spare.ttl };
+  }
+
   #revoke(lease: Lease, revision: number): pb.LeaseRevokeResponse {
     const { store, leases } = this.state;
     for (const key of [...lease.keys].sort()) {
@@ -267,6 +315,16 @@ export class KvMachine {
     if (lease?.isBound) this.#left.add(lease);
     return lease;
   }
+}
+
+function renew(lease: Lease, index: number): void {
+  lease.renewal = index;
+  lease.ageMs = 0;
+}
+
+/** A contender's key in the form that the store keeps: its bytes as a Latin-1 string. */
+function storedKeyOf({ name, lease }: JoinRequest | LeaveRequest): string {
+  return Buffer.from(contenderKeyOf(name, lease)).toString('latin1');
 }
 
 function stepsOf({ steps }: Plan, all: Step[] = []): Step[] {

@@ -1,5 +1,6 @@
 // The checks that need no state. They run before a request is logged, in etcd's order.
 import { EtcdError } from '../errors.js';
+import { isLockCall } from '../lock-calls.js';
 import { isRead, pb, type Method } from '../protocol.js';
 import { commandCodec, type Command } from './commands.js';
 import { hasDuplicateKey } from './duplicate-keys.js';
@@ -13,7 +14,7 @@ export const maxDepth = 49;
 /** Refuses a request that the log cannot hold. It comes before all other checks, whose work it bounds. */
 export function validateSize(type: Method, request: object, quotaBytes: number): void {
   if (type === 'txn') validateDepth(request as pb.TxnRequest, 1);
-  else if (type !== 'put' && type !== 'deleteRange') return;
+  else if (type !== 'put' && type !== 'deleteRange' && !isLockCall(type)) return;
   if (weightOf(request) < maxWriteBytes || isRead(type, request)) return;
   if (commandCodec.encode({ type, request, quotaBytes } as Command).length > maxWriteBytes) {
     throw new EtcdError('tooLarge');
@@ -22,6 +23,7 @@ export function validateSize(type: Method, request: object, quotaBytes: number):
 
 /** About the memory that a message takes. It is more than the size of its encoding, and much cheaper to find. */
 export function weightOf(message: unknown): number {
+  if (typeof message === 'string') return 3 * message.length; // in UTF-8
   if (typeof message !== 'object' || message === null) return 0;
   if (message instanceof Uint8Array) return message.length;
   let bytes = 192;

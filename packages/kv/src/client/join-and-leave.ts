@@ -1,0 +1,81 @@
+// How a contender joins and leaves the queue of a lock. On Synod each is one command. On etcd, and in a cluster that has
+// a server of 0.4.0 or earlier, each is a few of etcd's requests, which are sent at once so that they share a commit.
+import { EtcdError, hasCode, ignoring } from '../errors.js';
+import { contenderKeyOf, lockCallsNotOffered, type JoinRequest, type JoinResponse } from '../lock-calls.js';
+import type { LeaveRequest, LeaveResponse } from '../lock-calls.js';
+import type { Backend, BackendOptions, pb } from '../protocol.js';
+import type { ClientContext } from './context.js';
+import { now, requestGrant, type Grant } from './grant.js';
+import { joiningOf } from './queue.js';
+import { keysOf, revisionOf } from './requests.js';
+
+type Limits = Omit<BackendOptions, 'onLate'>;
+
+export async function join(backend: Backend, request: JoinRequest, signal: AbortSignal): Promise<JoinResponse> {
+  const limits = { signal, isIdempotent: true };
+  if (backend.hasLockCalls?.()) {
+    try {
+      return await backend.call('lockJoin', request, limits);
+    } catch (error) {
+      if (error !== lockCallsNotOffered) throw error;
+    }
+  }
+  return joinByEtcd(backend, request, limits);
+}
+
+/** One attempt. With a `spareTtl`, it also asks for a spare lease, which goes to the client's stock. */
+export async function leave(context: ClientContext, request: LeaveRequest, limits: Limits): Promise<void> {
+  const { backend, spareLeases } = context;
+  const { spareTtl } = request;
+  if (backend.hasLockCalls?.()) {
+    const left = leaveAtOnce(context, request, limits);
+    if (spareTtl > 0) spareLeases.expect(spareTtl, left);
+    try {
+      await left;
+      return;
+    } catch (error) {
+      // A client that may not write the key may still revoke its lease.
+      const mayWorkInParts = error === lockCallsNotOffered || hasCode(error, 'permission_denied');
+      if (!mayWorkInParts) throw error;
+    }
+  }
+  if (spareTtl > 0) spareLeases.expect(spareTtl, requestGrant(context, spareTtl, {}));
+  await leaveByEtcd(backend, request, limits);
+}
+
+/** Resolves to the spare lease, if one was granted. */
+async function leaveAtOnce(context: ClientContext, request: LeaveRequest, limits: Limits): Promise<Grant | undefined> {
+  const { backend, cleanups, clock } = context;
+  const onLate = ({ spare }: LeaveResponse): void => {
+    if (spare !== 0n) void cleanups.revoke(spare);
+  };
+  const sentAt = now(clock);
+  const options = request.spareTtl > 0 ? { timeoutMs: limits.timeoutMs, isIdempotent: true, onLate } : limits;
+  const { spare, spareTtl } = await backend.call('lockLeave', request, options);
+  return spare === 0n ? undefined : { id: spare, ttl: spareTtl, sentAt };
+}
+
+async function joinByEtcd(backend: Backend, request: JoinRequest, limits: Limits): Promise<JoinResponse> {
+  const { name, lease, renews, value } = request;
+  const [renewal, response] = await Promise.all([
+    renews ? backend.call('leaseKeepAlive', { ID: lease }, limits) : undefined,
+    backend.call('txn', joiningOf(name, lease, value), limits),
+  ]);
+  if (renewal && renewal.TTL <= 0) throw new EtcdError('leaseNotFound');
+  const { header, succeeded, responses } = response;
+  const { kvs, count } = responses.at(-1)!.response!.value as pb.RangeResponse;
+  const token = succeeded ? revisionOf(response) : Number(kvs[0]!.createRevision);
+  return { header, token, isAlone: succeeded && count === 1n };
+}
+
+/** After the revocation, no late request can put the key again. The delete is for a key without its lease. */
+async function leaveByEtcd(backend: Backend, { name, lease }: LeaveRequest, limits: Limits): Promise<void> {
+  const deletion = { ...keysOf(contenderKeyOf(name, lease)), prevKv: false };
+  const [revoked, deleted] = await Promise.all([
+    backend.call('leaseRevoke', { ID: lease }, limits).catch(ignoring('unknown_lease')),
+    backend.call('deleteRange', deletion, limits).catch(() => undefined),
+  ]);
+  // etcd may run them in either order, and a late request may have put the key between them.
+  const isDeleteFinal = revoked && deleted && revisionOf(deleted) >= revisionOf(revoked);
+  if (!isDeleteFinal) await backend.call('deleteRange', deletion, limits);
+}
