@@ -65,6 +65,17 @@ export class StatusError extends Error {
 /** Sends a client to another server. `no leader` would not: Go's client ends its watches for good on that text. */
 export const stopped: StatusError = new StatusError(status.UNAVAILABLE, 'etcdserver: server stopped');
 
+/** Sends a client to another server. etcd has no such text. */
+export const catchingUp: StatusError = new StatusError(
+  status.UNAVAILABLE,
+  'this server has not caught up with the cluster yet',
+);
+
+/** Whether a server has sent the error, so that the connection to it works. */
+export function isFromServer(error: unknown): boolean {
+  return error instanceof EtcdError || (error instanceof SynodError && error.message.startsWith(catchingUp.message));
+}
+
 /** The store no longer has what a watch has seen. */
 export class WentBack extends SynodError {
   static {

@@ -31,6 +31,17 @@ test('behind a balancer, a client reconnects when its server is cut off, and kee
   expect((await changed).value).toMatchObject({ revision });
 });
 
+test('behind a balancer, a watch soon leaves a server that is catching up, however often it is led there', async () => {
+  const { clock, a, b } = await startCluster();
+  jest.spyOn(b.node, 'isJoining', 'get').mockReturnValue(true);
+  const { kv, balancer } = behindBalancer(clock, new MemoryPort(b.node));
+  const revision = await a.put('k', '');
+  const changed = kv.watch('k', { fromRevision: revision }).next();
+  await clock.advance(10_000);
+  balancer.port = new MemoryPort(a.node);
+  expect((await clock.advanceUntil(changed, 1_000)).value).toMatchObject({ revision });
+});
+
 describe('a watch', () => {
   test.each([
     ['as Synod does', 0],

@@ -1,6 +1,6 @@
 import { SynodError } from '@synod/kernel';
 import { after, every, type KvClock } from '../clock.js';
-import { EtcdError, hasCode, isTransient } from '../errors.js';
+import { EtcdError, hasCode, isFromServer, isTransient } from '../errors.js';
 import { isLocal, isRead, type BackendOptions, type Method, type Request, type Response } from '../protocol.js';
 import { callFailed } from './call-failed.js';
 import { Refusals, type Endpoints, type Link } from './endpoints.js';
@@ -125,7 +125,7 @@ export class RemoteCall<M extends Method> {
   #failed(link: Link, error: unknown, answersOthers: boolean): void {
     const endpoints = this.#endpoints;
     this.#open.delete(link);
-    if (error instanceof EtcdError) endpoints.responded(link);
+    if (isFromServer(error)) endpoints.responded(link);
     if (error instanceof EtcdError && !isTransient(error)) link.answers++;
     const mayRetry = isTransient(error) || (this.#refusals ??= new Refusals()).leavesOthers(error, link, endpoints);
     const isOnlyLate = hasCode(error, 'deadline') && answersOthers;

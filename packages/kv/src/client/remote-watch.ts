@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { SynodError } from '@synod/kernel';
 import { every, type KvClock } from '../clock.js';
-import { errorIn, EtcdError, hasCode, isTransient, WentBack } from '../errors.js';
+import { errorIn, EtcdError, hasCode, isFromServer, isTransient, WentBack } from '../errors.js';
 import { EventType, noBytes, type Backend, type Event, type KeyValue, type pb } from '../protocol.js';
 import { Refusals, type Endpoints, type Link } from './endpoints.js';
 import { rangeOf, revisionOf, type Keys } from './requests.js';
@@ -131,7 +131,7 @@ export class RemoteWatch implements WatchFeed {
       while (end === 'starts-too-late') end = await this.#read(link, controller.signal);
     } catch (error) {
       if (controller.signal.aborted) return;
-      if (error instanceof EtcdError) endpoints.responded(link);
+      if (isFromServer(error)) endpoints.responded(link);
       const isOfEndpoint = !(error instanceof WentBack) && this.#refusals.leavesOthers(error, link, endpoints);
       const isReset = hasCode(error, 'unavailable') && !(error instanceof EtcdError);
       const mayBeByProxy = isReset && clock.now() - openedAt >= limits.lastingMs;

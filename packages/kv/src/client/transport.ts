@@ -4,7 +4,7 @@ import { restate, withFields } from '@synod/kernel/internal/error-fields';
 import { Connection, fromServiceError } from '@synod/rpc/client';
 import { wireOf } from '../wire.js';
 import { realClock } from '../clock.js';
-import { errorIn, EtcdError } from '../errors.js';
+import { catchingUp, errorIn, EtcdError } from '../errors.js';
 import type { RemoteOptions } from '../options.js';
 import { isLocal, isRead, pb, type Method, type Request, type Response } from '../protocol.js';
 import { Login, type Credentials } from './login.js';
@@ -169,6 +169,8 @@ export function translated(error: SynodError, sizeOfRequest?: () => number): Syn
   const { code, details = '' } = (error.cause ?? {}) as Partial<ServiceError>;
   // gRPC's libraries report this, and the reset below, as RESOURCE_EXHAUSTED. Only their texts distinguish the cases.
   if (isRequestTooLarge(details, sizeOfRequest)) return new EtcdError('tooLarge', 'unknown');
+  if (details === catchingUp.message)
+    return new SynodError('unavailable', details, { definite: error.definite, cause: error });
   if (code === status.UNIMPLEMENTED) {
     const message = `this is not the client port of a key-value server: ${details}`;
     return withFields(new SynodError('refused', message, { cause: error }), { unservedService: 'kv' });

@@ -1,11 +1,8 @@
 // What a server answers when it cannot serve. Go's client resumes a stream after `UNAVAILABLE`, except for `no leader`.
-import { status } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
-import { EtcdError, refusalOf, StatusError, statusOf, stopped } from '../errors.js';
+import { catchingUp, EtcdError, refusalOf, statusOf, stopped } from '../errors.js';
 import type { KvNode } from '../node/kv-node.js';
 import type { Port } from './serve-request.js';
-
-const catchingUp = new StatusError(status.UNAVAILABLE, 'this server has not caught up with the cluster yet');
 
 /** Why clients must not see the node's state, if so. */
 export function whyClosed(node: KvNode): Error | undefined {
