@@ -9,7 +9,17 @@ import type { Page } from 'playwright-core';
 import { recordLesson } from '../src/lessons/lesson.js';
 import { lessons } from '../src/lessons/lessons.js';
 import { systemNames } from '../src/run/script.js';
-import { browserTest, cellShows, choose, dropFiles, press, savedTrace, settled, useBrowser } from '../test/browser.js';
+import {
+  browserTest,
+  cellShows,
+  choose,
+  dropFiles,
+  press,
+  savedTrace,
+  settled,
+  sharedAddress,
+  useBrowser,
+} from '../test/browser.js';
 import { randomRun } from '../test/random-run.js';
 import { addressOf, expectSameTrace } from '../test/same-trace.js';
 
@@ -268,11 +278,13 @@ describe('a transaction file', () => {
         for (const result of results) {
           await press(page, `Play set ${result.set}`);
           await settled(page);
+          // The command reports a set before the commands that follow it, and the page stands after them.
+          const isAfterCommands = text === withCommands && result !== results.at(-1);
           for (const [id, status] of Object.entries(result.status)) {
+            if (isAfterCommands && status === 'pending') continue;
             expect([id, await page.locator(`[data-transfer="${id}"] b`).innerText()]).toEqual([id, status]);
           }
-          // The command reports a set before the commands that follow it, and the page stands after them.
-          if (text === withCommands && result !== results.at(-1)) continue;
+          if (isAfterCommands) continue;
           for (const [server, balances] of Object.entries(result.map)) {
             const shown = await page.locator(`[data-cell="${server} Balances"] .chip`).allInnerTexts();
             expect(shown.sort()).toEqual(
@@ -310,9 +322,50 @@ describe('a transaction file', () => {
   });
 });
 
+describe('a slip', () => {
+  browserTest('on the chosen system keeps the run, and Back returns to one that was replaced', async () => {
+    const page = await ownRun('Bank');
+    await pay(page, 'S1', 'S2', '7');
+    await settled(page);
+    await press(page, 'Bank');
+    await cellShows(page, 'S1 Local log', 'S1 → S2: 7');
+    await page.waitForURL((url) => Number(new URLSearchParams(url.hash.slice(1)).get('at')) > 4_000);
+    const address = page.url();
+    await press(page, 'Tokens');
+    await page.waitForURL((url) => url.href !== address);
+    await page.goBack();
+    await cellShows(page, 'S1 Local log', 'S1 → S2: 7');
+  });
+
+  browserTest('of a double click or of Space does not undo a crash', async () => {
+    const page = await ownRun('Bank');
+    await page.getByRole('button', { name: 'Crash' }).dblclick();
+    await settled(page);
+    await page.keyboard.press('Space');
+    await settled(page);
+    expect(await page.getByRole('button', { name: 'Show all of S1' }).innerText()).toContain('down');
+  });
+});
+
+browserTest('each of seven servers shows its own balance, and counts those that have no room', async () => {
+  const page = await ownRun('Bank', 7);
+  await pay(page, 'S7', 'S1', '60');
+  await cellShows(page, 'S7 Balances', /^S7 40.*\+\d$/);
+});
+
+browserTest('all sets of a file can be played at once', async () => {
+  const page = await open();
+  await dropFiles(page, { 'sets.csv': [1, 2, 3].map((set) => `${set},"(S1, S2, ${set})",${all}`).join('\n') });
+  await press(page, 'Play all');
+  await page.getByRole('button', { name: 'All played' }).waitFor();
+  await cellShows(page, 'S1 Balances', 'S1 94');
+});
+
 describe('the address', () => {
   browserTest('follows the run without filling the history, and a reload shows the same', async () => {
     const page = await ownRun('Multi-Paxos', 5);
+    const { hash } = new URL(await sharedAddress(page));
+    await page.waitForURL((url) => url.hash === hash);
     const entries = await page.evaluate(() => history.length);
     await page.getByLabel('Command', { exact: true }).fill('</script><i>é</i>');
     await press(page, 'Submit');

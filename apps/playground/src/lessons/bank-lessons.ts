@@ -46,7 +46,7 @@ export const shortage: Lesson = {
     const vote = await director.ended({ type: 'accepted', says: 'to commit block 1' });
     director.stop(
       'A majority chooses the block',
-      'Two of three disks hold the block, so no later round can choose another one at this height. S1 announces the commit.',
+      'S1 has two of three votes, and each stands on a disk. So no later round can choose another block at this height, and S1 announces the commit.',
       vote,
     );
     await director.stored('block 1', ['S1', 'S2', 'S3']);
@@ -79,7 +79,6 @@ export const duel: Lesson = {
       'S2 has paid 50 to each of them, which neither knows. S1 prepares ballot (1, S1), and S3 the higher ballot (1, S3).',
       rival,
     );
-    await director.ended({ type: 'prepare', from: 'S1', to: 'S2', says: 'promised' });
     const overtaking = await director.ended({ type: 'prepare', from: 'S3', to: 'S2', says: 'promised' });
     director.stop(
       'S2 promises twice',
@@ -94,9 +93,10 @@ export const duel: Lesson = {
     );
     await director.answered('S3', 'done');
     await director.answered('S1', 'done');
+    await director.stored('block 1', ['S1', 'S2', 'S3']);
     director.stop(
       'One block serves both',
-      'The block of S3 holds both payments of S2, so the loser has its money too. Both transfers are paid, and S1 needed no round of its own.',
+      'The block of S3 holds both payments of S2, so the loser has its money too. Both transfers are paid. S3 sent one more prepare with its commit, in case S1 was still waiting.',
     );
   },
 };
@@ -197,7 +197,7 @@ export const minority: Lesson = {
     await director.stored('block 2', ['S1', 'S2', 'S3', 'S4', 'S5']);
     director.stop(
       'All chains are equal again',
-      'With a majority in reach, S1 has led another round. Block 2 brought it the 40 from S2, and the pending transfer is paid.',
+      'With a majority in reach, S1 has led another round. Block 2 brought it the 40 from S2, and the pending transfer is paid. One more prepare went with the commit, in case a server was still waiting.',
     );
   },
 };

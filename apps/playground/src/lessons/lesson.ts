@@ -77,14 +77,16 @@ export class Director implements RecordedLesson {
     return inFlight();
   }
 
-  /** Waits until the next such message is handled or lost, and returns it. */
+  /** Waits until the next such message is lost, or is handled and its effect is on the disk. Returns it. */
   async ended(wanted: Wanted): Promise<Message> {
     const since = this.run.now;
     const isEnded = ({ end }: Message): boolean =>
       end !== undefined && end.time >= since && end.sentence.includes(wanted.says ?? '');
     const find = (): Message | undefined => this.#matching(wanted).find(isEnded);
     await this.until(`a ${wanted.type} ends with "${wanted.says ?? 'anything'}"`, () => find() !== undefined);
-    return find()!;
+    const message = find()!;
+    await this.until(`${message.to} has written`, () => !this.server(message.to).isWriting);
+    return message;
   }
 
   async drop(messages: readonly Message[]): Promise<void> {

@@ -58,6 +58,7 @@ test('of two proposers, the lower ballot gives up, and one block serves both', a
     'S2 promised ballot (1, S1)',
     'S2 promised ballot (1, S3)',
   ]);
+  expect(row(stop('S2 promises twice'), 'Promised')[1]).toBe('(1, S3)');
   expect(stop('The lower ballot loses').message.end!.sentence).toBe(
     'S1 gave up ballot (1, S1), because S3 has promised ballot (1, S3).',
   );
@@ -76,6 +77,7 @@ test('the next proposer finishes the block of one that died after one accept', a
   expect(death.servers[0]!.state).toBe('down');
   expect(row(death, 'Accepted')).toEqual(['block 1 under (1, S1)', 'block 1 under (1, S1)', '']);
   expect(heights(death)).toEqual([0, 0, 0]);
+  expect(row(stop('S3 starts a round of its own'), 'Promised')[1]).toBe('(2, S3)');
   expect(stop('S3 must finish the block of S1').message.end!.sentence).toMatch(
     /^S3 proposed the block of ballot \(1, S1\) unchanged/,
   );

@@ -59,7 +59,7 @@ export const failover: Lesson = {
     await director.until(`${first} follows`, () => director.server(first).role === `follows ${second}`);
     director.stop(
       'The old leader returns as a follower',
-      `${first} hears the higher ballot of ${second}, and catches up. All three chains are equal.`,
+      `${first} hears the heartbeats of ${second}, which tell it that block 2 is committed. All three chains are equal.`,
     );
   },
 };

@@ -15,7 +15,7 @@ export const silentNode: Lesson = {
   async direct(director) {
     director.stop(
       'Three copies, and no leader',
-      'Each server stores token 101 with a tag, which orders its values. Only S1 writes it. Reads and writes each need a majority, which is two.',
+      'Each server stores token 101 with a tag, which orders its values. A value is a name and a range, with the number in it that has the least hash. Only S1 writes it. Reads and writes each need a majority, which is two.',
     );
     await director.act(write('abc'));
     const ack = await director.ended({ type: 'ack', says: 'ended the write' });
@@ -43,7 +43,7 @@ export const silentNode: Lesson = {
     await director.answered('S2', 'done');
     director.stop(
       'Any majority will do',
-      'S1 and S2 are a majority, and every majority includes a server that has the latest write. The read returns "abc", and S3 is still silent.',
+      'S1 and S2 are a majority, and every majority includes a server that has the latest write. The read returns "abc", and adds the least hash of the whole range. S3 is still silent.',
       value,
     );
   },

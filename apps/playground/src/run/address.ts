@@ -49,7 +49,7 @@ export async function readAddress(address: string): Promise<Address> {
 function numberIn(fields: URLSearchParams, name: string): number | undefined {
   const text = fields.get(name);
   if (text === null) return undefined;
-  if (!/^\d{1,15}(\.\d+)?$/.test(text)) throw refusal(`Its field "${name}" is not a number.`);
+  if (!/^\d{1,15}(\.\d+)?$/.test(text)) throw refusal(`Its field "${name}" is not a number from 0 up.`);
   return Number(text);
 }
 

@@ -1,4 +1,4 @@
-import { SynodError, type NodeId, type Observer, type Protocol, type Time } from '@synod/kernel';
+import { SynodError, type NodeId, type Observer, type Output, type Protocol, type Time } from '@synod/kernel';
 import { nodesUpTo, Simulation } from '@synod/simulator';
 import { Checks } from './checks.js';
 import { Clients } from './clients.js';
@@ -39,6 +39,8 @@ export class Cluster<P extends Protocol> implements Host<P> {
   readonly #disks = new Map<NodeId, DiskView>();
   /** The servers whose disks may have changed since the last frame. */
   readonly #written: Set<NodeId>;
+  /** The output of each server's last step that has records, until they are durable. */
+  readonly #writing = new Map<NodeId, Output<P>>();
 
   constructor(setup: Setup, createSystem: (host: Host<P>) => System<P>) {
     this.setup = setup;
@@ -145,6 +147,7 @@ export class Cluster<P extends Protocol> implements Host<P> {
       state,
       isSilent: this.faults.isSilent(server),
       hasLyingDisk: this.faults.hasLyingDisk(server),
+      isWriting: this.#writing.has(server),
       role: state === 'down' ? '' : (this.#processes.get(server)!.role?.() ?? ''),
       disk: this.#disks.get(server)!,
       calls: this.clients.callsAt(server),
@@ -158,12 +161,16 @@ export class Cluster<P extends Protocol> implements Host<P> {
     return {
       stepped: (input, output, now) => {
         this.checks.evaluate(assertionsCheck, server, () => {}); // the step has returned, so its assertions held
+        if (output.persist.length > 0) this.#writing.set(server, output);
         const sentence = process().narrator.follow(input, output);
         if (input.kind === 'deliver') this.#messages.handled(server, input.message, sentence);
         process().observer?.stepped?.(input, output, now);
       },
       written: () => this.#written.add(server),
-      released: (output, input) => process().observer?.released?.(output, input),
+      released: (output, input) => {
+        if (this.#writing.get(server) === output) this.#writing.delete(server);
+        process().observer?.released?.(output, input);
+      },
     };
   }
 
@@ -178,6 +185,7 @@ export class Cluster<P extends Protocol> implements Host<P> {
   #wentDown(server: NodeId): void {
     // A write in progress may have reached the disk.
     this.#written.add(server);
+    this.#writing.delete(server);
     this.#messages.abandon(server);
     this.clients.abandon(server);
   }

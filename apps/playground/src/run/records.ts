@@ -58,6 +58,8 @@ export interface ServerView {
   readonly state: 'running' | 'paused' | 'down';
   readonly isSilent: boolean;
   readonly hasLyingDisk: boolean;
+  /** It has decided something that is not on its disk yet, and holds back what it will send. */
+  readonly isWriting: boolean;
   /** What it is in the protocol, such as `leader`. Empty if all servers are alike. */
   readonly role: string;
   readonly disk: DiskView;

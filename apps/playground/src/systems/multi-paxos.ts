@@ -74,7 +74,7 @@ export class MultiPaxosLog implements System<MultiProtocol> {
       this.#agreement.committed(block);
     } catch (cause) {
       throw new Error(
-        `${server} has committed ${showCommands(block)} at height ${block.height}, where another block was committed before`,
+        `${server} has committed ${showCommands(block)} at height ${block.height}, where the command of an earlier request was committed before`,
         { cause },
       );
     }

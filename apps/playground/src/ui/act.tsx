@@ -93,17 +93,22 @@ function TokenForm({ view }: ViewProps): ReactNode {
   const [low, setLow] = useState('1');
   const [mid, setMid] = useState('5');
   const [high, setHigh] = useState('25');
+  const chooseToken = (chosen: string): void => {
+    setToken(chosen);
+    setServer(writers.get(chosen)!);
+  };
   return (
     <form onSubmit={submitting(view, { type: 'write', server, token, name, low, mid, high })}>
       <div className="row">
         <h2>Act</h2>
-        <Select label="Token" options={tokens} value={token} onChange={setToken} />
+        <Select label="Token" options={tokens} value={token} onChange={chooseToken} />
         <span>at</span>
         <Select label="Server of the client" options={servers} value={server} onChange={setServer} />
         <Button onPress={() => view.player.act({ type: 'read', server, token })}>Read</Button>
       </div>
       <div className="row">
         <Field label="Name" value={name} onChange={setName} />
+        <span>range</span>
         <Field label="Low" isNumber value={low} onChange={setLow} />
         <Field label="Mid" isNumber value={mid} onChange={setMid} />
         <Field label="High" isNumber value={high} onChange={setHigh} />
@@ -117,8 +122,13 @@ function CommandForm({ view }: ViewProps): ReactNode {
   const servers = view.frame.servers.map(({ id }) => id);
   const [server, setServer] = useChoice(servers, 0);
   const [command, setCommand] = useState('x = 1');
+  const submit = (event: FormEvent): void => {
+    submitting(view, { type: 'submit', server, command })(event);
+    // Two blocks with the same text would look like one.
+    setCommand(command.replace(/^x = (\d{1,9})$/, (_, number: string) => `x = ${Number(number) + 1}`));
+  };
   return (
-    <form onSubmit={submitting(view, { type: 'submit', server, command })}>
+    <form onSubmit={submit}>
       <header>
         <h2>Act</h2>
       </header>

@@ -30,7 +30,7 @@ export function Break({ view }: ViewProps): ReactNode {
   const [isSplitting, setSplitting] = useState(false);
   const isDown = state === 'down';
   const button = (type: ServerFault, isInactive = false): ReactNode => (
-    <Button hint={buttons[type].hint} isInactive={isInactive} onPress={() => player.act({ type, server })}>
+    <Button isToggle hint={buttons[type].hint} isInactive={isInactive} onPress={() => player.act({ type, server })}>
       {buttons[type].text}
     </Button>
   );
@@ -47,7 +47,7 @@ export function Break({ view }: ViewProps): ReactNode {
         {button(hasLyingDisk ? 'confess' : 'lie', isDown)}
       </div>
       <div className="row even">
-        <Button onPress={() => player.act({ type: isCut ? 'mend' : 'cut', server, peer })}>
+        <Button isToggle onPress={() => player.act({ type: isCut ? 'mend' : 'cut', server, peer })}>
           {isCut ? 'Mend link to' : 'Cut link to'}
         </Button>
         <Select label="Other end of the link" options={peers} value={peer} onChange={choosePeer} />

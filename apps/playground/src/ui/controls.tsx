@@ -1,5 +1,5 @@
 // The small parts that several panels use.
-import { useEffect, useId, useRef, type KeyboardEvent, type ReactNode } from 'react';
+import { useEffect, useId, useRef, type KeyboardEvent, type MouseEvent, type ReactNode } from 'react';
 
 const iconPaths = {
   play: 'M5 3l8 5-8 5z',
@@ -30,9 +30,15 @@ interface ButtonProps {
   readonly isPrimary?: boolean;
   /** Unlike a disabled button, it keeps the keyboard's focus. */
   readonly isInactive?: boolean;
+  /** A press turns it into its opposite, so a double click counts as one. */
+  readonly isToggle?: boolean;
 }
 
-export function Button({ onPress, children, label, hint, isPrimary, isInactive }: ButtonProps): ReactNode {
+export function Button({ onPress, children, label, hint, isPrimary, isInactive, isToggle }: ButtonProps): ReactNode {
+  const press = ({ detail: clicks }: MouseEvent): void => {
+    const isRepeat = isToggle && clicks > 1;
+    if (!isInactive && !isRepeat) void onPress();
+  };
   return (
     <button
       type="button"
@@ -40,7 +46,7 @@ export function Button({ onPress, children, label, hint, isPrimary, isInactive }
       aria-label={label}
       aria-disabled={isInactive}
       title={hint ?? label}
-      onClick={isInactive ? undefined : () => void onPress()}
+      onClick={press}
     >
       {children}
     </button>

@@ -200,7 +200,8 @@ function Incidents({ view: { run, cursor, frame }, layout }: PartProps): ReactNo
     const labelX = Math.max(x - 4, rowEnds.get(row) ?? -Infinity);
     // A crowd of labels would leave the panel, and their marks are enough.
     const hasRoom = labelX - x < 130;
-    if (hasRoom) rowEnds.set(row, labelX + label.length * unitsPerCharacter + 7);
+    const gap = kind === 'request' ? 2 : 16; // an answer must stand nearer to its own request than to the next
+    if (hasRoom) rowEnds.set(row, labelX + label.length * unitsPerCharacter + gap);
     const y = server === undefined ? margin.top - 20 : layout.y(server);
     return (
       <g key={`${time} ${index}`} className={classes('incident', kind)}>

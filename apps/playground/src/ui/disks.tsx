@@ -54,7 +54,7 @@ export function Disks({ view }: ViewProps): ReactNode {
               <th scope="row">{field}</th>
               {servers.map((server, index) => (
                 <td key={server.id} className={columnOf(server)} data-cell={`${server.id} ${field}`}>
-                  <Chips
+                  <Cell
                     field={field}
                     items={server.disk.fields[field]!}
                     earlier={before.servers[index]!.disk.fields[field]!}
@@ -68,7 +68,9 @@ export function Disks({ view }: ViewProps): ReactNode {
             <th scope="row">Client</th>
             {servers.map((server) => (
               <td key={server.id} className={columnOf(server)} data-cell={`${server.id} Client`}>
-                <div>{server.calls.length > 0 && <Call call={server.calls.at(-1)!} />}</div>
+                <div onClick={() => open(server.id)}>
+                  {server.calls.length > 0 && <Call call={server.calls.at(-1)!} />}
+                </div>
               </td>
             ))}
           </tr>
@@ -81,7 +83,8 @@ export function Disks({ view }: ViewProps): ReactNode {
 
 function Status({ server }: { readonly server: ServerView }): ReactNode {
   const troubles = troublesOf(server);
-  return troubles.length > 0 ? <span className="trouble">{troubles.join(', ')}</span> : <span>{server.role}</span>;
+  if (troubles.length > 0) return <span className="trouble">{troubles.join(', ')}</span>;
+  return server.isWriting ? <span className="writing">writing …</span> : <span>{server.role}</span>;
 }
 
 interface ChipsProps {
@@ -93,12 +96,34 @@ interface ChipsProps {
   readonly room: number;
 }
 
-function Chips({ field, items, earlier, room }: ChipsProps): ReactNode {
-  if (items.length === 0) return <div className="none">–</div>;
-  const isPlain = field === 'Balances';
-  const first = isPlain ? 0 : firstThatFits(items, room);
+function Cell(props: ChipsProps): ReactNode {
+  if (props.items.length === 0) return <div className="none">–</div>;
+  return props.field === 'Balances' ? <Balances {...props} /> : <Chips {...props} />;
+}
+
+/** If they do not all fit into their two lines, the server's own accounts come first, and the rest is counted. */
+function Balances({ items, earlier, room }: ChipsProps): ReactNode {
+  const widest = Math.max(...items.map(({ text }) => text.length)) + chipCharacters;
+  const places = 2 * Math.max(1, Math.floor(room / 2 / widest));
+  const ownFirst = items.toSorted((a, b) => Number(b.isEmphasised) - Number(a.isEmphasised));
+  const shown = items.length <= places ? items : ownFirst.slice(0, places - 1);
+  const isNew = ({ text }: Item): boolean => !earlier.some((before) => before.text === text);
   return (
-    <div className={isPlain ? 'plain' : undefined}>
+    <div className="plain" title={items.map(({ text }) => text).join(', ')}>
+      {shown.map((item) => (
+        <span key={item.text} className={classes('chip', item.isEmphasised && 'own', isNew(item) && 'new')}>
+          {item.text}
+        </span>
+      ))}
+      {shown.length < items.length && <span className="more">+{items.length - shown.length}</span>}
+    </div>
+  );
+}
+
+function Chips({ items, earlier, room }: ChipsProps): ReactNode {
+  const first = firstThatFits(items, room);
+  return (
+    <div>
       {first > 0 && <span className="more">+{first}</span>}
       {items.slice(first).map(({ text, detail, isEmphasised }, index) => (
         <span

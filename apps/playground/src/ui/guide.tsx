@@ -113,6 +113,9 @@ function FileGuide({ view, name }: { readonly view: View; readonly name: string 
       </ol>
       <footer>
         <Button onPress={() => player.openSetup(view.run.setup)}>Start again</Button>
+        <Button isInactive={!next} onPress={() => player.playAllSets()}>
+          Play all
+        </Button>
         <Button
           isPrimary
           isInactive={!next || next.state === 'playing'}

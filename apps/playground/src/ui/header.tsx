@@ -22,6 +22,10 @@ export function Header({ view }: ViewProps): ReactNode {
   const [dialog, setDialog] = useState<'share' | 'help'>();
   const close = (): void => setDialog(undefined);
   const begin = (changes: Partial<Setup>): Promise<void> => player.openSetup({ ...setup, ...changes });
+  const chooseSystem = (system: SystemName): void => {
+    const isChosenAlready = system === setup.system && !lesson?.moments;
+    if (!isChosenAlready) void begin({ system, file: undefined });
+  };
   return (
     <header className="top">
       <h1>
@@ -39,7 +43,7 @@ export function Header({ view }: ViewProps): ReactNode {
         options={systemNames}
         value={setup.system}
         show={(system) => systemTitles[system]}
-        onChange={(system) => begin({ system, file: undefined })}
+        onChange={chooseSystem}
       />
       <Select
         label="Number of servers"

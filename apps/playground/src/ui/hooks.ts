@@ -36,11 +36,17 @@ export function usePlayback(player: Player, { motion, speed }: PlayerState): voi
   }, [player, motion, speed, isReduced]);
 }
 
-/** Keeps the address up to date without filling the browser's history, and opens one that a person has entered. */
+/**
+ * Keeps the address up to date, and opens one that a person has entered. Only a new run adds to the browser's history, so
+ * that its Back button returns to the run before.
+ */
 export function useAddress(player: Player): void {
   useEffect(() => {
     let timer: number | undefined;
+    let writtenAt = -Infinity;
     let written = player.getState();
+    /** The latest run whose address the browser has brought, and so has in its history. */
+    let entered = location.hash === '' ? 0 : 1;
     const write = async (): Promise<void> => {
       timer = undefined;
       const state = player.getState();
@@ -50,13 +56,20 @@ export function useAddress(player: Player): void {
         state.showsHeartbeats === written.showsHeartbeats;
       // An address that was refused stays in the bar, where it can be corrected.
       if (state.isBusy || (state.run === written.run && isSameView)) return;
+      const isNewRun = state.openings !== written.openings && state.openings !== entered;
       written = state;
-      history.replaceState(null, '', await writeAddress(player.address));
+      writtenAt = performance.now();
+      const address = await writeAddress(player.address);
+      if (isNewRun) history.pushState(null, '', address);
+      else history.replaceState(null, '', address);
     };
     const unsubscribe = player.subscribe(() => {
-      timer ??= window.setTimeout(() => void write(), addressMs);
+      timer ??= window.setTimeout(() => void write(), writtenAt + addressMs - performance.now());
     });
-    const open = (): void => void (location.hash === '' ? player.openLesson(1) : player.openAddress(location.hash));
+    const open = (): void => {
+      entered = player.getState().openings + 1;
+      void (location.hash === '' ? player.openLesson(1) : player.openAddress(location.hash));
+    };
     addEventListener('hashchange', open);
     return () => {
       unsubscribe();
@@ -85,14 +98,22 @@ export function useKeys(player: Player): void {
       event.preventDefault();
       void act();
     };
-    addEventListener('keydown', press);
-    return () => removeEventListener('keydown', press);
+    // Otherwise Space would press the button again that was clicked last, and not pause.
+    const release = ({ detail: clicks, target }: MouseEvent): void => {
+      if (clicks > 0 && target instanceof Element) target.closest('button')?.blur();
+    };
+    const listening = new AbortController();
+    addEventListener('keydown', press, { signal: listening.signal });
+    addEventListener('click', release, { signal: listening.signal });
+    return () => listening.abort();
   }, [player]);
 }
 
 function isMeantForTarget({ target, key }: KeyboardEvent): boolean {
   if (!(target instanceof Element)) return false;
-  if (target.closest('dialog, select, input:not([type=checkbox])')) return true;
+  if (target.closest('dialog, input:not([type=checkbox])')) return true;
+  const isLetter = /^[a-z]$/i.test(key);
+  if (target.closest('select')) return !isLetter || !target.closest('.top');
   return key === ' ' && target.closest('button, input, summary, [role=button]') !== null;
 }
 

@@ -2,9 +2,9 @@ import { SynodError, type Time } from '@synod/kernel';
 import { recordLesson, type Moment } from '../lessons/lesson.js';
 import { lessons } from '../lessons/lessons.js';
 import { readAddress, type Address } from '../run/address.js';
-import type { Message } from '../run/records.js';
+import type { Message, SetView } from '../run/records.js';
 import { Run, tooManyEvents } from '../run/run.js';
-import { isInterference, refusal, startTime, type Action, type Setup } from '../run/script.js';
+import { isInterference, isRequest, refusal, startTime, type Action, type Setup } from '../run/script.js';
 import type { Track } from '../run/track.js';
 import { setupFromFile } from '../systems/transaction-file.js';
 
@@ -15,6 +15,9 @@ const writeMs = 4;
 /** Longer than any timeout after which a server does something by itself. */
 const quietMs = 2_500;
 
+/** Less than the time between two actions. */
+const justBeforeMs = 0.001;
+
 export const speeds = [0.25, 0.5, 1, 2, 4, 8, 32] as const;
 
 export interface Notice {
@@ -24,6 +27,8 @@ export interface Notice {
 
 export interface PlayerState {
   readonly run: Run;
+  /** How many runs were begun. Another future of a run does not count. */
+  readonly openings: number;
   /** The moment that is shown. It is never after the end of the recording. */
   readonly cursor: Time;
   /** `paused`: a person has stopped the time. `resting`: it has stopped by itself, and the next action starts it again. */
@@ -50,7 +55,7 @@ export class Player {
 
   private constructor(run: Run, moments: readonly Moment[]) {
     const view = { cursor: startTime, motion: 'resting', speed: 1, showsHeartbeats: false, picked: undefined } as const;
-    this.#state = { ...view, run, lesson: { number: 1, moments }, notice: undefined, isBusy: false };
+    this.#state = { ...view, run, openings: 0, lesson: { number: 1, moments }, notice: undefined, isBusy: false };
   }
 
   /** A player at the start of the first lesson. */
@@ -122,8 +127,28 @@ export class Player {
         motion: resumes ? 'playing' : motion,
         picked: isInterference(action) ? action.message : undefined,
         lesson: lesson && { ...lesson, moments: undefined },
-        notice: undefined,
+        notice: hintAfter(action, run, motion),
       });
+    });
+  }
+
+  /** Plays the rest of the transaction file at once, and shows its end. A set that stops early ends that. */
+  playAllSets(): Promise<void> {
+    return this.#busyWith(async () => {
+      const { run: former, cursor } = this.#state;
+      const run = cursor < former.now ? await former.branch(cursor) : former;
+      const openSet = (): SetView | undefined =>
+        run.recording.frames.at(-1)!.sets.find(({ state }) => state !== 'played');
+      const isPlaying = (): boolean => openSet()?.state === 'playing';
+      try {
+        do {
+          if (!isPlaying()) await run.act({ type: 'play-set' });
+          await run.advance(Infinity, () => !isPlaying());
+        } while (openSet()?.state === 'ahead');
+      } finally {
+        this.#set({ run, cursor: run.now, motion: 'resting', picked: undefined });
+      }
+      this.#set({ notice: this.#whyItEnds() });
     });
   }
 
@@ -173,7 +198,8 @@ export class Player {
       const { cursor } = this.#state;
       const stop = await this.#nextStop();
       if (stop !== undefined) return this.#moveTo(stop, 'paused');
-      this.#moveTo(Math.min(cursor + quietMs, this.#state.run.now), 'paused');
+      const lastWriteEnd = this.#track.marks.at(-1)!.time + writeMs;
+      this.#moveTo(Math.min(Math.max(cursor, lastWriteEnd), this.#state.run.now), 'paused');
       this.#set({ notice: this.#whyItEnds() ?? { kind: 'info', text: 'No further message was sent within 2.5 s.' } });
     });
   }
@@ -286,7 +312,8 @@ export class Player {
   }
 
   #show(opened: Pick<PlayerState, 'run' | 'lesson'>): void {
-    this.#set({ ...opened, cursor: startTime, motion: 'resting', picked: undefined, notice: undefined });
+    const openings = this.#state.openings + 1;
+    this.#set({ ...opened, openings, cursor: startTime, motion: 'resting', picked: undefined, notice: undefined });
   }
 
   #moveTo(cursor: Time, motion: PlayerState['motion']): void {
@@ -335,14 +362,27 @@ export class Player {
   }
 }
 
+/** Explains why an action seems to have no effect. */
+function hintAfter(action: Action, run: Run, motion: PlayerState['motion']): Notice | undefined {
+  if (isRequest(action) && motion === 'paused') return { kind: 'info', text: 'Time is paused. Play or step to go on.' };
+  if (action.type !== 'crash' || run.violation) return undefined;
+  const { servers } = run.recording.frameAt(run.now - justBeforeMs);
+  if (!servers.some(({ id, hasLyingDisk }) => id === action.server && hasLyingDisk)) return undefined;
+  const advice = 'An invariant breaks only once that shows: restart it, and make another request.';
+  return { kind: 'info', text: `${action.server} has lost what its disk only pretended to store. ${advice}` };
+}
+
 export function trackOf({ run, showsHeartbeats }: PlayerState): Track {
   return run.recording.track(showsHeartbeats);
 }
 
 /** The message that the page describes. */
 export function shownMessage(state: PlayerState): Message | undefined {
-  const { run, picked, cursor } = state;
-  return picked === undefined ? trackOf(state).stopAt(cursor).message : run.recording.message(picked);
+  const { run, picked, cursor, lesson } = state;
+  if (picked !== undefined) return run.recording.message(picked);
+  // A stop of a lesson that names no message is not about the one that happened to arrive last.
+  const isAtStop = lesson?.moments?.some(({ time }) => time === cursor);
+  return isAtStop ? undefined : trackOf(state).stopAt(cursor).message;
 }
 
 /** False for a message that was lost as it left its sender. */

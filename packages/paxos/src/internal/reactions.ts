@@ -95,7 +95,8 @@ function enclosureOf({ accepted, log }: PromiseMessage<unknown>): string {
 function toPromise(promise: PromiseMessage<unknown>, handled: Handled): string {
   const next = handled.sent.find(({ type }) => type === 'accept' || type === 'withdraw');
   if (!next || !isOfRound(next, promise)) {
-    const rule = `it needs ${handled.quorum} and lets the other reachable servers add their logs`;
+    const isMajority = handled.heard >= handled.quorum;
+    const rule = isMajority ? 'other reachable servers may still add their logs' : `it needs ${handled.quorum}`;
     return toUndecisive('promise', `${counted(handled.heard, 'promise')} so far, and waited, because ${rule}`, handled);
   }
   if (next.type !== 'accept') return 'ended the round without a block, because the promises held nothing to propose';
