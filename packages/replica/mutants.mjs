@@ -1570,7 +1570,7 @@ export const mutants = [
     name: 'a snapshot without its last chunk',
     rule: 'a snapshot is stored whole or not at all',
     file: 'src/snapshot-writer.ts',
-    find: '      if (this.#filled > 0) this.#store();\n',
+    find: '      if (this.#filled > 0) this.#full.push(this.#chunk.subarray(0, this.#filled));\n',
     replace: '',
     killedBy: applying('brings back the state and the ids'),
   },

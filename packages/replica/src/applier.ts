@@ -78,7 +78,8 @@ export class Applier<Command> implements Progress {
     this.#snapshots = new SnapshotTaker(ports, machine, this.#library.versions, {
       prelude: (version) => this.#results.save(version, this.#library.saved),
       onRead: () => ports.clock.soon(this.#resume),
-      onEnd: () => this.#run(),
+      onChange: () => this.#run(),
+      announce: (notice, done) => this.#library.announce(notice, done),
     });
     this.#head = log.head;
     this.#stored = log.head.height;
@@ -148,6 +149,7 @@ export class Applier<Command> implements Progress {
 
   end(): void {
     this.#phase = 'ended';
+    this.#snapshots.turns.end();
     this.#snapshots.cancel();
     this.#library.end();
   }
@@ -270,6 +272,10 @@ export class Applier<Command> implements Progress {
     results.trim();
     this.height = height;
     this.index = block.index + count;
+    for (const { batch, notice } of batches) {
+      // The queue of an earlier start is long over.
+      if (notice?.type === 'snapshot' && height > this.#stored) this.#snapshots.turns.hear(batch.origin, notice);
+    }
     if (answers.length > 0) this.#hold(height, answers, hasRejection);
     if (height > this.#library.height) this.#library.afterBlock(block, batches, this.#check.firstThrows(height));
   }
@@ -310,7 +316,8 @@ export class Applier<Command> implements Progress {
   }
 
   #snapshotIfDue(): void {
-    if (!this.#isAtHead || this.whyDiverged !== undefined) return;
+    if (!this.#isAtHead) return;
+    if (this.whyDiverged !== undefined) return this.#snapshots.turns.leave();
     if (!this.#snapshots.isDue(this.#head, this.#library.comparer.hasOpenDifference)) return;
     this.#isPaused = true;
     this.#snapshots.take(this.#head);

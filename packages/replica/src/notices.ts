@@ -18,7 +18,13 @@ export interface SwitchNotice {
   readonly earlier: readonly VersionTag[];
 }
 
-export type Notice = ReportNotice | SwitchNotice;
+/** A server takes or keeps its place in the queue for snapshots, or leaves it. */
+export interface SnapshotNotice {
+  readonly type: 'snapshot';
+  readonly isWanted: boolean;
+}
+
+export type Notice = ReportNotice | SwitchNotice | SnapshotNotice;
 
 /** How the library's state reaches the other servers. */
 export interface NoticePort {

@@ -24,6 +24,8 @@ export interface StateMachine<Command> extends Pick<
   readonly restore?: ((chunks: Iterable<Uint8Array>, done: (failure?: { error: unknown }) => void) => void) | undefined;
   /** The size of a snapshot's chunks. Default 512 KiB. */
   readonly chunkBytes?: number;
+  /** Without `snapshotEvery`, the log grows by at least this much between snapshots. Default 4 MiB. */
+  readonly leastLogBytes?: number | undefined;
 }
 
 /** The functions that read the commands and snapshots of one version. */

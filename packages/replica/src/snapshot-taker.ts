@@ -1,31 +1,34 @@
 import { SynodError } from '@synod/kernel';
 import type { Head } from '@synod/paxos/multi';
+import type { Host } from './library-host.js';
 import type { Ports } from './ports.js';
 import type { StateMachine } from './provenance.js';
 import type { Outcome } from './results.js';
+import { SnapshotTurns } from './snapshot-turns.js';
 import { SnapshotWriter, type SnapshotFunction } from './snapshot-writer.js';
 import { tagOf, type VersionTag } from './version-tag.js';
 import type { Versions } from './versions.js';
 
-/** Without `snapshotEvery`, the log grows by at least this much between snapshots. */
-const leastLogBytes = 4 << 20;
+const defaultLeastLogBytes = 4 << 20;
+/** A peer whose snapshot hangs must not fill this disk. After so long, and so many times the usual log, no turn is needed. */
+const patience = { ms: 60_000, logs: 4 };
 /**
  * While states differ, the log is kept up to this size. A peer that was down can then go on with its own state, which may be
  * the only right one, where it would otherwise have to take a snapshot.
  */
 const disputedLogBytes = 256 << 20;
 
-type Machine = Pick<StateMachine<never>, 'snapshot' | 'snapshotEvery' | 'chunkBytes'> & {
+type Machine = Pick<StateMachine<never>, 'snapshot' | 'snapshotEvery' | 'chunkBytes' | 'leastLogBytes'> & {
   readonly earlierVersions?: readonly Pick<StateMachine<never>, 'version' | 'snapshot'>[] | undefined;
 };
 
-interface Owner {
+interface Owner extends Pick<Host, 'announce'> {
   /** The library's part of a snapshot of the present state. */
   prelude(version: VersionTag): Uint8Array;
   /** The state may change again. */
   onRead(): void;
-  /** Another snapshot may be taken. */
-  onEnd(): void;
+  /** A snapshot may be due. */
+  onChange(): void;
 }
 
 /** A caller of `takeSnapshot`, and the height that its snapshot must include. */
@@ -36,6 +39,7 @@ interface Request {
 
 /** Decides when a snapshot is taken, and by which version. It takes one at a time. */
 export class SnapshotTaker {
+  readonly turns: SnapshotTurns;
   readonly #ports: Ports;
   readonly #machine: Machine;
   readonly #versions: Versions;
@@ -56,6 +60,7 @@ export class SnapshotTaker {
     this.#machine = machine;
     this.#versions = versions;
     this.#owner = owner;
+    this.turns = new SnapshotTurns(ports, owner, () => owner.onChange());
     this.#mayIncludeUpTo = ports.context.log.accepted?.block.height ?? 0;
   }
 
@@ -73,16 +78,21 @@ export class SnapshotTaker {
   }
 
   /** Also answers the requests that need no snapshot, or cannot get one. */
-  isDue({ height, index }: Head, isDisputed: boolean): boolean {
+  isDue(head: Head, isDisputed: boolean): boolean {
     if (this.#writer) return false;
     if (this.#requests.length > 0) this.#answerRequests();
-    if (!this.#function) return false;
     if (this.#requests.length > 0) return true;
-    if (height < this.#mayIncludeUpTo) return false;
-    if (isDisputed && this.#logBytes < disputedLogBytes) return false;
-    const { snapshotEvery } = this.#machine;
-    if (snapshotEvery !== undefined) return index - this.#index >= snapshotEvery;
-    return this.#logBytes >= Math.max(leastLogBytes, this.#ports.context.snapshots.current?.bytes ?? 0);
+    const keepsLog = isDisputed && this.#logBytes < disputedLogBytes;
+    const isPossible = this.#function !== undefined && head.height >= this.#mayIncludeUpTo && !keepsLog;
+    const { snapshotEvery, leastLogBytes = defaultLeastLogBytes } = this.#machine;
+    if (snapshotEvery !== undefined) return isPossible && head.index - this.#index >= snapshotEvery;
+    const logs = this.#logBytes / Math.max(leastLogBytes, this.#ports.context.snapshots.current?.bytes ?? 0);
+    if (!isPossible || logs < 1) {
+      this.turns.leave();
+      return false;
+    }
+    const isOverdue = this.turns.waitedMs >= patience.ms && logs >= patience.logs;
+    return this.turns.ask(head) || isOverdue;
   }
 
   /** Nothing may be applied until `onRead`. */
@@ -98,7 +108,8 @@ export class SnapshotTaker {
         this.#writer = undefined;
         this.#answer(this.#storedHeight, { threw: false, value: undefined });
         if (failure) this.#answer(head.height, { threw: true, value: failure.error });
-        this.#owner.onEnd();
+        this.turns.leave();
+        this.#owner.onChange();
       },
     });
     this.#writer.start();

@@ -1,4 +1,5 @@
 import { isUint8Array } from 'node:util/types';
+import type { Time } from '@synod/kernel';
 import type { Head } from '@synod/paxos/multi';
 import type { ReplicaOptions } from './options.js';
 import type { Ports } from './ports.js';
@@ -19,16 +20,31 @@ interface Job {
   readonly onEnd: (failure: { readonly error: unknown } | undefined) => void;
 }
 
+/** Nothing is applied while a synchronous source is read, so that runs ahead of the disk by up to this much. */
+const readAheadBytes = 64 << 20;
+/** While blocks are committed, a rest follows each chunk. It is so many times as long as the chunk took, within a bound. */
+const rest = { factor: 3, mostMs: 50 };
+
 /** Takes one snapshot: reads the application's bytes and stores them in chunks, one write at a time. */
 export class SnapshotWriter {
   readonly #ports: Ports;
   readonly #job: Job;
   readonly #reserved: number;
   #source: Iterator<unknown> | AsyncIterator<unknown> | undefined;
+  /** `idle`: it waits for the disk. `exhausted`: all its bytes are in chunks. */
+  #reading: 'filling' | 'idle' | 'exhausted' = 'filling';
   /** The bytes from the source that are not in a chunk yet. */
-  #rest: Uint8Array = new Uint8Array();
+  #unused: Uint8Array = new Uint8Array();
   #chunk: Buffer;
   #filled = 0;
+  /** The chunks that wait for the disk. */
+  readonly #full: Buffer[] = [];
+  /** A chunk is being written, or the rest after it goes on. */
+  #isStoring = false;
+  #cancelRest = (): void => {};
+  /** When the work on the present chunk began, and the height of the log when the one before was stored. */
+  #beganAt: Time;
+  #heightBefore: number;
   #isRead = false;
   #hasEnded = false;
   #failure: { readonly error: unknown } | undefined;
@@ -38,6 +54,8 @@ export class SnapshotWriter {
     this.#job = job;
     this.#chunk = Buffer.allocUnsafe(job.chunkBytes);
     this.#reserved = Math.ceil(job.prelude.length / job.chunkBytes);
+    this.#beganAt = ports.clock.now();
+    this.#heightBefore = ports.context.log.head.height;
   }
 
   start(): void {
@@ -54,6 +72,7 @@ export class SnapshotWriter {
   /** Discards the snapshot, and closes its source. */
   cancel(): void {
     if (this.#hasEnded) return;
+    this.#cancelRest();
     this.#seal(undefined);
     try {
       const closing = this.#source?.return?.();
@@ -66,11 +85,11 @@ export class SnapshotWriter {
   /** Reads until the chunk is full or the source makes it wait. */
   #fill(): void {
     for (;;) {
-      const taken = this.#rest.subarray(0, this.#chunk.length - this.#filled);
+      const taken = this.#unused.subarray(0, this.#chunk.length - this.#filled);
       this.#chunk.set(taken, this.#filled);
       this.#filled += taken.length;
-      this.#rest = this.#rest.subarray(taken.length);
-      if (this.#filled === this.#chunk.length) return this.#store(() => this.#fillNext());
+      this.#unused = this.#unused.subarray(taken.length);
+      if (this.#filled === this.#chunk.length) return this.#chunkIsFull();
       const step = this.#source!.next();
       if (isPromise(step)) {
         this.#read();
@@ -85,34 +104,62 @@ export class SnapshotWriter {
     }
   }
 
-  /**
-   * Begins the next chunk in a later turn. On a busy event loop, a chunk is stored within the turn that filled it, so going
-   * on at once would keep every request and message waiting for many chunks, and keep the event loop busy.
-   */
-  #fillNext(): void {
-    const fill = (): void => this.#guard(() => this.#fill());
-    // Nothing is applied until a synchronous source has been read, so its callers are served best by an early end.
-    if (this.#isRead) this.#ports.clock.soon(fill);
-    else fill();
+  #chunkIsFull(): void {
+    this.#full.push(this.#chunk);
+    this.#chunk = Buffer.allocUnsafe(this.#job.chunkBytes);
+    this.#filled = 0;
+    this.#reading = 'idle';
+    this.#proceed();
   }
 
   /** Returns false at the end of the source. */
   #take({ done, value }: Step): boolean {
     if (done) {
-      if (this.#filled > 0) this.#store();
-      this.#seal(this.#job.head);
+      if (this.#filled > 0) this.#full.push(this.#chunk.subarray(0, this.#filled));
+      this.#reading = 'exhausted';
+      this.#proceed();
+      this.#read();
       return false;
     }
     if (!isUint8Array(value)) throw new TypeError(`expected a Uint8Array, got ${typeof value}`);
-    this.#rest = value;
+    this.#unused = value;
     return true;
   }
 
-  #store(done?: () => void): void {
-    const data = this.#chunk.subarray(0, this.#filled);
-    if (done) this.#chunk = Buffer.allocUnsafe(this.#job.chunkBytes);
-    this.#filled = 0;
-    this.#ports.invoke({ type: 'store', data }, done);
+  /** Begins whatever can begin: a write, the filling of the next chunk, or the seal. */
+  #proceed(): void {
+    if (!this.#isStoring) this.#storeNext();
+    if (this.#reading === 'exhausted' && this.#full.length === 0) return this.#seal(this.#job.head);
+    const mayReadAhead = !this.#isRead && this.#full.length * this.#job.chunkBytes < readAheadBytes;
+    const mayFill = mayReadAhead || !this.#isStoring;
+    if (this.#reading !== 'idle' || !mayFill) return;
+    this.#reading = 'filling';
+    // On a busy event loop a chunk is stored within the turn that filled it, so going on at once would starve all else.
+    this.#ports.clock.soon(() => this.#guard(() => this.#fill()));
+  }
+
+  #storeNext(): void {
+    const data = this.#full.shift();
+    if (!data) return;
+    this.#isStoring = true;
+    this.#ports.invoke({ type: 'store', data }, () => this.#guard(() => this.#stored()));
+  }
+
+  /** Chunks share the event loop and the journal with blocks, so they take only a part of the time while there are any. */
+  #stored(): void {
+    const { clock, context } = this.#ports;
+    const now = clock.now();
+    const hasCommands = context.log.head.height > this.#heightBefore;
+    this.#heightBefore = context.log.head.height;
+    const restMs = Math.min(rest.factor * (now - this.#beganAt), rest.mostMs);
+    const goOn = (): void => {
+      this.#isStoring = false;
+      this.#beganAt = clock.now();
+      this.#guard(() => this.#proceed());
+    };
+    // Until a synchronous source has been read, commands are served best by an early end.
+    if (hasCommands && this.#isRead && restMs > 0) this.#cancelRest = clock.at(now + restMs, goOn);
+    else goOn();
   }
 
   #seal(head: Head | undefined): void {

@@ -49,6 +49,8 @@ export class OperatedCluster<Command> {
     const limits = {
       founders: [5, 3, 1, 3, 2][seed % 5]!,
       snapshotEvery: seed % 7 === 0 ? 0 : 3 + (seed % 37),
+      // With this, snapshots follow the size of the log instead, and the voters take turns.
+      leastLogBytes: seed % 13 < 3 ? 2_000 : 0,
       chunkBytes: 128 << (seed % 4),
       keptBlocks: seed % 2 === 0 ? 0 : 3,
       blockBytes: seed % 11 < 4 ? 20 : 1 << 20,
@@ -62,7 +64,7 @@ export class OperatedCluster<Command> {
 
   constructor(schedule: Schedule<{ readonly type: string }>, application: Application<Command>, probe?: Probe) {
     const { seed, nodes, network, disk, limits, operations } = schedule;
-    const { founders = nodes.length, snapshotEvery, chunkBytes, ...tuning } = limits;
+    const { founders = nodes.length, snapshotEvery, leastLogBytes, chunkBytes, ...tuning } = limits;
     const hasReplacements = operations.some(({ type }) => type === 'replace');
     this.servers = new SimulatedCluster({
       ...{ seed, nodes, network, disk, probe },
@@ -72,7 +74,7 @@ export class OperatedCluster<Command> {
       startOf: (node) => this.#operator.startOf(node),
       machine: (...process) => ({
         ...application.machine(...process),
-        snapshotEvery: snapshotEvery || undefined,
+        ...(leastLogBytes ? { leastLogBytes } : { snapshotEvery: snapshotEvery || undefined }),
         chunkBytes,
       }),
       onStarted: application.onStarted,
