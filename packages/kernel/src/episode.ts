@@ -1,8 +1,6 @@
 import type { Clock, EventLevel, Time } from './index.js';
 import { backgroundClock } from './system-clock.js';
 
-export { backgroundClock };
-
 /** An episode ends when nothing was noted for this long. */
 const quietMs = 5_000;
 

@@ -32,6 +32,22 @@ export const backgroundClock: Pick<Clock, 'now' | 'at'> = {
   at: (time, task) => timerQueue().add(time, task, false),
 };
 
+/** The next multiple of `periodMs`. Polls that keep to such times wake an idle process once for all of them. */
+export function nextBeat(now: Time, periodMs: number): Time {
+  return (Math.floor(now / periodMs) + 1) * periodMs;
+}
+
+/** Runs `task` at each `nextBeat` of the background clock, and only once after a stall. Returns what stops it. */
+export function pollInBackground(periodMs: number, task: () => void): () => void {
+  const wait = (): (() => void) => backgroundClock.at(nextBeat(realTime.now(), periodMs), poll);
+  const poll = (): void => {
+    cancel = wait();
+    task();
+  };
+  let cancel = wait();
+  return () => cancel();
+}
+
 /**
  * `performance.now()`, read once and cached until the next microtask. Thousands of operations may arrive, or end, in one
  * frame. Unlike `systemClock`, it follows fake timers.

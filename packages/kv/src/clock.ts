@@ -1,7 +1,7 @@
 // The store and its client take all their time and timers from one clock, so that a test or a simulator can control them.
 import { systemClock, type Clock, type Time } from '@synod/kernel';
-import { backgroundClock } from '@synod/kernel/internal/episode';
 import { realTime } from '@synod/kernel/internal/real-time';
+import { backgroundClock, nextBeat } from '@synod/kernel/internal/system-clock';
 
 /** The kernel's clock, with two optional methods that matter only in a real process. */
 export interface KvClock extends Clock {
@@ -35,6 +35,17 @@ export function every(clock: KvClock, ms: number, task: () => void, options?: Ti
     task();
   };
   let cancel = after(clock, ms, tick, options);
+  return () => cancel();
+}
+
+/** Like `every` in the background, at the times that the other polls of this process keep to. */
+export function poll(clock: KvClock, ms: number, task: () => void): () => void {
+  const wait = (): (() => void) => after(clock, nextBeat(clock.now(), ms) - clock.now(), tick, { background: true });
+  const tick = (): void => {
+    cancel = wait();
+    task();
+  };
+  let cancel = wait();
   return () => cancel();
 }
 

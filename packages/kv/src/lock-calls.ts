@@ -1,8 +1,8 @@
 // The two calls that a lock needs, and their encoding. It is the same in a batch and in the log, and is packed by hand,
 // because every server decodes each of them. proto/synod/kv/v1/batch_service.proto has the layouts.
 import { status } from '@grpc/grpc-js';
+import type { ResponseHeader } from '@synod/rpc/etcd';
 import { StatusError } from './errors.js';
-import type { pb } from './protocol.js';
 
 /** Puts a contender's key under its lease. A repeat only reads the key, which so keeps its place. */
 export interface JoinRequest {
@@ -14,7 +14,7 @@ export interface JoinRequest {
 }
 
 export interface JoinResponse {
-  header: pb.ResponseHeader | undefined;
+  header: ResponseHeader | undefined;
   /** The create revision of the key. */
   readonly token: number;
   /** This request has put the key, and no other key is below the name. */
@@ -32,7 +32,7 @@ export interface LeaveRequest {
 }
 
 export interface LeaveResponse {
-  header: pb.ResponseHeader | undefined;
+  header: ResponseHeader | undefined;
   /** The lease that was granted, or 0. There is none for a repeat, or if the store is full. */
   readonly spare: bigint;
   readonly spareTtl: number;

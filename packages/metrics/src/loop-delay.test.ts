@@ -1,5 +1,7 @@
+import { performance } from 'node:perf_hooks';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { realTime } from '@synod/kernel/internal/real-time';
+import { backgroundClock } from '@synod/kernel/internal/system-clock';
 import { monitorLoopDelay } from './loop-delay.js';
 
 test('a blocked event loop shows as delay', async () => {
@@ -51,6 +53,17 @@ describe('on a simulated clock', () => {
       for (let reader = 0; reader < 2; reader++) expect(delay.p99Ms / stallMs).toBeCloseTo(1, 1);
       expect(delay.stalls).toEqual({ count: round, totalMs: round * stallMs });
     }
+  });
+
+  test('an idle process is sampled every 100 ms, and a busy one every 10 ms again', () => {
+    const idleTime = performance.nodeTiming.idleTime + 1_000;
+    jest.replaceProperty(performance, 'nodeTiming', { idleTime } as typeof performance.nodeTiming);
+    const polls = jest.spyOn(backgroundClock, 'at').mockReturnValue(() => {});
+    idle(1_000);
+    expect([jest.getTimerCount(), polls.mock.calls.map(([time]) => time)]).toEqual([0, [1_100]]);
+    now = 3_100;
+    polls.mock.calls[0]![1]();
+    expect([jest.getTimerCount(), delay.stalls]).toEqual([1, { count: 1, totalMs: 2_000 }]);
   });
 
   test('a stall shows before the timer has run, is counted once, and leaves the gauge after 30 s', () => {

@@ -1,6 +1,6 @@
 import { open, stat, type FileHandle } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { realTime } from '@synod/kernel/internal/real-time';
+import { pollInBackground } from '@synod/kernel/internal/system-clock';
 import { journalNames } from './journal/journal.js';
 import { LOCK_FILE } from './lock.js';
 
@@ -39,7 +39,7 @@ export class StoreWatch {
   readonly #files: HeldFile[] = [];
   #displacement: Displacement | undefined;
   #checking: Promise<void> | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  #stopPolls = (): void => {};
   #isClosed = false;
 
   private constructor({ directory, alias, onChange }: StoreWatchOptions) {
@@ -58,7 +58,7 @@ export class StoreWatch {
       await watch.close();
       throw error;
     }
-    watch.#timer = realTime.setInterval(() => void watch.check(), lookEveryMs).unref();
+    watch.#stopPolls = pollInBackground(lookEveryMs, () => void watch.check());
     return watch;
   }
 
@@ -75,7 +75,7 @@ export class StoreWatch {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    realTime.clearInterval(this.#timer);
+    this.#stopPolls();
     await Promise.all(this.#files.splice(0).map(({ handle }) => handle.close()));
   }
 

@@ -1,5 +1,5 @@
 import type { Replica, ReplicaStatus } from '@synod/replica';
-import { every, type KvClock } from '../clock.js';
+import { poll, type KvClock } from '../clock.js';
 import { knownLevel, type Command } from '../store/commands.js';
 import type { KvMachine } from '../store/kv-machine.js';
 import { dueCompaction, isHistoryTooLarge } from './compaction.js';
@@ -58,7 +58,7 @@ export class Upkeep {
     replica.on('majority', ({ hasMajority }) => this.leaseClock.setRunning(hasMajority));
     this.#reviewQuota(replica, replica.status());
     this.#awakeAt = this.#server.clock.now();
-    const stop = every(this.#server.clock, everyMs, () => this.#submitDue(replica), { background: true });
+    const stop = poll(this.#server.clock, everyMs, () => this.#submitDue(replica));
     void replica.ended.then(stop);
   }
 

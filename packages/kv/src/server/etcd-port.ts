@@ -1,5 +1,5 @@
 import { openClientPort, type ClientPortOptions } from '@synod/server/embed';
-import { every } from '../clock.js';
+import { poll } from '../clock.js';
 import { etcdVersion, type KvNode } from '../node/kv-node.js';
 import { whyClosed } from './availability.js';
 import { EtcdServices } from './etcd-services.js';
@@ -55,7 +55,7 @@ export async function openEtcdPort(node: KvNode, scheme: string, place: Place): 
   };
   reportHealth();
   replica.on('status', reportHealth);
-  const stopChecks = every(node.clock, healthMs, reportHealth, { background: true });
+  const stopChecks = poll(node.clock, healthMs, reportHealth);
   return {
     address: port.address,
     close() {

@@ -1,6 +1,7 @@
 // Explains in the log why the store refuses requests although it has a majority.
-import { backgroundClock, Episode } from '@synod/kernel/internal/episode';
-import { every, realClock } from '../clock.js';
+import { Episode } from '@synod/kernel/internal/episode';
+import { backgroundClock } from '@synod/kernel/internal/system-clock';
+import { poll, realClock } from '../clock.js';
 import type { KvNode } from '../node/kv-node.js';
 import type { QuotaRefusal } from '../store/kv-machine.js';
 
@@ -26,7 +27,7 @@ export function logRefusals(node: KvNode): void {
     if (refusal && (isNew || isStillFull)) full.note(describe(refusal, node.heapAdvice), 'full');
     if (node.isImporting) importing.note('the store refuses requests until `synod kv import` has finished');
   };
-  const stop = every(node.clock, checkEveryMs, check, { background: true });
+  const stop = poll(node.clock, checkEveryMs, check);
   void replica.ended.then(() => {
     stop();
     full.close();

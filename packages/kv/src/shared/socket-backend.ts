@@ -3,7 +3,7 @@ import type { CallOptions } from '@synod/replica';
 import { Channel } from '../client/channel.js';
 import { RemoteBackend } from '../client/remote-backend.js';
 import { GrpcTransport } from '../client/transport.js';
-import { every, realClock } from '../clock.js';
+import { poll, realClock } from '../clock.js';
 import type { KvNode } from '../node/kv-node.js';
 import type { BackendOptions, Method, Request, Response } from '../protocol.js';
 import type { OwnStore } from './own-store.js';
@@ -38,7 +38,7 @@ export class SocketBackend extends RemoteBackend {
     // The endpoint only names the one connection, and is never dialled.
     super({ endpoints: 'shared.invalid:1' }, realClock, dial);
     this.#options = options;
-    this.#stopChecks = every(realClock, fakeTimersCheckMs, runFakeTicks, { background: true });
+    this.#stopChecks = poll(realClock, fakeTimersCheckMs, runFakeTicks);
   }
 
   override call<M extends Method>(method: M, request: Request<M>, options: BackendOptions<M>): Promise<Response<M>> {

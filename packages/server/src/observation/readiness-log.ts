@@ -1,4 +1,5 @@
-import { backgroundClock, Episode, type EpisodeClock, type EpisodeOptions } from '@synod/kernel/internal/episode';
+import { Episode, type EpisodeClock, type EpisodeOptions } from '@synod/kernel/internal/episode';
+import { backgroundClock } from '@synod/kernel/internal/system-clock';
 import type { Observation } from './monitor.js';
 
 const everyMs = 1_000;

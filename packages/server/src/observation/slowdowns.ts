@@ -1,5 +1,6 @@
 import type { Storage, Time } from '@synod/kernel';
-import { backgroundClock, Episode, type EpisodeClock, type EpisodeOptions } from '@synod/kernel/internal/episode';
+import { Episode, type EpisodeClock, type EpisodeOptions } from '@synod/kernel/internal/episode';
+import { backgroundClock, nextBeat } from '@synod/kernel/internal/system-clock';
 import { diskTime } from '@synod/storage/internal/disk-time';
 
 const tickMs = 100;
@@ -58,7 +59,7 @@ export class Slowdowns {
   /** Watches the event loop from now on, and writes that do not end. */
   start(): void {
     const { clock, disk } = this.#clocks;
-    const dueAt = clock.now() + tickMs;
+    const dueAt = nextBeat(clock.now(), tickMs);
     const blockedBefore = disk.blocked();
     this.#cancelTick = clock.at(dueAt, () => {
       const blockedByDiskMs = disk.blocked() - blockedBefore;
