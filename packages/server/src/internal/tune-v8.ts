@@ -1,0 +1,28 @@
+// V8's flags belong to the whole process, so only a command that runs nothing but its server may set them.
+import { setFlagsFromString } from 'node:v8';
+
+/**
+ * Outcomes stay in memory until the next checkpoint. By default, that makes V8 mark its whole small heap every few
+ * seconds, and recompile the transfer path whenever its estimate of their lifetime changes.
+ */
+export const ledgerFlags: readonly string[] = ['--heap-growing-percent=200', '--no-allocation-site-pretenuring'];
+
+/**
+ * A commit passes once through hundreds of short functions, which at a low load take minutes to count as hot. Only the V8
+ * of Node 20 has this flag.
+ */
+export const kvFlags: readonly string[] = process.versions.v8.startsWith('11.') ? ['--interrupt-budget=10000'] : [];
+
+/** Leaves out the flags that the operator passed to Node in `execArgv`. */
+export function flagsToSet(flags: readonly string[], execArgv: readonly string[]): string[] {
+  const named = new Set(execArgv.map(nameOf));
+  return flags.filter((flag) => !named.has(nameOf(flag)));
+}
+
+export function tuneV8(flags: readonly string[]): void {
+  for (const flag of flagsToSet(flags, process.execArgv)) setFlagsFromString(flag);
+}
+
+function nameOf(flag: string): string {
+  return flag.replaceAll('_', '-').replace(/^--(no-?)?|=.*/g, '');
+}
