@@ -92,13 +92,14 @@ async function compare(row, known) {
     tell(`${row.name}: left out: ${missing}`);
     return { row, missing };
   }
-  const counts = row.pairs ? { pairs: row.pairs, clusters: 1 } : { pairs, clusters };
+  const { scenario } = row.ours;
+  // Each run of a scenario has its own cluster.
+  const counts = { pairs, clusters: scenario ? 1 : clusters };
   const warmed = { ...options, warmUp: warmUpsOf(row) * warmUp, pairs: counts.pairs };
   const told = ({ ours, theirs }, i) => {
     const [a, b] = [ours, theirs].map((run) => run[row.measure]?.toPrecision(4));
     tell(`${row.name} ${i}/${counts.pairs}: ${a} beside ${b} (${row.measure})`);
   };
-  const { scenario } = row.ours;
   const measure = () => {
     const runs = scenarioRuns.get(scenario) ?? inTurns(row, warmed, told);
     if (scenario) scenarioRuns.set(scenario, runs);

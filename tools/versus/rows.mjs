@@ -154,15 +154,11 @@ const kvRow = (name, work, against, { via, theirVia = via ?? 'etcd3', ...load })
 
 const sameClient = 'etcd, `@synod/kv` on both';
 
-/** Scenarios take long, so they get so many pairs whatever the flags say. */
-const scenarioPairs = 3;
-
 /** Rows that take their figures from the same runs of a scenario. */
 const scenarioRows = (scenario, figures) =>
   figures.map(([name, measure, work]) => ({
     ...kvRow(name, work, sameClient, { via: '@synod/kv', scenario }),
     measure,
-    pairs: scenarioPairs,
     warmUps: 0,
   }));
 
@@ -199,7 +195,6 @@ const semaphoreRows = [1, 20].map((clients) => ({
     [10_000, 1_000].map((count) => served({ scenario: { name: 'semaphore', count, clients } })),
     'eachMs',
   ),
-  pairs: scenarioPairs,
   warmUps: 0,
 }));
 
