@@ -1,4 +1,4 @@
-// The walls of the house (docs/concepts/architecture.md). Each package's build runs this in its own folder over `src`, `test` and `e2e`.
+// The walls of the house (docs/internals/architecture.md). Each package's build runs this in its own folder over `src`, `test` and `e2e`.
 // A package may import only the packages listed here; nothing below knows what is above.
 const { basename, dirname, join } = require('node:path');
 

@@ -1,5 +1,5 @@
 // Known mistakes of implementations in the field, and rules whose absence was seen to break safety or liveness
-// (docs/concepts/ledger.md). Each, put into the source, must be noticed by the test it names; see tools/mutants/mutants.mjs.
+// (docs/internals/ledger-paxos.md). Each, put into the source, must be noticed by the test it names; see tools/mutants/mutants.mjs.
 
 const acceptor = 'src/acceptor/acceptor.test.ts';
 const registration = 'src/membership/disk-registration.test.ts';

@@ -1,4 +1,4 @@
-// Mistakes that implementations of Multi-Paxos and Raft have made, and rules of docs/concepts/replica.md. Each, put into
+// Mistakes that implementations of Multi-Paxos and Raft have made, and rules of docs/internals/replica.md. Each, put into
 // the source, must be noticed by the test it names; see tools/mutants/mutants.mjs.
 
 const multi = (file) => `../paxos/src/multi/${file}.ts`;

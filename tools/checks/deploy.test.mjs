@@ -179,7 +179,7 @@ describe('the key-value store', () => {
   });
 
   test('pods and compose services get the time to stop that the manual asks for', () => {
-    const [, seconds] = /Allow (\d+) seconds before SIGKILL/.exec(read('docs/operating/instances.md'));
+    const [, seconds] = /Allow (\d+) seconds before SIGKILL/.exec(read('docs/guides/shutting-down.md'));
     expect(set.spec.template.spec.terminationGracePeriodSeconds).toBe(Number(seconds));
     for (const [, service] of services) expect(service.stop_grace_period).toBe(`${seconds}s`);
   });

@@ -39,14 +39,20 @@ describe.each(documents)('%s', (document) => {
 });
 
 test('every decision stands in the list of decisions', () => {
-  const list = read('docs/decisions/README.md');
-  const records = documents.filter((path) => /^docs\/decisions\/\d{4}/.test(path));
+  const list = read('docs/internals/decisions/README.md');
+  const records = documents.filter((path) => /^docs\/internals\/decisions\/\d{4}/.test(path));
   expect(records.filter((path) => !list.includes(`(${path.split('/').at(-1)})`))).toEqual([]);
 });
 
-describe('docs/concepts/guarantees.md', () => {
+test('the index of the manual links to every page', () => {
+  const linked = links(read('docs/README.md')).map((link) => join('docs', link.split('#')[0]));
+  const pages = documents.filter((path) => path.startsWith('docs/') && !/(docs\/README|\/\d{4}-.*)\.md$/.test(path));
+  expect(pages.filter((path) => !linked.includes(path))).toEqual([]);
+});
+
+describe('docs/reference/guarantees.md', () => {
   // Each list item is a promise. It links to test files, and the title of each link is the name of a test.
-  const promises = read('docs/concepts/guarantees.md').match(/^- .*(\n {2}.*)*/gm);
+  const promises = read('docs/reference/guarantees.md').match(/^- .*(\n {2}.*)*/gm);
 
   test.each(promises.map((item) => [item.split('\n')[0].slice(2), item]))('names existing tests for: %s', (_, item) => {
     const tests = [...item.matchAll(/\]\(\.\.\/\.\.\/(\S+\.test\.ts)(?: (['"])(.+)\2)?\)/g)];
@@ -74,7 +80,7 @@ test('the examples and the programs of the manual import `synod/…`, because a 
 });
 
 test("the manual's shutdown recipe is the code of the example service", () => {
-  const [, recipe] = /^## Shutting down$.*?^```js\n(.*?)^```/ms.exec(read('docs/operating/instances.md'));
+  const [, recipe] = /^```js\n(.*?)^```/ms.exec(read('docs/guides/shutting-down.md'));
   for (const paragraph of recipe.split('\n\n')) expect(read('examples/kv/service.mjs')).toContain(paragraph);
 });
 

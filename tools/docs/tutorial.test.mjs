@@ -40,7 +40,7 @@ test('the tests of the page on testing pass, and report a state machine that rea
   linkSynod();
   for (const code of blocks(page, 'js')) writeFileSync(join(folder, /^\/\/ (\S+)/.exec(code)[1]), code);
   const node = (file) => spawnSync(process.execPath, [file], { cwd: folder, encoding: 'utf8', timeout: 60_000 });
-  for (const file of ['cluster.test.mjs', 'simulation.test.mjs']) {
+  for (const file of ['cluster.test.mjs', 'simulation.test.mjs', 'lost-lock.test.mjs']) {
     expect(node(file)).toMatchObject({ status: 0, stdout: expect.stringContaining('pass 1') });
   }
 
@@ -50,6 +50,17 @@ test('the tests of the page on testing pass, and report a state machine that rea
   expect(status).toBe(1);
   expect(stdout).toContain(blocks(page, 'text')[0].split('\n')[0]);
 });
+
+test("two processes of the guide's election lead one after the other", async () => {
+  folder = mkdtempSync(join(tmpdir(), 'synod-tutorial-'));
+  linkSynod();
+  const [code] = blocks(readFileSync(join(root, 'docs/guides/elections.md'), 'utf8'), 'js');
+  writeFileSync(join(folder, 'leader.mjs'), code);
+  const run = () => promisify(execFile)(process.execPath, ['leader.mjs'], { cwd: folder });
+  const outputs = await Promise.all([run(), run()]);
+  const tokens = outputs.map(({ stdout }) => /round 3, with the token (\d+)/.exec(stdout)[1]);
+  expect(new Set(tokens).size).toBe(2);
+}, 60_000);
 
 test('the programs of the page on locks and keys print what it shows', async () => {
   folder = mkdtempSync(join(tmpdir(), 'synod-tutorial-'));

@@ -9,7 +9,7 @@ import { ratioChart } from '../versus/chart.mjs';
 import { measure, whyMissing } from '../versus/contenders.mjs';
 import { firstSuccess } from '../versus/failover.mjs';
 import { verified } from '../versus/kv-load.mjs';
-import { page, pageWith, readReport, tables } from '../versus/publish.mjs';
+import { pagesOf, pageWith, readReport, tables } from '../versus/publish.mjs';
 import { kvRows, replicaRows, rows, tlsRows } from '../versus/rows.mjs';
 import { markdownTable, median, summarise } from '../versus/summary.mjs';
 import { inTurns, onClusters } from '../versus/turns.mjs';
@@ -147,7 +147,9 @@ test('missing programs are named with the packages to install, and installed one
 });
 
 test.each(tables)('the performance page shows the report docs/samples/%s.json', async (table) => {
-  expect(readFileSync(page, 'utf8')).toBe(await pageWith(readReport(table), table));
+  for (const page of pagesOf(table)) {
+    expect(readFileSync(page.file, 'utf8')).toBe(await pageWith(page, readReport(table), table));
+  }
 });
 
 test('after a failover, a write that hangs or fails does not hold up the next one', async () => {

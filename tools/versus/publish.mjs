@@ -12,21 +12,33 @@ const kept = (table) => path(`docs/samples/${table}.json`);
 /** Each table has its own report and its own part of the page. */
 export const tables = ['versus', 'versus-kv', 'versus-replica', 'versus-tls'];
 
-/** The page that holds the tables, each between two comments. */
-export const page = path('docs/reference/performance.md');
+/** The rows of the key-value store that help to choose a product. The others are for maintainers. */
+const headlines = [
+  ...['kv-put-256', 'kv-put-1', 'kv-redlock-64', 'kv-redlock-1'],
+  ...['kv-client-put', 'kv-remote-put', 'kv-client-get', 'kv-freezes'],
+];
+const isHeadline = (name) => !name.startsWith('kv-') || headlines.includes(name);
+
+/** The pages that hold parts of a table, each between two comments. */
+export function pagesOf(table) {
+  const performance = { file: path('docs/reference/performance.md'), holds: isHeadline };
+  const benchmarks = { file: path('docs/internals/benchmarks.md'), holds: (name) => !isHeadline(name) };
+  return table === 'versus-kv' ? [performance, benchmarks] : [performance];
+}
 
 /** Returns undefined if the table was never published. */
 export function readReport(table = 'versus') {
   return existsSync(kept(table)) ? JSON.parse(readFileSync(kept(table), 'utf8')) : undefined;
 }
 
-/** The text of the page with the table of this report. */
-export async function pageWith(report, table = 'versus') {
+/** The text of a page with its rows of this report. */
+export async function pageWith({ file: page, holds }, report, table) {
   const text = readFileSync(page, 'utf8');
   const [begin, end] = [`<!-- ${table}: written by npm run versus -->`, `<!-- /${table} -->`];
   const [from, to] = [text.indexOf(begin), text.indexOf(end)];
   if (from < 0 || to < from) throw new Error(`${page} has no part between ${begin} and ${end}`);
-  const parts = report ? [provenance(report), markdownTable(report.results).join('\n')] : ['No run is published yet.'];
+  const results = report?.results.filter(({ row }) => holds(row.name));
+  const parts = report ? [provenance(report), markdownTable(results).join('\n')] : ['No run is published yet.'];
   return formatted([text.slice(0, from + begin.length), ...parts, text.slice(to)].join('\n\n'), page);
 }
 
@@ -40,7 +52,7 @@ async function formatted(text, file) {
 /** Keeps the report and writes its table. */
 export async function publish(report, table) {
   if (report) writeFileSync(kept(table), await formatted(JSON.stringify(withoutNotes(report)), kept(table)));
-  writeFileSync(page, await pageWith(report, table));
+  for (const page of pagesOf(table)) writeFileSync(page.file, await pageWith(page, report, table));
 }
 
 function provenance({ date, commit, command, machine }) {

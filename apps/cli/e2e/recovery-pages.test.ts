@@ -21,8 +21,9 @@ afterEach(async () => {
 
 test('the commands of the pages on backups, a damaged store, a lost server and a lost majority work', async () => {
   const addresses = await freeAddresses(3);
-  const pages = ['backups', 'replacing', 'lost-majority']
-    .map((name) => readFileSync(join(root, `docs/operating/${name}.md`), 'utf8'))
+  const read = (name: string) => readFileSync(join(root, `docs/operating/${name}.md`), 'utf8');
+  const [backups, lostMajority] = read('backups').split('## A lost majority');
+  const pages = [backups, read('replacing'), lostMajority]
     .join('')
     .replace(/127\.0\.0\.1:700(\d)/g, (_, n: string) => addresses[Number(n) - 1]!);
   writeFileSync(join(folder, 'cluster.yaml'), /^```yaml\n(.*?)^```/ms.exec(pages)![1]!);

@@ -11,7 +11,8 @@ import { runMain } from '../test/run-main.js';
 import { Workbench } from '../test/workbench.js';
 
 const bin = fileURLToPath(new URL('../bin/synod.js', import.meta.url));
-const page = readFileSync(new URL('../../../docs/operating/expired-certificate.md', import.meta.url), 'utf8');
+const security = readFileSync(new URL('../../../docs/operating/security.md', import.meta.url), 'utf8');
+const page = security.split(/^## /m).find((section) => section.startsWith('A certificate has expired'))!;
 
 let bench: Workbench;
 const running: PaxosServer[] = [];

@@ -11,7 +11,7 @@ const values = isSoak ? 100 : 10;
 const MiB = 1024 * 1024;
 const mib = (bytes: number): number => Math.round(bytes / MiB);
 
-/** What docs/operating/limits.md promises beyond a server at rest: its bounds together, and what waits to be collected. */
+/** What docs/reference/limits.md promises beyond a server at rest: its bounds together, and what waits to be collected. */
 const mostMiB = 400;
 
 /** How many operations a well-behaved client runs meanwhile. */

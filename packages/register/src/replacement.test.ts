@@ -1,4 +1,4 @@
-// What the argument of docs/concepts/registers.md claims about disks that replace others, with whole clusters.
+// What the argument of docs/internals/register-protocols.md claims about disks that replace others, with whole clusters.
 import { describe, expect, test } from '@jest/globals';
 import { quorumSize } from '@synod/kernel';
 import { nodesUpTo } from '@synod/simulator';

@@ -1,2 +1,2 @@
-/** Names the stored records and their version (docs/reference/formats.md). */
+/** Names the stored records and their version (docs/internals/stored-formats.md). */
 export const format = 'replica-2';

@@ -4,7 +4,7 @@ import { isMajority, type Context, type MultiPaxos } from '@synod/paxos/multi';
 
 const noLeader = 'no leader with a majority is in reach';
 const recovery =
-  'Only if most voters have lost their disks, use `synod recover` or `synod restore` (docs/operating/lost-majority.md)';
+  'Only if most voters have lost their disks, use `synod recover` or `synod restore` (docs/operating/backups.md)';
 
 /** Why an instance is not ready. `discoveryProblem`: what was wrong when `discover` was last asked. */
 export function whyNotReady(log: MultiPaxos, hasMajority: boolean, discoveryProblem: string | undefined): string {
@@ -47,7 +47,7 @@ export function neededVoteWarning({ self, options, roles, identity }: Context): 
   const what = `${self} stops with its vote, without which ${names.join(', ')} cannot serve`;
   const advice = `To go on, start ${self} again on the same data directory`;
   const needed = `The cluster needs the directories of a majority of its voters (${voters.sort(compareNatural).join(', ')})`;
-  return `${what}. ${advice}. ${needed}; without them, see docs/operating/lost-majority.md`;
+  return `${what}. ${advice}. ${needed}; without them, see docs/operating/backups.md`;
 }
 
 /** Whether this disk commits blocks without any peer. */

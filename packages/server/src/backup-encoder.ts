@@ -1,4 +1,4 @@
-// The format is described in docs/reference/formats.md.
+// The format is described in docs/internals/stored-formats.md.
 import { createHash } from 'node:crypto';
 import { ByteWriter } from '@synod/kernel';
 

@@ -43,7 +43,7 @@ interface HistoryOptions {
 }
 
 /**
- * Keeps the histories of a cluster name apart (docs/concepts/disks.md). A founding is named by the disks that founded
+ * Keeps the histories of a cluster name apart (docs/internals/disks.md). A founding is named by the disks that founded
  * it. Two founders of one cluster name a common disk, because each was admitted by a majority, so they need no round of
  * agreement. Every later disk copies the name from the peer that first gives it data.
  */

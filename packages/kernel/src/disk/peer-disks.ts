@@ -21,7 +21,7 @@ interface PeerDisksOptions {
   readonly write: () => boolean;
 }
 
-/** The loop's part of the rule in docs/concepts/disks.md: judges the disks of peers, and sees to it that what was heard becomes durable. */
+/** The loop's part of the rule in docs/internals/disks.md: judges the disks of peers, and sees to it that what was heard becomes durable. */
 export class PeerDisks {
   readonly #options: PeerDisksOptions;
   readonly #reminder: Alarm;

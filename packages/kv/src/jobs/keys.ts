@@ -1,4 +1,4 @@
-// Where runs are stored. All releases must agree on these keys (docs/reference/formats.md).
+// Where runs are stored. All releases must agree on these keys (docs/internals/stored-formats.md).
 
 /** Records lie apart from locks, because a lock looks through all keys below its name. Each is followed by the name. */
 export const oncePrefixes = { record: 'run-once/done/', lock: 'run-once/lock/', attempts: 'run-once/attempts/' };

@@ -108,7 +108,7 @@ export class FaultyServers implements Breakable {
     if (this.lost.has(node)) return;
     if (fault.kind !== 'swapped-disk') return this.#restore(node, fault);
     this.#swapping.add(node);
-    // A rolled-back disk is refused only while a peer that remembers more is up (docs/concepts/disks.md). A superseded
+    // A rolled-back disk is refused only while a peer that remembers more is up (docs/internals/disks.md). A superseded
     // one never counts, so the peers of a server that recovers may be killed meanwhile.
     if (this.#lostDisk === 'recovers') await this.#restore(node, fault);
     else await this.failpoints.suspendedFor(() => this.settled().then(() => this.#restore(node, fault)));

@@ -98,7 +98,7 @@ export class Nemesis {
 
   /**
    * Allows only one disk fault at a time, because a server that recovers its registers needs all its peers, and none of
-   * them may be recovering (docs/concepts/registers.md).
+   * them may be recovering (docs/internals/register-protocols.md).
    */
   #mayMake(fault: Fault, others: readonly Fault[]): boolean {
     const { replicaSets, mayTakeMajority = false } = this.#options;

@@ -6,7 +6,7 @@ import type { MultiOptions, MultiProtocol } from './protocol.js';
 import { multiKeys, type MultiRecord } from './records.js';
 
 /**
- * A replicated log on Multi-Paxos, with snapshots and changes of membership (docs/concepts/replica.md).
+ * A replicated log on Multi-Paxos, with snapshots and changes of membership (docs/internals/replica.md).
  *
  * @param onStart - Receives the machine after each recovery. Its owner reads blocks and snapshots from `context`, and
  *   changes them only through commands.

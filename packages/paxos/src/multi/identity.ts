@@ -19,7 +19,7 @@ const noFounders = '';
 export type Trust = 'member' | 'newer' | 'unadmitted' | 'former';
 
 /**
- * Decides which disk may act under a server's id (docs/concepts/disks.md). A founder's disk is admitted once a majority
+ * Decides which disk may act under a server's id (docs/internals/disks.md). A founder's disk is admitted once a majority
  * of the other founders has recorded it, so that a second disk meets one that knows the first. Every other disk is
  * admitted by a block that names it.
  */

@@ -1,4 +1,4 @@
-// The steps of the argument in docs/concepts/registers.md, for all majorities of up to seven replicas.
+// The steps of the argument in docs/internals/register-protocols.md, for all majorities of up to seven replicas.
 import { describe, expect, test } from '@jest/globals';
 import { quorumSize } from '@synod/kernel';
 import { copiesNeeded } from './copies-needed.js';

@@ -22,7 +22,7 @@ export function allowFault(fault: Fault, cluster: RegisterCluster): boolean {
   return true;
 }
 
-/** Why nothing is promised under this fault (docs/concepts/disks.md), if that is so. */
+/** Why nothing is promised under this fault (docs/internals/disks.md), if that is so. */
 function excuseFor(fault: DiskFault, cluster: RegisterCluster): Excuse | undefined {
   const node = nodeAt(fault.node);
   // A node that may be removed needs no disk, and one whose disk replaced another can only be replaced again.

@@ -45,7 +45,7 @@ export function comparisonFrom(height: number): SavedComparison {
 }
 
 /**
- * Compares this server's state with those of the others (docs/concepts/replica.md). It holds its own evidence until a
+ * Compares this server's state with those of the others (docs/internals/replica.md). It holds its own evidence until a
  * majority has reported the same in the log, and the latest report of each server. It has no clock, and sends nothing.
  */
 export class Comparison {

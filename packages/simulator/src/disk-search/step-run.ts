@@ -158,7 +158,7 @@ export class StepRun<P extends Protocol> {
     return [...this.#mounted.keys()].filter((node) => this.#simulation.isUp(node));
   }
 
-  /** Empty disks that suffice to found a cluster cannot know of the first one (docs/concepts/disks.md). */
+  /** Empty disks that suffice to found a cluster cannot know of the first one (docs/internals/disks.md). */
   get #hasSecondHistory(): boolean {
     const firstDisks = this.#context.bound.founders.map((node) => `${node}0`);
     return this.#step.mounted.some((disk) => {

@@ -78,7 +78,7 @@ function canStart(disk: SearchDisk, outline: Outline, disks: readonly SearchDisk
   return disks.find((other) => isAlike(other) && conditionOf(other) === 'blank') === disk;
 }
 
-/** Nothing is promised for a snapshot that meets a peer which remembers no later write (docs/concepts/disks.md). */
+/** Nothing is promised for a snapshot that meets a peer which remembers no later write (docs/internals/disks.md). */
 function isSnapshotDetectable(mounted: readonly SearchDisk[], outline: Outline): boolean {
   const peers = mounted.filter(({ kind }) => kind !== 'snapshot');
   if (peers.length === mounted.length) return true;
