@@ -57,7 +57,9 @@ export const replicaLifecycle: System = lifecycleSystem<MultiProtocol>({
               if (replicas.get(self) === replica && simulation.isUp(self)) restartNow(simulation, self);
             });
           },
-          peerVersions: (peer, version) => replicas.get(peer)!.runnableVersions.includes(version),
+          // A peer whose start was refused has no versions, and its earlier process may still count as linked.
+          peerVersions: (peer, version) =>
+            simulation.isUp(peer) && replicas.get(peer)!.runnableVersions.includes(version),
         });
         replicas.set(self, replica);
         clock.soon(() => replica.replay(() => clock.soon(() => replica.goLive())));
