@@ -3,20 +3,20 @@
 
 const machine = (test) => ({ file: 'src/store/kv-machine.test.ts', test });
 const watch = (test) => ({ file: 'src/node/watch-stream.test.ts', test });
-const lock = (test) => ({ file: 'src/client/lock.test.ts', test });
+const lock = (test) => ({ file: 'src/client/locks/lock.test.ts', test });
 const model = (test) => ({ file: 'src/store/data-model.test.ts', test });
 const client = (test) => ({ file: 'src/client/kv-client.test.ts', test });
 const consistency = (test) => ({ file: 'src/client/consistency.test.ts', test });
-const retries = (test) => ({ file: 'src/client/retries.test.ts', test });
-const lease = (test) => ({ file: 'src/client/lease.test.ts', test });
-const exclusion = (test) => ({ file: 'src/client/exclusion.test.ts', test });
+const retries = (test) => ({ file: 'src/client/remote/retries.test.ts', test });
+const lease = (test) => ({ file: 'src/client/leases/lease.test.ts', test });
+const exclusion = (test) => ({ file: 'src/client/locks/exclusion.test.ts', test });
 const rights = (test) => ({ file: 'src/server/rights.test.ts', test });
 const access = (test) => ({ file: 'src/server/access.test.ts', test });
-const streams = (test) => ({ file: 'src/client/streams.test.ts', test });
+const streams = (test) => ({ file: 'src/client/remote/streams.test.ts', test });
 const badDay = (test) => ({ file: 'src/client/bad-day.test.ts', test });
-const coordination = (test) => ({ file: 'src/client/coordination.test.ts', test });
-const waiters = (test) => ({ file: 'src/client/waiters.test.ts', test });
-const spares = (test) => ({ file: 'src/client/spare-leases.test.ts', test });
+const coordination = (test) => ({ file: 'src/client/locks/coordination.test.ts', test });
+const waiters = (test) => ({ file: 'src/client/locks/waiters.test.ts', test });
+const spares = (test) => ({ file: 'src/client/leases/spare-leases.test.ts', test });
 const job = (test) => ({ file: 'src/define-job.test.ts', test });
 const attempts = (test) => ({ file: 'src/jobs/once-attempts.test.ts', test });
 const upkeep = (test) => ({ file: 'src/node/upkeep.test.ts', test });
@@ -24,11 +24,11 @@ const importing = (test) => ({ file: 'src/import.test.ts', test });
 const once = (test) => ({ file: 'src/run-once.test.ts', test });
 const releases = (test) => ({ file: 'src/client/etcd-releases.test.ts', test });
 const errors = (test) => ({ file: 'src/errors.test.ts', test });
-const quiet = (test) => ({ file: 'src/client/quiet-watches.test.ts', test });
+const quiet = (test) => ({ file: 'src/client/remote/quiet-watches.test.ts', test });
 const quota = (test) => ({ file: 'src/node/quota.test.ts', test });
 const heapLimit = (test) => ({ file: 'src/node/heap-limit.test.ts', test });
 const lockCommands = (test) => ({ file: 'src/store/lock-commands.test.ts', test });
-const joining = (test) => ({ file: 'src/client/join-and-leave.test.ts', test });
+const joining = (test) => ({ file: 'src/client/locks/join-and-leave.test.ts', test });
 const randomRuns = { file: 'src/simulation.test.ts', test: 'no call of a random run fails' };
 /** Random runs must kill these as well as their tests, or they could pass by doing nothing. */
 const inRandomRunsToo = (mutant) => [
@@ -41,7 +41,7 @@ export const mutants = [
   {
     name: 'a batched write that fails as if it had not been sent',
     rule: 'an unknown outcome is said to be so',
-    file: 'src/client/pending-call.ts',
+    file: 'src/client/remote/pending-call.ts',
     find: "|| this.state === 'waiting';",
     replace: '|| true;',
     killedBy: streams('a write in a batch has an unknown outcome'),
@@ -49,7 +49,7 @@ export const mutants = [
   {
     name: 'a write that changes its way without waiting for those in flight',
     rule: "a client's writes keep their order",
-    file: 'src/client/call-queue.ts',
+    file: 'src/client/remote/call-queue.ts',
     find: 'this.#inFlight.size > 0 && way !== this.#way',
     replace: 'this.#inFlight.size < 0 && way !== this.#way',
     killedBy: { file: 'src/write-order.test.ts', test: 'writes of any size keep their order' },
@@ -57,10 +57,13 @@ export const mutants = [
   {
     name: 'watchers that share a stream on which the server picks the ids',
     rule: 'a watch yields only its own keys',
-    file: 'src/client/watcher-stream.ts',
+    file: 'src/client/remote/watcher-stream.ts',
     find: "if (this.#use !== 'shared' && this.#sent.size > 0) return;",
     replace: '',
-    killedBy: { file: 'src/client/other-servers.test.ts', test: 'have a stream each if the server picks the ids' },
+    killedBy: {
+      file: 'src/client/remote/other-servers.test.ts',
+      test: 'have a stream each if the server picks the ids',
+    },
   },
   {
     name: 'an emptied lease that ends although it has a key again',
@@ -68,7 +71,7 @@ export const mutants = [
     file: 'src/store/kv-machine.ts',
     find: '    if (change.lease) this.state.emptied?.delete(change.lease);\n',
     replace: '',
-    killedBy: { file: 'src/client/ttl-leases.test.ts', test: 'nor once it has a key again' },
+    killedBy: { file: 'src/client/leases/ttl-leases.test.ts', test: 'nor once it has a key again' },
   },
   {
     name: 'a batched stream that ends before its calls are answered',
@@ -129,7 +132,7 @@ export const mutants = [
   {
     name: 'a signal that waits for its timer',
     rule: 'a holder learns of a loss before it acts again',
-    file: 'src/client/lease.ts',
+    file: 'src/client/leases/lease.ts',
     find: 'new LazyController(() => this.#check())',
     replace: 'new LazyController()',
     killedBy: lock('the signal says so before any timer runs'),
@@ -137,7 +140,7 @@ export const mutants = [
   {
     name: 'a waiter that takes the lock when the one before it leaves',
     rule: 'the oldest contender holds the lock',
-    file: 'src/client/waiters.ts',
+    file: 'src/client/locks/waiters.ts',
     find: 'return this.#reader.sleepUntilNear(view, first, signal);',
     replace: "return this.#reader.sleepUntilNear(view, first, signal).then(() => first.resolve('holds'));",
     killedBy: waiters('when all 12 waiters before it give up'),
@@ -981,7 +984,7 @@ export const mutants = [
   {
     name: 'a write of unknown outcome that is sent again',
     rule: 'a write is applied at most once',
-    file: 'src/client/remote-call.ts',
+    file: 'src/client/remote/remote-call.ts',
     find: 'this.#readOnly || call.options.isIdempotent === true;',
     replace: 'call.options.isIdempotent !== false;',
     killedBy: retries('has an unknown outcome'),
@@ -989,7 +992,7 @@ export const mutants = [
   {
     name: 'a client that forgets an unknown outcome',
     rule: 'unknown outcomes are said to be so',
-    file: 'src/client/remote-call.ts',
+    file: 'src/client/remote/remote-call.ts',
     find: 'callFailed(this.#call.method, error, definite)',
     replace: 'callFailed(this.#call.method, error, true)',
     killedBy: retries('has an unknown outcome'),
@@ -1013,7 +1016,7 @@ export const mutants = [
   {
     name: 'a watch that resumes from its start',
     rule: 'a watch gets each change once',
-    file: 'src/client/remote-watch.ts',
+    file: 'src/client/remote/remote-watch.ts',
     find: 'startRevision: this.#startAt(link), ',
     replace: '',
     killedBy: retries('resumes after the last whole revision'),
@@ -1021,7 +1024,7 @@ export const mutants = [
   {
     name: 'a watch that resumes after the revision of its creation',
     rule: 'a watch has no gaps',
-    file: 'src/client/remote-watch.ts',
+    file: 'src/client/remote/remote-watch.ts',
     find: 'if (!created && !fragment &&',
     replace: 'if (!fragment &&',
     killedBy: retries('resumes after the last whole revision'),
@@ -1029,7 +1032,7 @@ export const mutants = [
   {
     name: 'a watch that resumes after half a revision',
     rule: 'a watch gets whole revisions',
-    file: 'src/client/remote-watch.ts',
+    file: 'src/client/remote/remote-watch.ts',
     find: 'if (!created && !fragment &&',
     replace: 'if (!created &&',
     killedBy: retries('resumes after the last whole revision'),
@@ -1037,7 +1040,7 @@ export const mutants = [
   {
     name: 'merged watches that were at different revisions',
     rule: 'a watch has no gaps',
-    file: 'src/client/remote-watch.ts',
+    file: 'src/client/remote/remote-watch.ts',
     find: 'other.#next === this.#next && ',
     replace: '',
     killedBy: streams('a watch that catches up'),
@@ -1045,7 +1048,7 @@ export const mutants = [
   {
     name: 'merged watches with different filters',
     rule: 'a watch yields only what it asked for',
-    file: 'src/client/remote-watch.ts',
+    file: 'src/client/remote/remote-watch.ts',
     find: 'filters.join()',
     replace: 'typeof filters',
     killedBy: streams('watches with other ranges or filters'),
@@ -1053,7 +1056,7 @@ export const mutants = [
   {
     name: 'merged watches that share their bytes',
     rule: 'an event belongs to its reader',
-    file: 'src/client/remote-watch.ts',
+    file: 'src/client/remote/remote-watch.ts',
     find: 'isShared: this.#readers.size > 1',
     replace: 'isShared: false',
     killedBy: streams('each owns its events'),
@@ -1061,7 +1064,7 @@ export const mutants = [
   {
     name: 'merged watches whose slow reader starts again',
     rule: 'a watch gets each change once',
-    file: 'src/client/remote-watch.ts',
+    file: 'src/client/remote/remote-watch.ts',
     find: 'own.#next = this.#next;',
     replace: '',
     killedBy: streams('a watcher that is not read'),
@@ -1069,7 +1072,7 @@ export const mutants = [
   {
     name: 'a watch that goes on behind a compaction',
     rule: 'a watch has no gaps',
-    file: 'src/client/remote-watch.ts',
+    file: 'src/client/remote/remote-watch.ts',
     find: "      this.#failure ??= { error: new EtcdError('compacted') };\n      return;\n",
     replace: '',
     killedBy: retries('whose revision is compacted'),
@@ -1191,7 +1194,7 @@ export const mutants = [
   {
     name: 'a holder that trusts its whole TTL',
     rule: 'a holder gives up before any server ends its lease',
-    file: 'src/client/lease.ts',
+    file: 'src/client/leases/lease.ts',
     find: 'trustedShare = 0.9;',
     replace: 'trustedShare = 1;',
     killedBy: exclusion('counts its TTL from when it sent'),
@@ -1199,7 +1202,7 @@ export const mutants = [
   {
     name: 'a holder that counts from the answer to its grant',
     rule: 'a holder gives up before any server ends its lease',
-    file: 'src/client/grant.ts',
+    file: 'src/client/leases/grant.ts',
     find: 'ttl: Number(granted.TTL), sentAt }',
     replace: 'ttl: Number(granted.TTL), sentAt: sentAt && now(clock) }',
     killedBy: exclusion('the last grant that succeeded'),
@@ -1207,7 +1210,7 @@ export const mutants = [
   {
     name: 'a holder that counts from the answer to its renewal',
     rule: 'a holder gives up before any server ends its lease',
-    file: 'src/client/lease.ts',
+    file: 'src/client/leases/lease.ts',
     find: '.monotonic) this.#renewedAt = sentAt;',
     replace: '.monotonic) this.#renewedAt = now(this.#clock);',
     killedBy: exclusion('the last renewal that succeeded'),
@@ -1215,7 +1218,7 @@ export const mutants = [
   {
     name: 'a holder without a timer for its deadline',
     rule: 'a holder gives up before any server ends its lease',
-    file: 'src/client/lease.ts',
+    file: 'src/client/leases/lease.ts',
     find: 'Math.min(leftMs, maxTimerMs)',
     replace: 'this.#ttlMs',
     killedBy: lock('a holder that is cut off learns of it'),
@@ -1223,7 +1226,7 @@ export const mutants = [
   {
     name: 'a holder that does not notice a sleep of its machine',
     rule: 'a holder learns of a loss before it acts again',
-    file: 'src/client/grant.ts',
+    file: 'src/client/leases/grant.ts',
     find: 'Math.max(monotonic - then.monotonic, wall - then.wall);',
     replace: 'monotonic - then.monotonic;',
     killedBy: lock('after the machine has slept'),
@@ -1231,7 +1234,7 @@ export const mutants = [
   {
     name: 'a holder that trusts the time of day alone',
     rule: 'a holder learns of a loss before it acts again',
-    file: 'src/client/grant.ts',
+    file: 'src/client/leases/grant.ts',
     find: 'Math.max(monotonic - then.monotonic, wall - then.wall);',
     replace: 'wall - then.wall;',
     killedBy: lock('after the event loop was blocked'),
@@ -1239,7 +1242,7 @@ export const mutants = [
   {
     name: 'a holder that takes any answer for a renewal',
     rule: 'a holder learns that its lease has ended',
-    file: 'src/client/lease.ts',
+    file: 'src/client/leases/lease.ts',
     find: 'if (TTL <= 0)',
     replace: 'if (TTL < 0)',
     killedBy: exclusion('that its lease was revoked'),
@@ -1249,7 +1252,7 @@ export const mutants = [
   {
     name: "a lock's signal that does not ask its lease",
     rule: 'a holder learns of a loss before it acts again',
-    file: 'src/client/contender.ts',
+    file: 'src/client/locks/contender.ts',
     find: 'new LazyController(() => this.isLost)',
     replace: 'new LazyController()',
     killedBy: lock('the signal says so before any timer runs'),
@@ -1257,7 +1260,7 @@ export const mutants = [
   {
     name: 'a waiter that does not check its own key',
     rule: 'only a contender in the queue holds the lock',
-    file: 'src/client/queue-view.ts',
+    file: 'src/client/locks/queue-view.ts',
     find: "this.offLease.has(place.key)) return 'gone';",
     replace: "this.offLease.has(place.key)) return 'holds';",
     killedBy: waiters('a waiter whose key was deleted'),
@@ -1265,7 +1268,7 @@ export const mutants = [
   {
     name: 'a task that begins after its lease was lost',
     rule: 'only a contender in the queue holds the lock',
-    file: 'src/client/lock.ts',
+    file: 'src/client/locks/lock.ts',
     find: "=== 'holds' && !contender.isLost",
     replace: "=== 'holds'",
     killedBy: exclusion('before it hears that it is first'),
@@ -1273,7 +1276,7 @@ export const mutants = [
   {
     name: 'a waiter that stops at a key which is no contender',
     rule: 'the oldest contender holds the lock',
-    file: 'src/client/queue-view.ts',
+    file: 'src/client/locks/queue-view.ts',
     find: "? 'unknown' : 'waits'",
     replace: "? 'holds' : 'waits'",
     killedBy: waiters('a holder behind more data than one read returns'),
@@ -1281,7 +1284,7 @@ export const mutants = [
   {
     name: 'a contender that takes a busy lock if it may not wait',
     rule: 'the oldest contender holds the lock',
-    file: 'src/client/queue-reader.ts',
+    file: 'src/client/locks/queue-reader.ts',
     find: "if (standing !== 'unknown') return standing;",
     replace: "if (standing !== 'unknown') return 'holds';",
     killedBy: exclusion('finds the holder behind other keys'),
@@ -1289,7 +1292,7 @@ export const mutants = [
   {
     name: 'a contender that queues again when its request is repeated',
     rule: "the token is the create revision of the holder's key",
-    file: 'src/client/queue.ts',
+    file: 'src/client/locks/queue.ts',
     find: 'compare: [isMissing]',
     replace: 'compare: [isMissing].slice(1)',
     killedBy: exclusion('whose request is sent twice'),
@@ -1297,7 +1300,7 @@ export const mutants = [
   {
     name: 'a token from the repeat of a request',
     rule: "the token is the create revision of the holder's key",
-    file: 'src/client/join-and-leave.ts',
+    file: 'src/client/locks/join-and-leave.ts',
     find: 'succeeded ? revisionOf(response) : Number(kvs[0]!.createRevision);',
     replace: 'kvs && revisionOf(response);',
     killedBy: exclusion('whose request is sent twice'),
@@ -1305,7 +1308,7 @@ export const mutants = [
   {
     name: 'a guard that outlives the lock',
     rule: "a former holder's guarded write fails",
-    file: 'src/client/contender.ts',
+    file: 'src/client/locks/contender.ts',
     find: 'guardOf(this.#key, this.#token, this.#lease.id)',
     replace: "{ key: this.#key, op: '<', createRevision: this.#token + 1 } as Condition",
     killedBy: exclusion('has a guard that holds until'),
@@ -1313,7 +1316,7 @@ export const mutants = [
   {
     name: 'a holder that does not watch its key',
     rule: 'a holder learns that its key was deleted',
-    file: 'src/client/contender.ts',
+    file: 'src/client/locks/contender.ts',
     find: '() => void this.#watchOwnKey()',
     replace: '() => {}',
     killedBy: exclusion('has a guard that holds until'),
@@ -1321,7 +1324,7 @@ export const mutants = [
   {
     name: 'a task whose result hides the loss of its lock',
     rule: 'a caller learns that its task may have overlapped another',
-    file: 'src/client/contender.ts',
+    file: 'src/client/locks/contender.ts',
     find: 'this.isLost ? { lost: this.#lost() } : { value };',
     replace: '{ value };',
     killedBy: exclusion('has a guard that holds until'),
@@ -1329,7 +1332,7 @@ export const mutants = [
   {
     name: 'a lock that is released when its signal fires',
     rule: 'a lock is held until its task has ended',
-    file: 'src/client/contender.ts',
+    file: 'src/client/locks/contender.ts',
     find: '      const value = await task(',
     replace:
       "      this.#controller.signal.addEventListener('abort', () => void this.release());\n      const value = await task(",
@@ -1338,7 +1341,7 @@ export const mutants = [
   {
     name: "a client that releases running tasks' locks when it closes",
     rule: 'a lock is held until its task has ended',
-    file: 'src/client/lease.ts',
+    file: 'src/client/leases/lease.ts',
     find: 'this.lose(`is no longer renewed, because ${whyStopped(closing)}`);',
     replace: 'void this.revoke();',
     killedBy: lease('closing waits three seconds'),
@@ -1346,7 +1349,7 @@ export const mutants = [
   {
     name: 'the newest contender named as the leader',
     rule: 'the oldest contender holds the lock',
-    file: 'src/client/queue.ts',
+    file: 'src/client/locks/queue.ts',
     find: '{ sortOrder: ASCEND, limit }',
     replace: '{ sortOrder: DESCEND, limit }',
     killedBy: exclusion('is the one that `holder` names'),
@@ -1492,7 +1495,7 @@ export const mutants = [
   {
     name: 'a key that was written without its lease and no longer blocks',
     rule: 'a lock has no more holders than permits',
-    file: 'src/client/queue-reader.ts',
+    file: 'src/client/locks/queue-reader.ts',
     find: 'if (hasEnded) view',
     replace: 'if (hasEnded || grantedTTL > 0n) view',
     killedBy: badDay('of a holder that has crashed keeps others out'),
@@ -1508,7 +1511,7 @@ export const mutants = [
   {
     name: 'a shared holder that passes an exclusive one',
     rule: 'a lock has no more holders than permits',
-    file: 'src/client/queue-view.ts',
+    file: 'src/client/locks/queue-view.ts',
     find: 'if (!this.#hasRoomFor(place)) return;',
     replace: 'if (!this.#hasRoomFor(place)) continue;',
     killedBy: waiters('a reader does not pass the waiting writer'),
@@ -1516,7 +1519,7 @@ export const mutants = [
   {
     name: 'a contender that counts only its own permits',
     rule: 'a lock has no more holders than permits',
-    file: 'src/client/queue-view.ts',
+    file: 'src/client/locks/queue-view.ts',
     find: 'Math.min(permits, ...this.#holdersByPermits.keys())',
     replace: 'permits',
     killedBy: coordination('where contenders differ'),
@@ -1548,7 +1551,7 @@ export const mutants = [
   {
     name: 'a holder that counts from the answer to its join',
     rule: 'a holder gives up before any server ends its lease',
-    file: 'src/client/contender.ts',
+    file: 'src/client/locks/contender.ts',
     find: 'lease.renewed(sentAt);',
     replace: 'lease.renewed(sentAt && now(clock));',
     killedBy: joining('outlasts its holder'),
@@ -1588,7 +1591,7 @@ export const mutants = [
   {
     name: 'a spare lease that serves two locks',
     rule: 'a lease serves one acquisition',
-    file: 'src/client/spare-leases.ts',
+    file: 'src/client/leases/spare-leases.ts',
     find: '?.grants.pop();',
     replace: '?.grants.at(-1);',
     killedBy: spares('a spare lease serves one lock'),
@@ -1596,7 +1599,7 @@ export const mutants = [
   {
     name: 'a lock that counts from the first use of a spare lease',
     rule: 'a holder gives up before any server ends its lease',
-    file: 'src/client/lease.ts',
+    file: 'src/client/leases/lease.ts',
     find: 'this.#take(grant);\n    if (!this',
     replace: 'this.#take({ ...grant, sentAt: now(this.#clock) });\n    if (!this',
     killedBy: spares('counts the TTL of a spare lease from its grant'),
@@ -1604,7 +1607,7 @@ export const mutants = [
   {
     name: 'a release that trusts a delete which came before the revocation',
     rule: 'a released lock is free',
-    file: 'src/client/join-and-leave.ts',
+    file: 'src/client/locks/join-and-leave.ts',
     find: ' && revisionOf(deleted) >= revisionOf(revoked);',
     replace: ';',
     killedBy: waiters('a release removes a key that is written between'),
@@ -1612,7 +1615,7 @@ export const mutants = [
   {
     name: 'a waiter that overlooks a write to its key',
     rule: 'only a contender in the queue holds the lock',
-    file: 'src/client/queue-view.ts',
+    file: 'src/client/locks/queue-view.ts',
     find: "!this.#keepsItsRole(kv)) return 'outdated';",
     replace: '!this.#keepsItsRole(kv)) continue;',
     killedBy: waiters('a waiter whose key was written without its lease'),
@@ -1620,7 +1623,7 @@ export const mutants = [
   {
     name: 'a waiter that takes a later key of its name for its own',
     rule: "the token is the create revision of the holder's key",
-    file: 'src/client/queue-view.ts',
+    file: 'src/client/locks/queue-view.ts',
     find: 'this.#find(place.key)?.token !== place.token',
     replace: '!this.#find(place.key)',
     killedBy: waiters('a waiter whose key was put again'),
@@ -1628,7 +1631,7 @@ export const mutants = [
   {
     name: 'a contender that takes the read of a repeat for the count of the queue',
     rule: 'the oldest contender holds the lock',
-    file: 'src/client/join-and-leave.ts',
+    file: 'src/client/locks/join-and-leave.ts',
     find: 'succeeded && count === 1n',
     replace: 'count === 1n',
     killedBy: waiters('whose request is sent twice stays behind'),
@@ -1636,7 +1639,7 @@ export const mutants = [
   {
     name: 'a semaphore that admits one too many',
     rule: 'a lock has no more holders than permits',
-    file: 'src/client/queue-view.ts',
+    file: 'src/client/locks/queue-view.ts',
     find: 'this.#holders.size < Math.min',
     replace: 'this.#holders.size <= Math.min',
     killedBy: coordination('a semaphore admits so many'),
@@ -1756,7 +1759,7 @@ export const mutants = [
   {
     name: 'a registration that is put back without a comparison',
     rule: 'a registration undoes no later write',
-    file: 'src/client/registration.ts',
+    file: 'src/client/leases/registration.ts',
     find: '[{ key, modRevision: Number(this.#stored?.modRevision ?? 0) }]',
     replace: '[]',
     killedBy: coordination('does not undo an update'),
@@ -1917,7 +1920,7 @@ export const mutants = [
   ...inRandomRunsToo({
     name: 'a lock that is busy whenever it may not wait',
     rule: 'a lock is busy only if somebody else is in its queue',
-    file: 'src/client/contender.ts',
+    file: 'src/client/locks/contender.ts',
     find: "    return 'holds';",
     replace: "    return mayWait ? 'holds' : 'waits';",
     killedBy: lock('a task that throws releases the lock'),
@@ -1925,7 +1928,7 @@ export const mutants = [
   ...inRandomRunsToo({
     name: 'a holder that reads its key without its lease',
     rule: 'a lock is lost only for an injected fault',
-    file: 'src/client/contender.ts',
+    file: 'src/client/locks/contender.ts',
     find: 'rangeOf(keys), { signal }',
     replace: 'rangeOf(keys, { keysOnly: true }), { signal }',
     killedBy: releases('a job keeps its lock when it begins to watch its key'),
@@ -1933,7 +1936,7 @@ export const mutants = [
   {
     name: 'a queue that is believed without its leases',
     rule: 'an absent field lets no contender in',
-    file: 'src/client/queue-reader.ts',
+    file: 'src/client/locks/queue-reader.ts',
     find: 'const isInDoubt = !hasValues &&',
     replace: 'const isInDoubt = hasValues &&',
     killedBy: releases('is busy while it is held'),
@@ -1949,7 +1952,7 @@ export const mutants = [
   {
     name: 'a full etcd that is taken at its word',
     rule: 'an unknown outcome is said to be so',
-    file: 'src/client/channel.ts',
+    file: 'src/client/remote/channel.ts',
     find: ' || !this.hasBatches) return error;',
     replace: ') return error;',
     killedBy: errors('has an unknown outcome, and is not repeated'),
@@ -1957,7 +1960,7 @@ export const mutants = [
   {
     name: 'a refused repeat that speaks for all attempts',
     rule: 'an unknown outcome is said to be so',
-    file: 'src/client/remote-call.ts',
+    file: 'src/client/remote/remote-call.ts',
     find: 'error.withOutcome(this.#hadNoEffect)',
     replace: 'error',
     killedBy: errors('the refusal of a repeat'),
@@ -1965,7 +1968,7 @@ export const mutants = [
   {
     name: 'a report that is dropped on a busy stream',
     rule: 'a quiet watch outlasts a compaction',
-    file: 'src/client/watcher-stream.ts',
+    file: 'src/client/remote/watcher-stream.ts',
     find: 'if (held && revision > revisionOf(held.response))',
     replace: 'if (held && revision < 0)',
     killedBy: quiet('beside a busy one'),
@@ -1973,7 +1976,7 @@ export const mutants = [
   {
     name: 'a report that overtakes the events of a busy stream',
     rule: 'a watch has no gaps',
-    file: 'src/client/watcher-stream.ts',
+    file: 'src/client/remote/watcher-stream.ts',
     find: 'if (held && revision > revisionOf(held.response))',
     replace: 'if (held && revision > 0)',
     killedBy: quiet('has overtaken an event'),
@@ -1981,7 +1984,7 @@ export const mutants = [
   {
     name: 'a watcher that starts after the current revision of etcd',
     rule: 'a quiet watch outlasts a compaction',
-    file: 'src/client/remote-watch.ts',
+    file: 'src/client/remote/remote-watch.ts',
     find: '|| this.#seen === 0n;',
     replace: '|| this.#seen >= 0n;',
     killedBy: quiet('starves no quiet one'),
@@ -1989,7 +1992,7 @@ export const mutants = [
   {
     name: 'a watch that relies on the rare reports of etcd',
     rule: 'a quiet watch outlasts a compaction',
-    file: 'src/client/remote-watch.ts',
+    file: 'src/client/remote/remote-watch.ts',
     find: '      if (quiet > limits.quietPeriodsIfReporting) isReporting = false;\n',
     replace: '',
     killedBy: quiet('goes on asking'),
@@ -1997,15 +2000,15 @@ export const mutants = [
   {
     name: 'a watch that fails at every compaction',
     rule: 'a watch fails as compacted only behind a compaction',
-    file: 'src/client/remote-watch.ts',
+    file: 'src/client/remote/remote-watch.ts',
     find: 'compacted > max(this.#next, reported)',
     replace: 'compacted > 0n || compacted > reported',
-    killedBy: { file: 'src/client/moving-on.test.ts', test: 'that has missed nothing survives a compaction' },
+    killedBy: { file: 'src/client/remote/moving-on.test.ts', test: 'that has missed nothing survives a compaction' },
   },
   {
     name: 'a watch that has failed and still takes events from another stream',
     rule: 'a watch fails as compacted only behind a compaction',
-    file: 'src/client/remote-watch.ts',
+    file: 'src/client/remote/remote-watch.ts',
     find: 'if (signal.aborted || this.#failure) break;',
     replace: 'if (signal.aborted) break;',
     killedBy: { file: 'src/simulation.test.ts', test: 'one of two streams' },
@@ -2013,10 +2016,10 @@ export const mutants = [
   {
     name: 'a registration that puts a deleted override back',
     rule: "after a delete, the client's own last value returns",
-    file: 'src/client/registration.ts',
+    file: 'src/client/leases/registration.ts',
     find: 'this.#own.isOverridden && (await this.#hasEndedWithLease(signal))',
     replace: 'this.#own.isOverridden',
-    killedBy: { file: 'src/client/own-value.test.ts', test: 'gives way to the registered one' },
+    killedBy: { file: 'src/client/leases/own-value.test.ts', test: 'gives way to the registered one' },
   },
   {
     name: 'a diverged server that serves stale reads',

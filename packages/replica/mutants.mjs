@@ -88,7 +88,7 @@ export const mutants = [
   {
     name: 'an instance that must be within one tick of the leader',
     rule: 'a distant member counts as caught up',
-    file: multi('progress'),
+    file: multi('instances/progress'),
     find: 'return peers.get(id)!.height >= Math.max(since, due);',
     replace: 'return peers.get(id)!.height >= since && peers.get(id)!.height >= (this.#marks.at(-2)?.height ?? 0);',
     killedBy: instances('random runs with distantMember'),
@@ -96,7 +96,7 @@ export const mutants = [
   {
     name: 'an instance that shrinks a cluster which has had all its voters',
     rule: 'no other cluster shrinks by a stop',
-    file: multi('roles'),
+    file: multi('instances/roles'),
     find: 'mostVoters < wantedVoters',
     replace: 'mostVoters <= wantedVoters',
     killedBy: instances('does not shrink two voters'),
@@ -112,7 +112,7 @@ export const mutants = [
   {
     name: 'a pledge that a restart forgets',
     rule: 'two groups that share a server found one cluster',
-    file: multi('founding'),
+    file: multi('instances/founding'),
     find: 'this.#pledge = stored ?? {',
     replace: 'this.#pledge = (stored?.knowsCluster ? stored : undefined) ?? {',
     killedBy: instances('happens once in two groups'),
@@ -120,7 +120,7 @@ export const mutants = [
   {
     name: 'a founding that only the founders agree to',
     rule: 'two groups that share a server found one cluster',
-    file: multi('founding-plan'),
+    file: multi('instances/founding-plan'),
     find: 'return plan.group.every(',
     replace: 'return foundersOf(plan).every(',
     killedBy: instances('is given up if a server'),
@@ -128,7 +128,7 @@ export const mutants = [
   {
     name: 'a pledge that is given up after a timeout',
     rule: 'two groups that share a server found one cluster',
-    file: multi('founding'),
+    file: multi('instances/founding'),
     find: 'if (hasFailed(plan, statements))',
     replace: 'if (hasFailed(plan, statements) || this.#context.now - this.#pledgedAt > this.#context.timeoutMs)',
     killedBy: instances('happens once in two groups'),
@@ -136,7 +136,7 @@ export const mutants = [
   {
     name: 'a founding although discover has failed',
     rule: 'every address must answer that it is empty',
-    file: multi('founding'),
+    file: multi('instances/founding'),
     find: "    if (this.#discovered === undefined) return 'waits';\n",
     replace: '',
     killedBy: instances('does not happen with a discover that fails'),
@@ -152,7 +152,7 @@ export const mutants = [
   {
     name: 'an instance that forgets having seen a cluster',
     rule: 'a lost majority is not repaired',
-    file: multi('founding'),
+    file: multi('instances/founding'),
     find: '{ knowsCluster: true }',
     replace: '{ knowsCluster: false }',
     killedBy: instances('never repairs a lost majority'),
@@ -160,7 +160,7 @@ export const mutants = [
   {
     name: 'a dead voter that is removed with its vote',
     rule: 'only leaving shrinks the voters',
-    file: multi('roles'),
+    file: multi('instances/roles'),
     find: 'voters.includes(member.id) || ',
     replace: 'voters.length === 0 || ',
     killedBy: instances('keeps a dead voter'),
@@ -168,7 +168,7 @@ export const mutants = [
   {
     name: 'a member that is retired at once for an empty disk',
     rule: 'a member that answers is not retired',
-    file: multi('roles'),
+    file: multi('instances/roles'),
     find: '|| conditionOf(situation, former).isDead',
     replace: '|| true',
     killedBy: instances('keeps a member whose own disk returns'),
@@ -176,7 +176,7 @@ export const mutants = [
   {
     name: 'an instance that is ready beside a vacant vote',
     rule: 'a rolling deployment keeps the data',
-    file: multi('roles'),
+    file: multi('instances/roles'),
     find: 'workingVoters.length >= situation.wantedVoters',
     replace: 'workingVoters.length >= 0',
     killedBy: instances('with new ids'),
@@ -184,7 +184,7 @@ export const mutants = [
   {
     name: 'a voter that stops with its vote',
     rule: 'stopping hands the vote over',
-    file: multi('roles'),
+    file: multi('instances/roles'),
     find: 'return !isDead && !isStopping;',
     replace: 'return !isDead || isStopping;',
     killedBy: instances('hands all 3 votes'),
@@ -192,7 +192,7 @@ export const mutants = [
   {
     name: 'a leader that lets every voter stop at once',
     rule: 'stopping hands the vote over',
-    file: multi('roles'),
+    file: multi('instances/roles'),
     find: 'return !hasSuccessor && !isSurplus && !hasPartner;',
     replace: 'return [hasSuccessor, isSurplus, hasPartner].length > 0;',
     killedBy: instances('instances keep their guarantees through all faults'),
@@ -217,7 +217,7 @@ export const mutants = [
   {
     name: 'a stop that waits only for a successor with a link',
     rule: 'stopping hands the vote over',
-    file: multi('roster'),
+    file: multi('instances/roster'),
     find: 'return !contact.wasStopping && now - contact.at < expectedBackMs;',
     replace: 'return now - contact.at > expectedBackMs;',
     killedBy: instances('of a sole voter with a learner waits through 2000 ms'),
@@ -225,7 +225,7 @@ export const mutants = [
   {
     name: 'a stop that ends as soon as the majority is out of reach',
     rule: 'stopping hands the vote over',
-    file: multi('presence'),
+    file: multi('instances/presence'),
     find: 'lacksLeader && !roles.mayYetLoseVote',
     replace: 'lacksLeader && roles.isNeeded',
     killedBy: instances('of a voter of a growing pair waits through 2000 ms'),
@@ -345,7 +345,7 @@ export const mutants = [
   {
     name: 'a vote for a server that has not caught up',
     rule: 'a new server catches up without a vote',
-    file: multi('progress'),
+    file: multi('instances/progress'),
     find: 'height >= Math.max(since, due)',
     replace: 'height >= 0',
     killedBy: members('is promoted only when its log is near the head'),
@@ -1350,8 +1350,8 @@ export const mutants = [
     name: 'a block that is applied although the state includes it',
     rule: 'each command is applied once',
     file: 'src/applier.ts',
-    find: '[this.#results, height <= this.#after];',
-    replace: '[this.#results, height < this.#after];',
+    find: 'const isIncluded = height <= this.#after;',
+    replace: 'const isIncluded = height < this.#after;',
     killedBy: applying('gets only the blocks above'),
   },
   {
@@ -1382,7 +1382,7 @@ export const mutants = [
     name: 'a repeated id without the first result',
     rule: 'a repeat gets the first outcome',
     file: 'src/applier.ts',
-    find: '        if (id !== undefined) results.set(id, outcome);\n',
+    find: '        if (id !== undefined) this.#results.set(id, outcome);\n',
     replace: '',
     killedBy: applying('with a known id gets the first result'),
   },
@@ -1414,8 +1414,8 @@ export const mutants = [
     name: 'a throw that is answered before it is written',
     rule: 'a throw is on record before its caller hears of it',
     file: 'src/applier.ts',
-    find: 'if (call && outcome.threw) hasRejection',
-    replace: 'if (call && outcome.threw && isIncluded) hasRejection',
+    find: 'if (call && outcome.threw) answers.hasRejection',
+    replace: 'if (call && outcome.threw && count < 0) answers.hasRejection',
     killedBy: applying('learns of a throw only once'),
   },
   {

@@ -63,7 +63,7 @@ test.each(['packages/kernel/src/loop.ts', 'packages/simulator/src/world.ts'])(
 );
 
 test('the key-value store takes time only from its clock', () => {
-  const file = 'packages/kv/src/client/lock.ts';
+  const file = 'packages/kv/src/client/locks/lock.ts';
   expect(brokenRules(file, 'export const now = Date.now();')).toEqual([restrictedGlobal]);
   expect(brokenRules(file, 'export const signal = AbortSignal.timeout(1);')).toEqual([restrictedProperty]);
   expect(brokenRules(file, "export { setTimeout } from 'node:timers/promises';")).toEqual([restrictedImport]);

@@ -1,4 +1,4 @@
-import { toJson } from '@synod/client';
+import { toJson } from '@synod/client/internal/to-json';
 import { escapeLine, SynodError } from '@synod/kernel';
 import { writeErr, writeOut } from './commands/write-out.js';
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { Command, CommanderError } from 'commander';
 import { SynodError } from '@synod/kernel';
-import { commandGroups } from './commands/command-groups.js';
+import { commandGroups, type CommandGroup } from './commands/command-groups.js';
 import { exitCodeHelp, exitCodeOf, exitCodes, type ExitCode } from './exit-codes.js';
 import { isFailure, printFailure, writeFailure } from './failure.js';
 import { usualArguments } from './commands/one-dash.js';
@@ -23,11 +23,14 @@ export async function main(args: readonly string[]): Promise<ExitCode> {
     .showHelpAfterError('(run synod --help for usage)')
     .addHelpText('after', exitCodeHelp);
   let code: ExitCode = exitCodes.done;
-  for (const { load } of groupsFor(args[0])) {
-    const add = await load();
+  const group = groupOf(args);
+  if (group) {
+    const add = await group.load();
     add(program, (ending) => (code = ending));
+    addTlsFlags(program);
+  } else {
+    listCommands(program);
   }
-  addTlsFlags(program);
   try {
     await program.parseAsync(usualArguments(program, args), { from: 'user' });
     return code;
@@ -39,11 +42,23 @@ export async function main(args: readonly string[]): Promise<ExitCode> {
   }
 }
 
-/** The groups to load: the one with this command, or all of them for the help and for an unknown command. */
-function groupsFor(first: string | undefined): typeof commandGroups {
-  if (first === '--version' || first === '-V') return [];
-  const wanted = commandGroups.filter(({ names }) => first !== undefined && names.includes(first));
-  return wanted.length > 0 ? wanted : commandGroups;
+/** Undefined if the arguments name no command, as for `--help`. */
+function groupOf(args: readonly string[]): CommandGroup | undefined {
+  const wanted = args.find((arg) => arg !== 'help' && arg !== '--');
+  return commandGroups.find(({ commands }) => commands.some(({ name }) => name === wanted));
+}
+
+/** Adds every command without its flags and its action, for the help and for the advice after a mistyped one. */
+function listCommands(program: Command): void {
+  const terms = new Map([['help', 'help [command]']]);
+  for (const { heading, commands } of commandGroups) {
+    for (const { name, usage, description } of commands) {
+      program.command(name).description(description).helpGroup(heading);
+      terms.set(name, `${name} ${usage}`.trim());
+    }
+  }
+  program.commandsGroup('Help:').helpCommand(true);
+  program.configureHelp({ subcommandTerm: (command) => terms.get(command.name())! });
 }
 
 function ownVersion(): string {

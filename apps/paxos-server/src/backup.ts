@@ -40,7 +40,7 @@ export const ledger: System<LedgerRecord> = {
   risk: 'blocks that these servers had not received, although their transfers were answered as committed',
 
   async check(images, mayLackHistory) {
-    const history = await History.of(images);
+    const history = await BackedUpChain.of(images);
     const transfers = await history.countTransfers(mayLackHistory);
     const omissions = history.cluster.servers.flatMap(({ id }) => {
       const home = history.homeOf(id);
@@ -69,7 +69,7 @@ export const ledger: System<LedgerRecord> = {
 };
 
 async function fill(images: readonly Image[], self: NodeId, store: NewStore<LedgerRecord>): Promise<void> {
-  const history = await History.of(images);
+  const history = await BackedUpChain.of(images);
   const { genesis, accounts: configured } = history.cluster.ledger;
   const accounts = new Accounts(configured);
   const outcomes = new Outcomes(store);
@@ -110,7 +110,7 @@ async function fill(images: readonly Image[], self: NodeId, store: NewStore<Ledg
 }
 
 /** All transfers that the images hold, as one chain. */
-class History {
+class BackedUpChain {
   readonly cluster: Cluster;
   /** The last sequence of each owner in the blocks that were read. */
   readonly sequences = new Map<NodeId, number>();
@@ -118,8 +118,8 @@ class History {
   /** The disks that those blocks name. */
   readonly #disks = new Map<NodeId, string>();
 
-  static async of(images: readonly Image[]): Promise<History> {
-    return new History(await clusterOf(images[0]!), await Promise.all(images.map(readHome)));
+  static async of(images: readonly Image[]): Promise<BackedUpChain> {
+    return new BackedUpChain(await clusterOf(images[0]!), await Promise.all(images.map(readHome)));
   }
 
   private constructor(cluster: Cluster, homes: readonly Home[]) {

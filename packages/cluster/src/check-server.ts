@@ -1,8 +1,8 @@
 import { SynodError, type ErrorCode } from '@synod/kernel';
-import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { checkCluster } from './check-cluster.js';
 import type { Cluster } from './cluster.js';
 import { configError } from './config-error.js';
+import { configErrors } from './error-fields.js';
 
 /** One server whose `id` and `address` are given beside the name of its cluster, and not in a list. */
 export interface WrittenServer {
@@ -22,7 +22,7 @@ export function checkServer({ cluster, id, address }: WrittenServer, source: str
 
 /** Names a field as the caller wrote it: `address`, and not `servers[0].address`. */
 function withoutList(error: Error, source: string): Error {
-  const { path = [], problem } = fieldsOf(error);
+  const { path = [], problem } = configErrors.of(error);
   const [list, , ...field] = path;
   if (list !== 'servers' || field.length === 0 || problem === undefined) return error;
   return configError(source, field, problem);

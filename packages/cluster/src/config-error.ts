@@ -1,5 +1,5 @@
 import { escapeLine, SynodError } from '@synod/kernel';
-import { withFields } from '@synod/kernel/internal/error-fields';
+import { configErrors } from './error-fields.js';
 
 /** Where in a configuration something stands: `['servers', 2, 'address']`. */
 export type FieldPath = readonly PropertyKey[];
@@ -11,7 +11,7 @@ export function configError(file: string, path: FieldPath, what: string): SynodE
     '',
   );
   const message = escapeLine(field === '' ? `${file}: ${what}` : `${file}: ${field}: ${what}`);
-  return withFields(new SynodError('config', message), { path, problem: escapeLine(what) });
+  return configErrors.with(new SynodError('config', message), { path, problem: escapeLine(what) });
 }
 
 /** Text of a configuration, made safe for one line of a terminal. */

@@ -64,7 +64,12 @@ export class YamlValues {
           }
           for (const [name, one] of Object.entries(merged)) if (!entries.has(name)) entries.set(name, one);
         }
-      } else if (depth > 0 || this.#anchorCount === anchorsBefore || !templateKey.test(key)) entries.set(key, value);
+      } else {
+        // A top-level key such as `defaults` only holds anchors for the rest of the file.
+        const definesAnchor = this.#anchorCount > anchorsBefore;
+        const isTemplate = depth === 0 && definesAnchor && templateKey.test(key);
+        if (!isTemplate) entries.set(key, value);
+      }
     }
     return Object.fromEntries(entries);
   }

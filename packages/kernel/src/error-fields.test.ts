@@ -7,9 +7,9 @@ import { SynodError } from './errors.js';
 test('fields do not show in an error, and whatever else is thrown has none', () => {
   const error = new SynodError('refused', 'no');
   const printed = inspect(error, { showHidden: true });
-  withFields(error, { isAboutTls: true });
+  withFields(error, { problem: 'no' });
   expect(inspect(error, { showHidden: true })).toBe(printed);
-  expect(fieldsOf(error)).toEqual({ isAboutTls: true });
+  expect(fieldsOf(error)).toEqual({ problem: 'no' });
   expect([undefined, null, 'text', new Error('', { cause: error })].map(fieldsOf)).toEqual([{}, {}, {}, {}]);
 });
 

@@ -16,24 +16,8 @@ export interface ErrorFields {
   readonly summary?: string;
   /** What is wrong, without the file, field or method that the message begins with, and without `outcome`. */
   readonly problem?: string;
-  /** Where the wrong value stands in a configuration: `['servers', 2, 'address']`. */
-  readonly path?: readonly PropertyKey[];
-  /** The first refused line of a file in which the offending text is not UTF-8. */
-  readonly garbledLine?: number;
-  /** The directory of the store, if the message names it. */
-  readonly store?: string;
-  /** The name of the cluster that a store belongs to, if it was opened for another. */
-  readonly storedCluster?: string;
   /** The peer which remembers that another disk has superseded this node's. */
   readonly supersededAccordingTo?: NodeId;
-  /** One side has refused the other's certificate, or only one side uses TLS. */
-  readonly isAboutTls?: boolean;
-  /** The service that was called, if the server lacks it or its method. */
-  readonly unservedService?: 'ledger' | 'register' | 'token' | 'kv';
-  /** The command was applied, although the call has failed. */
-  readonly wasApplied?: boolean;
-  /** The number of the layout for which another change was chosen. */
-  readonly lostLayout?: number;
 }
 
 const fieldsByError = weakMapOfAllCopies<Error, ErrorFields>('errorFields');
@@ -47,6 +31,18 @@ export function withFields<E extends Error>(error: E, fields: ErrorFields): E {
 /** The fields of anything that was thrown. Those of its cause do not count. */
 export function fieldsOf(error: unknown): ErrorFields {
   return fieldsByError.get(error as Error) ?? {};
+}
+
+/** A typed view of further fields, which a package declares for itself. `restate` keeps them too. */
+export interface FieldsOfErrors<Fields> {
+  /** Adds fields to an error, and returns it. */
+  readonly with: <E extends Error>(error: E, fields: Fields & ErrorFields) => E;
+  readonly of: (error: unknown) => Fields & ErrorFields;
+}
+
+/** All members of `Fields` must be optional. */
+export function errorFields<Fields extends object>(): FieldsOfErrors<Fields> {
+  return { with: withFields, of: (error) => fieldsOf(error) as Fields };
 }
 
 /** The same message and fields under another code or `definite`. */

@@ -9,7 +9,8 @@ import { commands } from '../test/commands.js';
 import { writeOwnBackup } from './backup/own-backup.js';
 import { KvClient } from './client/kv-client.js';
 import { openKv } from './index.js';
-import { startNode, type NodeOptions } from './server/start-node.js';
+import type { NodeOptions } from './server/node-options.js';
+import { startNode } from './server/start-node.js';
 import { KvMachine } from './store/kv-machine.js';
 import type { Command } from './store/commands.js';
 

@@ -3,6 +3,7 @@ import { afterEach, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { withFields } from '@synod/kernel/internal/error-fields';
 import { TestClock } from '@synod/kernel/testing';
+import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { seededRandom } from '@synod/simulator';
 import { startTestCluster } from '@synod/replica/testing';
 import { startCluster } from '../test/cluster.js';
@@ -14,7 +15,7 @@ import { defaults } from './options.js';
 import { pb, type Backend } from './protocol.js';
 import { commandCodec } from './store/commands.js';
 import { KvMachine } from './store/kv-machine.js';
-import { needsLeader } from './client/transport.js';
+import { needsLeader } from './client/remote/transport.js';
 import { MemoryPort } from './testing/memory-channel.js';
 
 const everything = rangeOf({ key: Buffer.of(0), rangeEnd: Buffer.of(0) });
@@ -201,7 +202,7 @@ test.each([1, 2])('a cluster with an old server refuses an import: level %i', as
 
 test("a failed import is explained by the error's fields, whatever its wording", async () => {
   const { run } = await setUp();
-  const unserved = withFields(new SynodError('refused', 'reworded'), { unservedService: 'kv' });
+  const unserved = connectionErrors.with(new SynodError('refused', 'reworded'), { unservedService: 'kv' });
   await expect(run(() => Promise.reject(unserved))).rejects.toThrow('the target takes no imports');
   const down = withFields(new SynodError('unavailable', 'reworded'), { problem: 'it is down' });
   await expect(run(() => Promise.reject(down))).rejects.toThrow(/^cannot write to the store: it is down$/);

@@ -1,7 +1,8 @@
 // Copies an etcd into an empty store, for `synod kv import`. The store's part is in store/import-steps.ts.
 import { SynodError } from '@synod/kernel';
 import { fieldsOf, withoutOutcome } from '@synod/kernel/internal/error-fields';
-import { RemoteBackend } from './client/remote-backend.js';
+import { connectionErrors } from '@synod/rpc/internal/error-fields';
+import { RemoteBackend } from './client/remote/remote-backend.js';
 import { rangeOf } from './client/requests.js';
 import { realClock, sleep } from './clock.js';
 import { EtcdError } from './errors.js';
@@ -157,7 +158,7 @@ export class Importer {
       if (refusal === 'tooLarge') {
         throw this.#failure(`the value of ${JSON.stringify(request.kvs[0]?.key.toString())} is too large`, cause);
       }
-      if (fieldsOf(cause).unservedService === 'kv') {
+      if (connectionErrors.of(cause).unservedService === 'kv') {
         throw this.#failure('the target takes no imports: name client ports of Synod, and upgrade all servers', cause);
       }
       const reason = `cannot write to the store: ${reasonOf(cause)}`;

@@ -1,7 +1,9 @@
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { openKv, type EmbeddedOptions, type RemoteOptions } from './index.js';
 
@@ -35,4 +37,38 @@ test('a test can replace a method of its store', async () => {
   // The type checker must take this assignment.
   kv.register = () => Promise.reject(new Error('the store is down'));
   await expect(kv.register('k', '')).rejects.toThrow('the store is down');
+});
+
+test('a misspelt option is reported under openKv, with the nearest of its own', async () => {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'synod-kv-'));
+  const warn = jest.spyOn(process, 'emitWarning').mockReturnValue();
+  try {
+    await (await openKv({ dataDirectory, quotaByte: 1 } as never)).close();
+    const message = 'openKv: unknown option "quotaByte" is ignored; the nearest known option is "quotaBytes"';
+    expect(warn.mock.calls.map(([text]) => text)).toEqual([message]);
+  } finally {
+    warn.mockRestore();
+    rmSync(dataDirectory, { recursive: true });
+  }
+});
+
+test('a `discover` from a variable that is not set is named in the error', async () => {
+  const options = { dataDirectory: 'unused', shared: true, cluster: 'c', address: '127.0.0.1:1', discover: undefined };
+  await expect(openKv(options as never)).rejects.toThrow(/^discover: is undefined/);
+});
+
+test('a port in use gives one error, and prints nothing', async () => {
+  const taken = createServer().listen(0, '127.0.0.1');
+  await once(taken, 'listening');
+  const client = `127.0.0.1:${(taken.address() as AddressInfo).port}`;
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'synod-kv-'));
+  const print = jest.spyOn(console, 'error').mockReturnValue();
+  try {
+    await expect(openKv({ dataDirectory, client })).rejects.toThrow(`address ${client} is already in use`);
+    expect(print).not.toHaveBeenCalled();
+  } finally {
+    print.mockRestore();
+    taken.close();
+    rmSync(dataDirectory, { recursive: true });
+  }
 });

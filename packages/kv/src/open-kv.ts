@@ -1,7 +1,7 @@
 import { readOptions, SynodError, type GivenOptions } from '@synod/kernel';
 import type { EmbeddedKv, FullKv, KvInstance } from './api.js';
 import { KvClient } from './client/kv-client.js';
-import { PortBackend } from './client/remote-backend.js';
+import { PortBackend } from './client/remote/remote-backend.js';
 import { embeddedReporter, remoteReporter } from './client/reporter.js';
 import { realClock } from './clock.js';
 import { embeddedOptionNames, remoteOptionNames } from './options.js';

@@ -13,7 +13,7 @@ interface StatementContext extends IndexContext {
 }
 
 /** What a first page says about its statement as a whole. */
-type Standing = Pick<StatementPage, 'final' | 'chainTime' | 'serverTime' | 'uncommitted'>;
+type Finality = Pick<StatementPage, 'final' | 'chainTime' | 'serverTime' | 'uncommitted'>;
 
 interface Request {
   readonly id: OperationId;
@@ -23,7 +23,7 @@ interface Request {
   /** A majority has confirmed that no higher block was committed before the call. */
   readonly confirmed: boolean;
   /** As of that height, so that each executed payment is either in a block that the answer covers, or listed here. */
-  readonly standing: Standing;
+  readonly standing: Finality;
   /** Since it arrived, the index has agreed with the account's balance. */
   isChecked: boolean;
 }
@@ -80,7 +80,7 @@ export class Statements {
   }
 
   /** Times never fall, so no block can join a period once a later one is committed. That needs no clock and no majority. */
-  #standingOf({ account, until }: StatementCommand): Standing {
+  #standingOf({ account, until }: StatementCommand): Finality {
     const { consensus, timeOfDay } = this.#context;
     const chainTime = consensus.time;
     const final = until !== undefined && chainTime !== undefined && chainTime >= until;

@@ -33,6 +33,26 @@ export interface ApplierEvents extends Omit<LibraryOwner, 'isAtHead'> {
   refuse(error: SynodError): void;
 }
 
+type UnpackedBatch<Command> = Decoded<Command> & { readonly batch: Batch };
+
+/** A block whose commands are about to be applied. */
+interface OpenBlock<Command> {
+  readonly block: Block;
+  readonly batches: readonly UnpackedBatch<Command>[];
+  /** One for each batch. A notice may have none. */
+  readonly readers: readonly (Reader<Command> | undefined)[];
+  /** The number of its commands, and the places of those that repeat an id. */
+  readonly count: number;
+  readonly repeats: ReadonlySet<number>;
+}
+
+/** The answers of one block that cannot be given yet. */
+interface Answers {
+  readonly waiting: [Call, Outcome][];
+  /** Whether a command of one of this server's callers has thrown. */
+  hasRejection: boolean;
+}
+
 /** Keeps the state in step with the log: applies each committed block once and in order, and takes and restores snapshots. */
 export class Applier<Command> implements Progress {
   /** The last block that the state includes, and its last command. */
@@ -227,57 +247,79 @@ export class Applier<Command> implements Progress {
   }
 
   #applyBlock(block: Block): void {
-    const { height, time } = block;
-    const [results, isIncluded] = [this.#results, height <= this.#after];
+    const { height } = block;
+    const isIncluded = height <= this.#after;
     const batches = block.batches.map((batch) => ({ batch, ...unpackBatch<Command>(batch) }));
+    // A batch that this server cannot read must end it before anything of the block has taken effect.
     const readers = isIncluded ? [] : batches.map((batch) => this.#readerOf(batch, height));
+    const count = batches.reduce((sum, { batch }) => sum + batch.count, 0);
+    const answers: Answers = { waiting: [], hasRejection: false };
     this.#library.beforeBlock(block);
-    const repeats = new Set<number>();
-    let count = 0;
-    for (const { batch, ids } of batches) {
-      ids.forEach((id, at) => {
-        if (!results.add(id!)) repeats.add(count + at);
-      });
-      count += batch.count;
+    const repeats = this.#rememberIds(batches);
+    if (isIncluded) {
+      this.#check.skip(height, count);
+    } else {
+      this.#check.begin(height, height <= this.#stored);
+      this.#applyCommands({ block, batches, readers, count, repeats }, answers);
+      this.#check.end();
     }
-    let last = count - 1;
-    while (repeats.has(last)) last--;
-    const answers: [Call, Outcome][] = [];
-    let hasRejection = false;
-    const answer = (call: Call, outcome: Outcome): void => {
-      if (hasRejection || this.#held.length > 0) answers.push([call, outcome]);
-      else this.#events.settle(call, outcome);
-    };
-    if (!isIncluded) this.#check.begin(height, height <= this.#stored);
-    let place = 0;
-    for (const [i, reader] of readers.entries()) {
-      const { batch, ids, command } = batches[i]!;
-      const submissions = this.#events.submissionsOf(batch, height);
-      for (let at = 0; at < batch.count; at++, place++) {
-        const [id, call] = [ids[at], submissions?.[at]!.call];
-        if (id !== undefined && repeats.has(place)) {
-          if (call) answer(call, results.get(id));
-          continue;
-        }
-        const position = { height, last: place === last, index: block.index + place + 1, origin: batch.origin, time };
-        const outcome = this.#apply(reader!, command, at, position);
-        this.#check.check(place, outcome);
-        if (id !== undefined) results.set(id, outcome);
-        if (call && outcome.threw) hasRejection = true;
-        if (call) answer(call, outcome);
-      }
-    }
-    if (isIncluded) this.#check.skip(height, count);
-    else this.#check.end();
-    results.trim();
+    this.#results.trim();
     this.height = height;
     this.index = block.index + count;
     for (const { batch, notice } of batches) {
       // The queue of an earlier start is long over.
       if (notice?.type === 'snapshot' && height > this.#stored) this.#snapshots.turns.hear(batch.origin, notice);
     }
-    if (answers.length > 0) this.#hold(height, answers, hasRejection);
+    if (answers.waiting.length > 0) this.#hold(height, answers.waiting, answers.hasRejection);
     if (height > this.#library.height) this.#library.afterBlock(block, batches, this.#check.firstThrows(height));
+  }
+
+  /** Returns the places in the block of the commands whose id was known already. */
+  #rememberIds(batches: readonly UnpackedBatch<Command>[]): Set<number> {
+    const repeats = new Set<number>();
+    let firstPlace = 0;
+    for (const { batch, ids } of batches) {
+      // The array has holes for the commands without an id, which `forEach` leaves out.
+      ids.forEach((id, at) => {
+        const isNew = this.#results.add(id!);
+        if (!isNew) repeats.add(firstPlace + at);
+      });
+      firstPlace += batch.count;
+    }
+    return repeats;
+  }
+
+  /** A command's `place` counts through the whole block, and `at` through its batch. */
+  #applyCommands({ block, batches, readers, count, repeats }: OpenBlock<Command>, answers: Answers): void {
+    const { height, time } = block;
+    // `position.last` marks the last command that `apply` sees, which a repeat never is.
+    let last = count - 1;
+    while (repeats.has(last)) last--;
+    let place = 0;
+    for (const [i, { batch, ids, command }] of batches.entries()) {
+      const submissions = this.#events.submissionsOf(batch, height);
+      for (let at = 0; at < batch.count; at++, place++) {
+        const id = ids[at];
+        const call = submissions?.[at]!.call;
+        if (repeats.has(place)) {
+          if (call) this.#answer(call, this.#results.get(id), answers);
+          continue;
+        }
+        const position = { height, last: place === last, index: block.index + place + 1, origin: batch.origin, time };
+        const outcome = this.#apply(readers[i]!, command, at, position);
+        this.#check.check(place, outcome);
+        if (id !== undefined) this.#results.set(id, outcome);
+        if (call && outcome.threw) answers.hasRejection = true;
+        if (call) this.#answer(call, outcome, answers);
+      }
+    }
+  }
+
+  /** Settles the call at once, unless a throw in this block or an earlier one is not on record yet. */
+  #answer(call: Call, outcome: Outcome, answers: Answers): void {
+    const mustWait = answers.hasRejection || this.#held.length > 0;
+    if (mustWait) answers.waiting.push([call, outcome]);
+    else this.#events.settle(call, outcome);
   }
 
   #apply(reader: Reader<Command>, command: Decoded<Command>['command'], at: number, position: FullPosition): Outcome {

@@ -6,7 +6,8 @@ import { parseEndpoint } from '@synod/cluster/internal/endpoint';
 import { memberOptionNames } from '@synod/cluster/internal/option-names';
 import { readOptions, SynodError, unknownOptionCheck, type OptionNames } from '@synod/kernel';
 import type { MultiOptions } from '@synod/paxos/multi';
-import { runOptionNames, type RunOptions } from '@synod/server/embed';
+import type { RunOptions } from '@synod/server/embed';
+import { runOptionNames } from '@synod/server/internal/run-option-names';
 import { isAddress } from './discover.js';
 import type { Discover, ExactOptions, GivenReplicaOptions, InstanceOptions } from './options.js';
 
@@ -16,9 +17,9 @@ type Options = ExactOptions<never, unknown> & OfInstance;
 const defaultQuorumTimeoutMs = 60_000;
 /** An election may take as long as this. */
 const minQuorumTimeoutMs = 2_000;
-const warnOfUnknownOptions = unknownOptionCheck(process);
+const warnOfUnreplicaOptionNames = unknownOptionCheck(process);
 /** Those of `RunOptions` are passed on to the server. */
-const knownOptions: OptionNames<Options & RunOptions> = {
+export const replicaOptionNames: OptionNames<Options & RunOptions> = {
   ...runOptionNames,
   ...memberOptionNames,
   apply: true,
@@ -88,10 +89,10 @@ export interface CheckedOptions {
 export function usableOptions<Command, Result>(
   given: GivenReplicaOptions<Command, Result>,
 ): ExactOptions<Command, Result> & OfInstance {
-  warnOfUnknownOptions('startReplica', given, knownOptions);
+  warnOfUnreplicaOptionNames('startReplica', given, replicaOptionNames);
   const options = readOptions(
     given,
-    knownOptions,
+    replicaOptionNames,
     'apply',
     'snapshot',
     'restore',
@@ -115,6 +116,10 @@ export function checkOptions<Command>(options: ExactOptions<Command, unknown> & 
   const quorumTimeoutMs = options.quorumTimeoutMs ?? options.patienceMs ?? defaultQuorumTimeoutMs;
   if (options.discover !== undefined)
     return { instance: instanceOf(options), cluster: alone(options), quorumTimeoutMs };
+  const isDiscoverMissing = 'discover' in options && (options.servers ?? options.join) === undefined;
+  if (isDiscoverMissing && options.address !== undefined) {
+    throw wrong('discover', 'is undefined: give a DNS name with a port, or a list such as host1:7001,host2:7001');
+  }
   return { cluster: options.join === undefined ? founders(options) : joiner(options), quorumTimeoutMs };
 }
 

@@ -1,8 +1,8 @@
 import { isNativeError } from 'node:util/types';
 import { DefaultDeserializer, DefaultSerializer, deserialize, serialize } from 'node:v8';
 import { Fifo, SynodError } from '@synod/kernel';
-import { withFields } from '@synod/kernel/internal/error-fields';
 import type { Decoded } from './commands.js';
+import { commandErrors } from './error-fields.js';
 import { HaltError } from './halt-error.js';
 import type { ExactOptions, FullPosition } from './options.js';
 import type { SavedLibraryState } from './saved-library-state.js';
@@ -69,7 +69,7 @@ export class Results {
     if (kind === '?') {
       const message = 'the command was applied, but its result is not known on this server';
       const error = new SynodError('unavailable', message, { definite: false });
-      return { threw: true, value: withFields(error, { wasApplied: true }) };
+      return { threw: true, value: commandErrors.with(error, { wasApplied: true }) };
     }
     const value: unknown = deserialize(Buffer.from(rest, 'latin1'));
     return { threw: kind !== 'v', value: kind === 'e' ? Object.assign(new Error(), value) : value };

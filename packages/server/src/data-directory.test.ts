@@ -2,7 +2,7 @@ import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
-import { withFields, type ErrorFields } from '@synod/kernel/internal/error-fields';
+import { withFields } from '@synod/kernel/internal/error-fields';
 import { LevelStorage } from '@synod/storage';
 import { DataDirectoryError, explainDamage, storeIn, type StoreConfiguration } from './data-directory.js';
 import type { ServerOptions } from './options.js';
@@ -115,7 +115,7 @@ test('a refused directory holds what it held', async () => {
   await counters.start('S1');
 });
 
-test.each<['disk_cut' | 'corrupt', string, ErrorFields, string]>([
+test.each<['disk_cut' | 'corrupt', string, object, string]>([
   ['disk_cut', 'reworded', { supersededAccordingTo: 'S2' }, `the store in ${storeIn('data')} is out of date: `],
   ['disk_cut', 'superseded', {}, `the store in ${storeIn('data')} was cut short: `],
   ['corrupt', 'reworded', { store: storeIn('data') }, ''],

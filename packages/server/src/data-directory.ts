@@ -2,8 +2,9 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { historyRecord, RollbackDetector, rollbackDetectorKey, SynodError, type Storage } from '@synod/kernel';
 import { recognizeAcrossCopies } from '@synod/kernel/internal/copies';
-import { fieldsOf, withFields } from '@synod/kernel/internal/error-fields';
+import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { LevelStorage, type DiskIo, type StoreIdentity } from '@synod/storage';
+import { storeErrors } from '@synod/storage/internal/error-fields';
 import { ensureWritable } from './writable.js';
 
 /** The store in a data directory. */
@@ -123,9 +124,9 @@ export function explainDamage<E>(error: E, directory: string, { whenDamaged }: S
     return new SynodError(error.code, message, { cause: error });
   }
   if (error.code !== 'corrupt') return error;
-  const what = fieldsOf(error).store === undefined ? `the store in ${location} is damaged: ` : '';
+  const what = storeErrors.of(error).store === undefined ? `the store in ${location} is damaged: ` : '';
   const explained = new DataDirectoryError('corrupt', `${what}${error.message}. ${whenDamaged}`, { cause: error });
-  return withFields(explained, { store: location });
+  return storeErrors.with(explained, { store: location });
 }
 
 async function requireConfiguration(
@@ -138,7 +139,7 @@ async function requireConfiguration(
   if (before === undefined) {
     if (storage.lastNumber > 0) {
       const error = new SynodError('corrupt', `the store in ${location} has lost its configuration`);
-      throw withFields(error, { store: location });
+      throw storeErrors.with(error, { store: location });
     }
     return write(storage, configurationKey, new TextEncoder().encode(configuration));
   }

@@ -4,7 +4,7 @@ import { systemClock } from '@synod/kernel';
 import type { NodeConnection } from '@synod/rpc/client';
 import type { PeerLinks } from '@synod/rpc/server';
 import type { Instances } from './application.js';
-import { askAt, describe, type DiscoveryOptions, type Question } from './discovery.js';
+import { askAt, describe, type DiscoveryOptions, type Question } from './join-discovery.js';
 import { InstanceDiscovery } from './internal/discovery/instance-discovery.js';
 import type { DiscoveryPorts, InstanceDescription, LogState, Reply } from './internal/discovery/model.js';
 

@@ -1,8 +1,8 @@
 import { addressPattern } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
-import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { NodeConnection } from '@synod/rpc/client';
+import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import type { NodeDescription, PeerLinks, ServerTls } from '@synod/rpc/server';
 import type { Reply } from './internal/discovery/model.js';
 import type { Instruments } from './observation/instruments.js';
@@ -131,7 +131,8 @@ export async function askAt<T>(
   try {
     return await ask(connection, { timeoutMs: askTimeoutMs, signal });
   } catch (error) {
-    const isRefusal = error instanceof SynodError && (fieldsOf(error).isAboutTls || error.code === 'permission_denied');
+    const isRefusal =
+      error instanceof SynodError && (connectionErrors.of(error).isAboutTls || error.code === 'permission_denied');
     if (isRefusal) return { type: 'refusal', reason: error.message };
     return { type: 'silence', reason: 'no Synod server answers there' };
   } finally {

@@ -1,10 +1,10 @@
 import { inspect } from 'node:util';
 import type { AccessConfig, Cluster, ClusterServer } from '@synod/cluster';
-import { commonRunOptionNames } from '@synod/cluster/internal/option-names';
 import { addressPattern } from '@synod/cluster/vocabulary';
 import { readOptions, SynodError, type GivenOptions, type NodeId, type OptionNames } from '@synod/kernel';
 import type { ServerTlsOptions } from '@synod/rpc/server';
 import { diskIoModes, type DiskIo } from '@synod/storage';
+import { runOptionNames as namesOfRunOptions } from './internal/run-option-names.js';
 import { isLogLevel, loggerMethods, logLevels, type Logger, type LogLevel } from './observation/log.js';
 
 /** The options that every kind of server has. */
@@ -62,11 +62,7 @@ export type GivenRunOptions<O extends RunOptions, Added extends keyof O = never>
   Added | 'access' | 'logMaxBytes' | 'logFiles' | 'logger' | 'diskIo' | 'tls'
 >;
 
-export const runOptionNames: OptionNames<RunOptions> = {
-  ...commonRunOptionNames,
-  failpoints: true,
-  links: true,
-};
+export const runOptionNames: OptionNames<RunOptions> = namesOfRunOptions;
 
 /**
  * Returns the options as a plain object. An unusable value of an option that the first release did not have may be a

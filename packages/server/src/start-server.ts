@@ -8,7 +8,7 @@ import { StoreWatch, type Displacement } from '@synod/storage/internal/store-wat
 import type { Build } from './application.js';
 import { assemble, type Assembly, type Ends } from './assembly.js';
 import { DataDirectoryError, explainDamage, logIn, openStore, refusedByStore, storeIn } from './data-directory.js';
-import { Discovery } from './discovery.js';
+import { Discovery } from './join-discovery.js';
 import { claimStore, isAlone, withNameAdvice } from './internal/alone.js';
 import { backupSources } from './internal/backup.js';
 import { certificateMetrics } from './observation/certificate-metrics.js';

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, SynodError, type NodeId } from '@synod/kernel';
-import { withFields } from '@synod/kernel/internal/error-fields';
+import { storeErrors } from './error-fields.js';
 import { IDENTITY_KEY, LAYOUT } from './layout.js';
 import { seal, unseal } from './seal.js';
 
@@ -49,6 +49,6 @@ export function requireIdentity(directory: string, found: StoreIdentity, wanted:
     if (found[field] === wanted[field]) continue;
     const message = `the store in ${directory} belongs to ${field} "${found[field]}", not "${wanted[field]}"`;
     const error = new SynodError('config', message);
-    throw field === 'cluster' ? withFields(error, { storedCluster: found.cluster }) : error;
+    throw field === 'cluster' ? storeErrors.with(error, { storedCluster: found.cluster }) : error;
   }
 }

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { SynodError } from '@synod/kernel';
-import { withFields } from '@synod/kernel/internal/error-fields';
 import { apply, type Changes } from './changes.js';
 import { prepareCheckpoint, sealCheckpoint, unsealCheckpoint } from './checkpoint.js';
+import { storeErrors } from './error-fields.js';
 import { openError, readError } from './errors.js';
 import { corruptStore, Damage, damagedStore } from './files/damage.js';
 import { requireIdentity, sealIdentity, unsealIdentity, type ClaimedIdentity, type StoreIdentity } from './identity.js';
@@ -98,6 +98,6 @@ async function opening<T>(directory: string, attempt: () => Promise<T>): Promise
     if (error instanceof Damage) throw damagedStore(directory, error);
     if ((error as NodeJS.ErrnoException).syscall !== undefined) throw openError(directory, error);
     if (error instanceof SynodError) throw error;
-    throw withFields(readError(`the journal in ${directory}`, error), { store: directory });
+    throw storeErrors.with(readError(`the journal in ${directory}`, error), { store: directory });
   }
 }

@@ -1,4 +1,4 @@
-// Finds the locks among a store's keys. packages/kv/src/client/queue.ts defines their form.
+// Finds the locks among a store's keys. packages/kv/src/client/locks/queue.ts defines their form.
 import type { Entry } from '@synod/kv';
 import type { LockRow } from '@synod/tui';
 

@@ -1,12 +1,15 @@
 import { expect, test } from '@jest/globals';
-import { Command } from 'commander';
+import { Command, Help } from 'commander';
 import { commandGroups } from './command-groups.js';
+import { addTlsFlags } from './tls-flags.js';
 
-test.each(commandGroups.map(({ names, load }) => [names.join(', '), names, load] as const))(
-  '%s: the module adds these commands and no others, so that each is found by its name',
-  async (_, names, load) => {
+test.each(commandGroups.map((group) => [group.commands.map(({ name }) => name).join(', '), group] as const))(
+  '%s: the module adds the commands that the help lists, and no others',
+  async (_, { load, commands }) => {
     const program = new Command();
     (await load())(program, () => {});
-    expect(program.commands.map((command) => command.name())).toEqual(names);
+    addTlsFlags(program);
+    const added = program.commands.map((command) => [new Help().subcommandTerm(command), command.description()]);
+    expect(added).toEqual(commands.map(({ name, usage, description }) => [`${name} ${usage}`.trim(), description]));
   },
 );

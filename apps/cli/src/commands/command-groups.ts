@@ -4,32 +4,224 @@ import type { ExitCode } from '../exit-codes.js';
 /** Adds commands to the program. A command calls `end` to set an exit code other than 0. */
 type AddCommands = (program: Command, end: (code: ExitCode) => void) => void;
 
-/**
- * All commands, in the order of `--help`. Each group is loaded on demand, because loading all of them takes longer than
- * most commands run.
- */
-export const commandGroups: readonly {
-  readonly names: readonly string[];
+/** The commands of one module, as `synod --help` lists them. */
+export interface CommandGroup {
+  readonly heading: string;
   readonly load: () => Promise<AddCommands>;
-}[] = [
-  { names: ['up'], load: async () => (await import('./up.js')).addUp },
-  { names: ['tui'], load: async () => (await import('./tui.js')).addTui },
-  { names: ['run'], load: async () => (await import('./run.js')).addRun },
-  { names: ['playground'], load: async () => (await import('./playground.js')).addPlayground },
-  { names: ['check'], load: async () => (await import('./check.js')).addCheck },
-  { names: ['record'], load: async () => (await import('./record.js')).addRecord },
-  { names: ['torture'], load: async () => (await import('./torture.js')).addTorture },
-  { names: ['simulate'], load: async () => (await import('./simulate.js')).addSimulate },
-  { names: ['replay'], load: async () => (await import('./replay.js')).addReplay },
-  { names: ['bench'], load: async () => (await import('./bench.js')).addBench },
-  { names: ['account', 'transfer'], load: async () => (await import('./account.js')).addAccount },
-  { names: ['token'], load: async () => (await import('./token.js')).addToken },
-  { names: ['get', 'put', 'delete'], load: async () => (await import('./register.js')).addRegister },
-  { names: ['watch'], load: async () => (await import('./watch.js')).addWatch },
-  { names: ['kv'], load: async () => (await import('./kv.js')).addKv },
-  { names: ['silence', 'unsilence'], load: async () => (await import('./silence.js')).addSilence },
-  { names: ['status'], load: async () => (await import('./status.js')).addStatus },
-  { names: ['cluster'], load: async () => (await import('./cluster.js')).addCluster },
-  { names: ['backup', 'restore', 'recover', 'verify'], load: async () => (await import('./backup.js')).addBackup },
-  { names: ['init', 'certs'], load: async () => (await import('./certs.js')).addCerts },
+  readonly commands: readonly { readonly name: string; readonly usage: string; readonly description: string }[];
+}
+
+/** All commands, in the order of `--help`. Loading all their modules would take longer than most commands run. */
+export const commandGroups: readonly CommandGroup[] = [
+  {
+    heading: 'Try it:',
+    load: async () => (await import('./up.js')).addUp,
+    commands: [
+      {
+        name: 'up',
+        usage: '[options] [file]',
+        description: 'start a local cluster and open the terminal UI, or the line menu if there is no terminal',
+      },
+    ],
+  },
+  {
+    heading: 'Try it:',
+    load: async () => (await import('./run.js')).addRun,
+    commands: [
+      { name: 'run', usage: '[options] [file]', description: 'play all sets of a transaction file non-interactively' },
+    ],
+  },
+  {
+    heading: 'Try it:',
+    load: async () => (await import('./playground.js')).addPlayground,
+    commands: [
+      {
+        name: 'playground',
+        usage: '[options]',
+        description: 'run the protocols in a browser, to poke and to step through',
+      },
+    ],
+  },
+  {
+    heading: 'Use a cluster:',
+    load: async () => (await import('./kv.js')).addKv,
+    commands: [{ name: 'kv', usage: '', description: 'work with a key-value store' }],
+  },
+  {
+    heading: 'Use a cluster:',
+    load: async () => (await import('./account.js')).addAccount,
+    commands: [
+      { name: 'account', usage: '', description: 'open and read accounts, and withdraw pending transfers' },
+      {
+        name: 'transfer',
+        usage: '[options] <from> <to> <amount>',
+        description: 'transfer money between two accounts of a ledger',
+      },
+    ],
+  },
+  {
+    heading: 'Use a cluster:',
+    load: async () => (await import('./token.js')).addToken,
+    commands: [{ name: 'token', usage: '', description: 'create, drop, write, read or list tokens' }],
+  },
+  {
+    heading: 'Use a cluster:',
+    load: async () => (await import('./register.js')).addRegister,
+    commands: [
+      { name: 'get', usage: '[options] <key>', description: 'read a register' },
+      { name: 'put', usage: '[options] <key> [value]', description: 'write a register' },
+      { name: 'delete', usage: '[options] <key>', description: 'delete the value of a register' },
+    ],
+  },
+  {
+    heading: 'Use a cluster:',
+    load: async () => (await import('./watch.js')).addWatch,
+    commands: [
+      {
+        name: 'watch',
+        usage: '[options] <key>',
+        description: 'print the value of a register and each newer value until Ctrl-C',
+      },
+    ],
+  },
+  {
+    heading: 'Operate a cluster:',
+    load: async () => (await import('./certs.js')).addCerts,
+    commands: [
+      {
+        name: 'init',
+        usage: '[options] [directory]',
+        description: 'write the cluster.yaml and the certificates of a new cluster with TLS',
+      },
+      {
+        name: 'certs',
+        usage: '[options] [servers...]',
+        description: 'issue certificates for servers and clients, and create a CA if the directory has none',
+      },
+    ],
+  },
+  {
+    heading: 'Operate a cluster:',
+    load: async () => (await import('./status.js')).addStatus,
+    commands: [{ name: 'status', usage: '[options]', description: 'show the health of a running cluster' }],
+  },
+  {
+    heading: 'Operate a cluster:',
+    load: async () => (await import('./tui.js')).addTui,
+    commands: [
+      {
+        name: 'tui',
+        usage: '[options] [file]',
+        description: 'open the terminal UI on a running cluster, without starting or stopping servers',
+      },
+    ],
+  },
+  {
+    heading: 'Operate a cluster:',
+    load: async () => (await import('./cluster.js')).addCluster,
+    commands: [{ name: 'cluster', usage: '', description: 'manage cluster membership' }],
+  },
+  {
+    heading: 'Operate a cluster:',
+    load: async () => (await import('./backup.js')).addBackup,
+    commands: [
+      {
+        name: 'backup',
+        usage: '[options]',
+        description: 'write a backup of a running cluster, or of a data directory, to a file',
+      },
+      {
+        name: 'restore',
+        usage: '[options] <file>',
+        description:
+          'make a store that runs alone, or the data directory of one server of a new cluster, from a backup',
+      },
+      {
+        name: 'recover',
+        usage: '[options] <dir...>',
+        description: 'make a new cluster from the surviving disks of one that has lost its majority',
+      },
+      {
+        name: 'verify',
+        usage: '[options] <path>',
+        description: 'check the data directory of a stopped server, or a backup file, without changing it',
+      },
+    ],
+  },
+  {
+    heading: 'Test:',
+    load: async () => (await import('./simulate.js')).addSimulate,
+    commands: [
+      {
+        name: 'simulate',
+        usage: '[options] <system>',
+        description: 'run a system under faults with simulated time, network and disks, and check its invariants',
+      },
+    ],
+  },
+  {
+    heading: 'Test:',
+    load: async () => (await import('./replay.js')).addReplay,
+    commands: [
+      { name: 'replay', usage: '[options] <trace>', description: 'replay a simulation schedule deterministically' },
+    ],
+  },
+  {
+    heading: 'Test:',
+    load: async () => (await import('./torture.js')).addTorture,
+    commands: [
+      {
+        name: 'torture',
+        usage: '[options] <system>',
+        description: 'inject faults into a real cluster under load and verify the result',
+      },
+    ],
+  },
+  {
+    heading: 'Test:',
+    load: async () => (await import('./record.js')).addRecord,
+    commands: [
+      {
+        name: 'record',
+        usage: '[options]',
+        description:
+          'record a history of register operations, optionally under faults, and check it for linearizability',
+      },
+    ],
+  },
+  {
+    heading: 'Test:',
+    load: async () => (await import('./check.js')).addCheck,
+    commands: [
+      {
+        name: 'check',
+        usage: '[options] <history...>',
+        description: 'check recorded histories for linearizability and draw any violation, or audit ledger dumps',
+      },
+    ],
+  },
+  {
+    heading: 'Test:',
+    load: async () => (await import('./silence.js')).addSilence,
+    commands: [
+      {
+        name: 'silence',
+        usage: '[options]',
+        description:
+          'make a server stop sending messages, entirely or for one register (the server needs --allow-faults)',
+      },
+      { name: 'unsilence', usage: '[options]', description: 'lift one or all silences of a server' },
+    ],
+  },
+  {
+    heading: 'Test:',
+    load: async () => (await import('./bench.js')).addBench,
+    commands: [
+      {
+        name: 'bench',
+        usage: '[options] <system>',
+        description: 'benchmark a real cluster and verify that no acknowledged write was lost',
+      },
+    ],
+  },
 ];

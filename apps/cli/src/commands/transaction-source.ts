@@ -1,9 +1,9 @@
 import { fileURLToPath } from 'node:url';
 import { escapeLine, SynodError } from '@synod/kernel';
-import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { readTextFile } from '@synod/kernel/text';
 import { readTransactionFile, type TransactionFile, type TransactionFileOptions } from '@synod/ledger/file';
 import { inFile } from '@synod/lab/internal/text';
+import { fileErrors } from '@synod/ledger/internal/error-fields';
 
 const needed = 'a transaction file (CSV)';
 
@@ -31,7 +31,7 @@ export function readSets(source: string, text: string, names: TransactionFileOpt
     return readTransactionFile(text, names);
   } catch (error) {
     // Another encoding does no harm in a title or a note. In a row that is refused, it is the cause.
-    const line = fieldsOf(error).garbledLine;
+    const line = fileErrors.of(error).garbledLine;
     if (line === undefined) throw inFile(source, error, needed);
     throw new SynodError(
       'invalid_argument',

@@ -1,4 +1,4 @@
-import { toJson } from '@synod/client';
+import { toJson } from '@synod/client/internal/to-json';
 import { escapeControls } from '@synod/kernel';
 
 /**

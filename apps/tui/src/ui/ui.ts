@@ -1,5 +1,5 @@
 import type { Size } from '../layout/line.js';
-import { historyOf, type History } from '../input/history.js';
+import { historyOf, type InputHistory } from '../input/history.js';
 import { emptyEditor, type Editor } from '../input/line-editor.js';
 import { freshView, viewIds, type ViewId, type ViewState } from '../views/view.js';
 
@@ -17,7 +17,7 @@ export interface Ui {
   readonly isRefused: boolean;
   /** The line as it was typed before candidates were tried. */
   readonly typed: string;
-  readonly history: History;
+  readonly history: InputHistory;
   /** The command whose result is shown. */
   readonly result: { readonly number: number; readonly scroll: number } | undefined;
   readonly helpScroll: number;

@@ -5,7 +5,7 @@ import { SynodError } from '@synod/kernel';
 import { Connection } from '@synod/rpc/client';
 import { isEtcdSnapshot } from '@synod/server/internal/backup-file';
 import { sleepUnless } from '../client/signals.js';
-import { connectMs, needsLeader, translated } from '../client/transport.js';
+import { connectMs, needsLeader, translated } from '../client/remote/transport.js';
 import { after, realClock } from '../clock.js';
 import { hasCode, isTransient } from '../errors.js';
 import type { RemoteOptions } from '../options.js';

@@ -1,19 +1,19 @@
 import type { KvClock } from '../clock.js';
 import type { Backend } from '../protocol.js';
 import type { Cleanups } from './cleanups.js';
-import type { OwnValues } from './own-value.js';
+import type { OwnValues } from './leases/own-value.js';
 import type { WarningKind } from './reporter.js';
-import type { RunningTasks } from './running-tasks.js';
-import type { SpareLeases } from './spare-leases.js';
-import type { LockQueues } from './waiters.js';
-import type { Waits } from './waits.js';
+import type { RunningTasks } from './locks/running-tasks.js';
+import type { SpareLeases } from './leases/spare-leases.js';
+import type { LockQueues } from './locks/waiters.js';
+import type { OutageWarner } from './outage-warner.js';
 
 /** What the parts of a client share. */
 export interface ClientContext {
   readonly backend: Backend;
   readonly clock: KvClock;
   readonly cleanups: Cleanups;
-  readonly waits: Waits;
+  readonly waits: OutageWarner;
   readonly queues: LockQueues;
   readonly spareLeases: SpareLeases;
   readonly ownValues: OwnValues;

@@ -11,12 +11,12 @@ import { pb, type Backend, type BackendOptions, type Method, type Request, type 
 import { WriteOrder, type Place } from '../write-order.js';
 import { Cleanups } from './cleanups.js';
 import type { ClientContext } from './context.js';
-import { takeRoomForLease } from './lease-room.js';
-import { RenewedLease } from './lease.js';
-import { elect, lock } from './lock.js';
-import { OwnValues } from './own-value.js';
-import { holdersOf, keysBelow, leaders } from './queue.js';
-import { register } from './registration.js';
+import { takeRoomForLease } from './leases/lease-room.js';
+import { RenewedLease } from './leases/lease.js';
+import { elect, lock } from './locks/lock.js';
+import { OwnValues } from './leases/own-value.js';
+import { holdersOf, keysBelow, leaders } from './locks/queue.js';
+import { register } from './leases/registration.js';
 import type { Reporter } from './reporter.js';
 import {
   invalid,
@@ -30,13 +30,13 @@ import {
   type Keys,
 } from './requests.js';
 import { StoredEntry, txnOf, wholeNumber } from './requests.js';
-import { RunningTasks } from './running-tasks.js';
+import { RunningTasks } from './locks/running-tasks.js';
 import { eventsOf, scan, stateAndChanges, watchOf } from './scans.js';
 import { follow, waitWithin } from './signals.js';
-import { SpareLeases } from './spare-leases.js';
-import { TtlLeases } from './ttl-leases.js';
-import { LockQueues } from './waiters.js';
-import { Waits } from './waits.js';
+import { SpareLeases } from './leases/spare-leases.js';
+import { TtlLeases } from './leases/ttl-leases.js';
+import { LockQueues } from './locks/waiters.js';
+import { OutageWarner } from './outage-warner.js';
 import { Watches } from './watches.js';
 
 /** How long `close` waits for the tasks of locks, and for revocations. */
@@ -114,7 +114,7 @@ export class KvClient implements api.FullKv {
       },
     };
     const cleanups = new Cleanups(this.#backend, clock);
-    const waits = new Waits(backend, clock, reporter);
+    const waits = new OutageWarner(backend, clock, reporter);
     this.#watches = new Watches(this.#closing.signal, this.#order, waits);
     const draining = this.#draining.signal;
     this.#context = {

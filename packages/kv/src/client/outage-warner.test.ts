@@ -5,7 +5,7 @@ import { startCluster } from '../../test/cluster.js';
 import { contend } from '../../test/store.js';
 import type { FullKv } from '../api.js';
 import { runOnce } from '../run-once.js';
-import { callFailed } from './call-failed.js';
+import { callFailed } from './remote/call-failed.js';
 import { KvClient } from './kv-client.js';
 import { embeddedReporter, remoteReporter } from './reporter.js';
 

@@ -22,7 +22,7 @@ interface Wait {
  * Warns when a client's waits cannot reach a working store. A wait cannot tell an outage from a busy lock or a quiet key,
  * so while there is any, one read for all of them asks a majority now and then.
  */
-export class Waits {
+export class OutageWarner {
   readonly #backend: Backend;
   readonly #clock: KvClock;
   readonly #reporter: Reporter | undefined;

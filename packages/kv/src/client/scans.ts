@@ -3,7 +3,7 @@ import type { CallOptions } from '@synod/replica';
 import type { WatchEvent } from '../api.js';
 import { hasCode, WentBack } from '../errors.js';
 import { EventType, pb, type Backend, type Event, type KeyValue } from '../protocol.js';
-import { addLeases } from './omitted-leases.js';
+import { addLeases } from './leases/omitted-leases.js';
 import { rangeOf, revisionOf, StoredEntry, type Keys } from './requests.js';
 
 /** A page is sized to take about this much, going by the one before. */

@@ -2,15 +2,15 @@ import type { SynodError } from '@synod/kernel';
 import type { WriteOrder } from '../write-order.js';
 import type { Listing } from './scans.js';
 import { follow } from './signals.js';
-import type { Waits } from './waits.js';
+import type { OutageWarner } from './outage-warner.js';
 
 /** Turns a client's watches into iterators that end by their signal, by `return`, and when the client closes. */
 export class Watches {
   readonly #closing: AbortSignal;
   readonly #order: WriteOrder;
-  readonly #waits: Waits;
+  readonly #waits: OutageWarner;
 
-  constructor(closing: AbortSignal, order: WriteOrder, waits: Waits) {
+  constructor(closing: AbortSignal, order: WriteOrder, waits: OutageWarner) {
     this.#closing = closing;
     this.#order = order;
     this.#waits = waits;

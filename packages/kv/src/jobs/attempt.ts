@@ -1,5 +1,5 @@
 import type { Holding } from '../api.js';
-import type { Contender } from '../client/contender.js';
+import type { Contender } from '../client/locks/contender.js';
 import { follow } from '../client/signals.js';
 import { firstLineOf, withNote, type Ending, type Note } from './attempts.js';
 import type { GuardedRecord } from './guarded-record.js';

@@ -1,6 +1,6 @@
 // The checks of arguments that `runOnce` and `defineJob` share.
 import { isText } from '@synod/kernel';
-import { checkTtl } from '../client/lease.js';
+import { checkTtl } from '../client/leases/lease.js';
 import { invalid, wholeNumber } from '../client/requests.js';
 
 export const defaultKeep = 7 * 24 * 3_600;

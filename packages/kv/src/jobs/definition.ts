@@ -1,4 +1,4 @@
-import { checkWait } from '../client/lock.js';
+import { checkWait } from '../client/locks/lock.js';
 import { invalid, optionCheck } from '../client/requests.js';
 import type { JobContext, JobOptions } from './api.js';
 import { checkIsObject, checkName, checkRunOptions, defaultKeep, maxKeep } from './checks.js';

@@ -1,8 +1,8 @@
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Condition, Holding, Operation } from '../api.js';
-import type { Contender } from '../client/contender.js';
-import { acquire } from '../client/lock.js';
+import type { Contender } from '../client/locks/contender.js';
+import { acquire } from '../client/locks/lock.js';
 import { sleepUnless } from '../client/signals.js';
 import { after } from '../clock.js';
 import { Attempt, type Result } from './attempt.js';

@@ -6,7 +6,7 @@ import type { Condition, Operation } from '../api.js';
 import type { ClientContext } from '../client/context.js';
 import { keysOf, keyValuesOf, rangeOf, revisionOf, txnOf } from '../client/requests.js';
 import { sleepUnless } from '../client/signals.js';
-import type { TtlLeases } from '../client/ttl-leases.js';
+import type { TtlLeases } from '../client/leases/ttl-leases.js';
 import { hasCode, isTransient } from '../errors.js';
 import type { KeyValue } from '../protocol.js';
 import type { Runner } from './attempts.js';

@@ -2,7 +2,7 @@ import { SynodError } from '@synod/kernel';
 import { withoutNothingDone } from '@synod/kernel/internal/error-fields';
 import type { CallOptions } from '@synod/replica';
 import type { Condition, Operation, RunOnceResult } from '../api.js';
-import { checkWait } from '../client/lock.js';
+import { checkWait } from '../client/locks/lock.js';
 import { optionCheck } from '../client/requests.js';
 import { follow } from '../client/signals.js';
 import { after } from '../clock.js';

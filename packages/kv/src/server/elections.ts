@@ -4,7 +4,7 @@ import { EtcdError, StatusError, stopped } from '../errors.js';
 import { pb, type KeyValue } from '../protocol.js';
 import { weightOf } from '../store/validate.js';
 import { endStatus, whyClosed } from './availability.js';
-import { contend, type ContenderRequest } from './contender.js';
+import { contend, type LockCallRequest } from './lock-call.js';
 import { callBytes, deletion, ElectionCall, guarded, oldest } from './election-call.js';
 import type { Port } from './serve-request.js';
 import { lacksLeader, type Call } from './unary-call.js';
@@ -38,7 +38,7 @@ export class Elections {
   }
 
   readonly lock: UntypedServiceImplementation = {
-    lock: this.#unary((call, request: ContenderRequest) => contend(this.#port, call, request), 'contender'),
+    lock: this.#unary((call, request: LockCallRequest) => contend(this.#port, call, request), 'contender'),
     unlock: this.#unary((call, { key }: { key: Buffer }) => call.ask('deleteRange', deletion(key).value)),
   };
 

@@ -28,7 +28,7 @@ const mayBeQueued = new StatusError(
 );
 
 /** What the requests of Lock and Campaign have in common. */
-export interface ContenderRequest {
+export interface LockCallRequest {
   readonly name: Buffer;
   readonly lease: bigint;
   readonly value?: Buffer;
@@ -48,7 +48,7 @@ interface Place {
 }
 
 /** Joins the queue of a name, and resolves once it is the first. */
-export async function contend(port: Port, call: ElectionCall, request: ContenderRequest): Promise<Victory> {
+export async function contend(port: Port, call: ElectionCall, request: LockCallRequest): Promise<Victory> {
   const { name, value = noBytes } = request;
   const { node } = port;
   // Whatever can refuse the call is asked before the key is written.
@@ -62,10 +62,10 @@ export async function contend(port: Port, call: ElectionCall, request: Contender
   const attached = isRestricted ? node.machine.state.leases.get(lease)?.keys : undefined;
   for (const key of attached ?? []) demandKeys(rights, 'write', { key: Buffer.from(key, 'latin1') });
   call.signal.throwIfAborted();
-  return new Contender(node, call, name, lease).run(value);
+  return new LockCall(node, call, name, lease).run(value);
 }
 
-class Contender {
+class LockCall {
   readonly #node: KvNode;
   readonly #call: ElectionCall;
   readonly #name: Buffer;

@@ -4,7 +4,8 @@ import { SharedDirectory } from '@synod/server/internal/shared-directory';
 import { KvClient } from '../client/kv-client.js';
 import { sharedReporter } from '../client/reporter.js';
 import { realClock } from '../clock.js';
-import { checkWithoutStart, startNode, type NodeOptions, type StartedNode } from '../server/start-node.js';
+import { checkWithoutStart, type NodeOptions } from '../server/node-options.js';
+import type { StartedNode } from '../server/start-node.js';
 import { OwnStore } from './own-store.js';
 import { Ownership } from './ownership.js';
 import { SocketBackend } from './socket-backend.js';
@@ -26,7 +27,11 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
   const reporter = sharedReporter(dataDirectory, () => ownership.node?.replica.status().problem, options.logger);
   const warn = (message: string): void => reporter.warn(message);
   const ownStore = new OwnStore(directory, warn);
-  const start = (): Promise<StartedNode> => startNode(options, directory.socket);
+  const start = async (): Promise<StartedNode> => {
+    // Most processes never own the store, and need not load its server.
+    const { startNode } = await import('../server/start-node.js');
+    return startNode(options, directory.socket);
+  };
   const ownership: Ownership = new Ownership({ directory, ownStore, start, warn });
   const leave = (): Promise<void> =>
     ownership.close().finally(() => Promise.all([ownStore.close(), directory.close()]));

@@ -1,6 +1,6 @@
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import type { Displacement, SharedDirectory, StoreWatch } from '@synod/server/internal/shared-directory';
-import type { Transport } from '../client/transport.js';
+import type { Transport } from '../client/remote/transport.js';
 
 const problems: Record<Displacement, string> = {
   removed: 'it is gone. Put it back, or restart all processes for an empty one',

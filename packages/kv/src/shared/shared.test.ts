@@ -17,7 +17,7 @@ import { until } from '@synod/kernel/testing';
 import { TestCa } from '@synod/rpc/testing';
 import { DataDirectoryError } from '@synod/server/embed';
 import { SharedDirectory } from '@synod/server/internal/shared-directory';
-import { Channel } from '../client/channel.js';
+import { Channel } from '../client/remote/channel.js';
 import { KvNode } from '../node/kv-node.js';
 import { openKv, type FullKv, type KvInstance } from '../index.js';
 

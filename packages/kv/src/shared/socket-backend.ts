@@ -1,8 +1,8 @@
 import { runFakeTicks } from '@synod/kernel/internal/real-time';
 import type { CallOptions } from '@synod/replica';
-import { Channel } from '../client/channel.js';
-import { RemoteBackend } from '../client/remote-backend.js';
-import { GrpcTransport } from '../client/transport.js';
+import { Channel } from '../client/remote/channel.js';
+import { RemoteBackend } from '../client/remote/remote-backend.js';
+import { GrpcTransport } from '../client/remote/transport.js';
 import { poll, realClock } from '../clock.js';
 import type { KvNode } from '../node/kv-node.js';
 import type { BackendOptions, Method, Request, Response } from '../protocol.js';

@@ -5,7 +5,7 @@ import { OperatedCluster, replicaSystem } from '@synod/replica/simulation';
 import { drawIndex, seededRandom } from '@synod/simulator';
 import type { Fault, Probe, RunningSystem, Schedule, System } from '@synod/simulator';
 import { KvClient, partsOf } from '../client/kv-client.js';
-import type { QueueLimits } from '../client/queue-reader.js';
+import type { QueueLimits } from '../client/locks/queue-reader.js';
 import { sleep } from '../clock.js';
 import { KvNode } from '../node/kv-node.js';
 import { commandCodec, emptiedLevel, importLevel, knownLevel, type Command } from '../store/commands.js';

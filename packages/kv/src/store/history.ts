@@ -12,43 +12,43 @@ export interface Change {
 }
 
 /** Oldest first. Most keys have one change, which needs no array. An array is only appended to, because views share it. */
-export type History = Change | Change[];
+export type KeyHistory = Change | Change[];
 
 export function deletionOf({ key }: Change, mod: number): Change {
   return { key, value: '', create: 0, mod, version: 0, lease: 0n };
 }
 
-export function lastOf(history: History): Change {
+export function lastOf(history: KeyHistory): Change {
   return Array.isArray(history) ? history[history.length - 1]! : history;
 }
 
-export function extended(history: History, change: Change): History {
+export function extended(history: KeyHistory, change: Change): KeyHistory {
   if (!Array.isArray(history)) return [history, change];
   history.push(change);
   return history;
 }
 
 /** The key at a revision; undefined if it did not exist. */
-export function liveAt(history: History, revision: number): Change | undefined {
+export function liveAt(history: KeyHistory, revision: number): Change | undefined {
   let change: Change | undefined = lastOf(history);
   if (change.mod > revision) change = Array.isArray(history) ? history[countUpTo(history, revision) - 1] : undefined;
   return change?.version ? change : undefined;
 }
 
 /** Whether a compaction at this revision leaves any of the changes. */
-export function outlasts(history: History, revision: number): boolean {
+export function outlasts(history: KeyHistory, revision: number): boolean {
   const { version, mod } = lastOf(history);
   return version > 0 || mod > revision;
 }
 
 /** The first revision at which a compaction drops one of the changes. */
-export function garbageAt(history: History): number {
+export function garbageAt(history: KeyHistory): number {
   if (Array.isArray(history)) return history[history[0]!.version ? 1 : 0]!.mod;
   return history.version ? Infinity : history.mod;
 }
 
 /** What a compaction leaves of a history that outlasts it. */
-export function trimmed(history: History, revision: number): History {
+export function trimmed(history: KeyHistory, revision: number): KeyHistory {
   if (!Array.isArray(history)) return history;
   const dead = countUpTo(history, revision) - (liveAt(history, revision) ? 1 : 0);
   if (dead === 0) return history;

@@ -1,4 +1,4 @@
-import { garbageAt, lastOf, type Change, type History } from './history.js';
+import { garbageAt, lastOf, type Change, type KeyHistory } from './history.js';
 
 /** One end of a span, or undefined if it lies beyond the node. */
 export type Bound = string | undefined;
@@ -18,7 +18,7 @@ export function countBefore(keys: readonly string[], key: string, low = 0): numb
 export class IndexNode {
   /** In a leaf, the key of each history. Otherwise the least key that each child may hold; the first is not used. */
   keys: string[];
-  histories: History[];
+  histories: KeyHistory[];
   children: IndexNode[] | undefined;
   /** A view holds `histories`, so it must be copied before a write. */
   isShared = false;
@@ -34,9 +34,9 @@ export class IndexNode {
   maxCreate = 0;
   isLoose = false;
   /** The histories of a leaf's live keys. A range of a lock would otherwise walk over all its past holders. */
-  #liveHistories: History[] | undefined;
+  #liveHistories: KeyHistory[] | undefined;
 
-  constructor(keys: string[], histories: History[], children?: IndexNode[]) {
+  constructor(keys: string[], histories: KeyHistory[], children?: IndexNode[]) {
     this.keys = keys;
     this.histories = histories;
     this.children = children;
@@ -65,13 +65,13 @@ export class IndexNode {
   }
 
   /** The histories between two places of a leaf. It may leave out the keys that did not exist at `revision`. */
-  historiesAt(revision: number, start: number, end: number): readonly History[] {
+  historiesAt(revision: number, start: number, end: number): readonly KeyHistory[] {
     if (end - start < this.stored) return this.histories.slice(start, end);
     if (this.live === this.stored || this.settledAt > revision) return this.histories;
     return (this.#liveHistories ??= this.histories.filter((history) => lastOf(history).version > 0));
   }
 
-  writableHistories(): History[] {
+  writableHistories(): KeyHistory[] {
     this.#liveHistories = undefined;
     if (this.isShared) this.histories = this.histories.slice();
     this.isShared = false;

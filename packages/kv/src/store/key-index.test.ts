@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { expect, test } from '@jest/globals';
 import { commands, seeded, TestMachine } from '../../test/commands.js';
 import { NaiveStore, randomRequests } from '../../test/naive-store.js';
-import { newestOf } from '../client/queue.js';
+import { newestOf } from '../client/locks/queue.js';
 import { keysOf, rangeOf } from '../client/requests.js';
 import { pb, spanOf } from '../protocol.js';
 import { responseBytes } from '../server/sizes.js';

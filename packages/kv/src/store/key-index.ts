@@ -1,5 +1,5 @@
 import type { Span } from '../protocol.js';
-import { extended, lastOf, liveAt, outlasts, trimmed, type Change, type History } from './history.js';
+import { extended, lastOf, liveAt, outlasts, trimmed, type Change, type KeyHistory } from './history.js';
 import { IndexNode, type Bound } from './index-node.js';
 
 /** The steps of a walk over the nodes of a span. */
@@ -51,7 +51,7 @@ export class KeyIndex {
     return this.#root.live;
   }
 
-  get(key: string): History | undefined {
+  get(key: string): KeyHistory | undefined {
     const path = this.#path;
     if (key !== this.#sought) {
       let depth = 0;
@@ -97,7 +97,7 @@ export class KeyIndex {
   }
 
   /** Visits histories until `visit` returns true. It may leave out the keys that did not exist at `revision`. */
-  some(span: Span, revision: number, visit: (history: History) => boolean, isReversed = false): void {
+  some(span: Span, revision: number, visit: (history: KeyHistory) => boolean, isReversed = false): void {
     this.#walk(span, {
       rank: isReversed ? (_, place) => -place : undefined,
       skips: (node) => node.isEmptyAt(revision),
@@ -153,8 +153,8 @@ export class KeyIndex {
   }
 
   /** The histories of a span, leaf by leaf. Later writes and compactions do not change what they say about `revision`. */
-  view(span: Span, revision: number): (readonly History[])[] {
-    const parts: (readonly History[])[] = [];
+  view(span: Span, revision: number): (readonly KeyHistory[])[] {
+    const parts: (readonly KeyHistory[])[] = [];
     this.#walk(span, {
       skips: (node) => node.isEmptyAt(revision),
       leaf(node, start, end) {
@@ -214,7 +214,11 @@ export class KeyIndex {
   }
 
   /** `ofNode` gives the count of a whole node, if its summary has it. */
-  #count(span: Span, ofNode: (node: IndexNode) => number | undefined, counts: (history: History) => boolean): number {
+  #count(
+    span: Span,
+    ofNode: (node: IndexNode) => number | undefined,
+    counts: (history: KeyHistory) => boolean,
+  ): number {
     let count = 0;
     this.#walk(span, {
       skips(node, isWhole) {

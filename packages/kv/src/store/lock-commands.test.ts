@@ -1,7 +1,7 @@
 // The commands `lockJoin` and `lockLeave`, compared with the requests of etcd that they stand for.
 import { expect, test } from '@jest/globals';
 import { commands, seeded, TestMachine } from '../../test/commands.js';
-import { joiningOf } from '../client/queue.js';
+import { joiningOf } from '../client/locks/queue.js';
 import { contenderKeyOf, type JoinRequest, type LeaveRequest } from '../lock-calls.js';
 import type { pb } from '../protocol.js';
 import { commandCodec, type Command } from './commands.js';

@@ -1,6 +1,6 @@
 import { checksumOf } from './checksum.js';
 import { noBytes, spanOf, type KeyValue, type Span } from '../protocol.js';
-import { countUpTo, deletionOf, liveAt, outlasts, type Change, type History } from './history.js';
+import { countUpTo, deletionOf, liveAt, outlasts, type Change, type KeyHistory } from './history.js';
 import { KeyIndex } from './key-index.js';
 
 export type { Change };
@@ -107,7 +107,7 @@ export class Revisions {
     if (this.scanned > scanLimit) return;
     // At a past revision, every key that has a history counts as scanned.
     const since = revision === this.revision ? revision : this.compacted;
-    const step = (history: History | undefined): boolean => {
+    const step = (history: KeyHistory | undefined): boolean => {
       if (!history || !outlasts(history, since)) return false;
       this.scanned++;
       const change = this.#liveAt(history, revision);
@@ -155,7 +155,7 @@ export class Revisions {
   }
 
   /** It hides the changes that are compacted but not freed yet. */
-  #liveAt(history: History, revision: number): Change | undefined {
+  #liveAt(history: KeyHistory, revision: number): Change | undefined {
     const change = liveAt(history, Math.max(revision, this.compacted));
     return change && change.mod <= revision ? change : undefined;
   }

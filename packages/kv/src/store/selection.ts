@@ -1,5 +1,5 @@
 import { pb, spanOf, type Span } from '../protocol.js';
-import { liveAt, type Change, type History } from './history.js';
+import { liveAt, type Change, type KeyHistory } from './history.js';
 import { isOneKey, Revisions } from './revisions.js';
 
 const { RangeRequest_SortOrder: Order, RangeRequest_SortTarget: SortTarget } = pb;
@@ -118,7 +118,7 @@ export class Selection {
   }
 
   /** Returns whether that was the last key that it needs. */
-  #add(history: History): boolean {
+  #add(history: KeyHistory): boolean {
     const change = liveAt(history, this.#revision);
     if (!change || (this.#isBounded && !passes(change, this.#request))) return false;
     if (this.#found.push(change) > 2 * this.#limit + trimKeys) this.#sorted().length = this.#limit + 1;

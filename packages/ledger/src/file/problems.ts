@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/kernel';
-import { withFields } from '@synod/kernel/internal/error-fields';
+import { fileErrors } from '../internal/error-fields.js';
 
 const listedAtMost = 20;
 
@@ -30,7 +30,7 @@ export class Problems {
     if (count > listedAtMost) lines.push(`and ${count - listedAtMost} more`);
     // Decoding has put U+FFFD in the place of bytes that are not UTF-8, and a problem quotes the text that it is about.
     const garbled = listed.find(({ what }) => what.includes('\uFFFD'));
-    throw withFields(refusal(lines), garbled ? { garbledLine: garbled.line } : {});
+    throw fileErrors.with(refusal(lines), garbled ? { garbledLine: garbled.line } : {});
   }
 }
 

@@ -1,8 +1,8 @@
 import type { OperationId } from '@synod/kernel';
 import type { Context } from './context.js';
 import type { Election } from './election.js';
-import type { Founding } from './founding.js';
-import type { Presence } from './presence.js';
+import type { Founding } from './instances/founding.js';
+import type { Presence } from './instances/presence.js';
 import type { MultiProtocol } from './protocol.js';
 import type { Requests } from './requests.js';
 import type { Draft } from './snapshots.js';

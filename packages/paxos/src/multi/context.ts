@@ -5,7 +5,7 @@ import { memberOf, type Config } from './model.js';
 import { Pauses } from './pauses.js';
 import { defaultTuning, type Body, type MultiOptions, type Tuning } from './protocol.js';
 import type { MultiRecord } from './records.js';
-import { Roster } from './roster.js';
+import { Roster } from './instances/roster.js';
 import { Snapshots } from './snapshots.js';
 import { MultiOutput, type Peer, type Step } from './step.js';
 

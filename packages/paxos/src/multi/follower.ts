@@ -2,7 +2,7 @@ import type { NodeId, Time } from '@synod/kernel';
 import type { Context } from './context.js';
 import type { Election } from './election.js';
 import { isMajority, type Head } from './model.js';
-import type { Presence } from './presence.js';
+import type { Presence } from './instances/presence.js';
 import { divergedDelayMs, type Body } from './protocol.js';
 
 /** The weight of one measurement in `Context.delayMs`, and the most that it counts for, so that one pause fades quickly. */

@@ -4,9 +4,9 @@ import type { CatchUp } from './catch-up.js';
 import type { Context } from './context.js';
 import type { Election } from './election.js';
 import type { Follower } from './follower.js';
-import type { Founding } from './founding.js';
+import type { Founding } from './instances/founding.js';
 import { isSettled } from './model.js';
-import type { Presence } from './presence.js';
+import type { Presence } from './instances/presence.js';
 import { commitNoticeRound, type Message, type Sender } from './protocol.js';
 import type { Requests } from './requests.js';
 

@@ -2,7 +2,7 @@ import type { NodeId, Time } from '@synod/kernel';
 import { sameBallot, type Ballot } from '../ballot.js';
 import type { Context } from './context.js';
 import { isMajority, isSettled, memberOf, type Batch, type Block, type Config, type Member } from './model.js';
-import { Progress } from './progress.js';
+import { Progress } from './instances/progress.js';
 import { commitNoticeRound, divergedDelayMs, type Body, type Message } from './protocol.js';
 import { Reconfiguration } from './reconfiguration.js';
 

@@ -1,7 +1,7 @@
 import { invariant } from '@synod/kernel';
 import { compareBallots, noBallot, sameBallot, type Ballot } from '../ballot.js';
 import { advance, firstHead, sizeOf, type Block, type Head } from './model.js';
-import { MostVoters } from './most-voters.js';
+import { MostVoters } from './instances/most-voters.js';
 import type { MultiOptions, Vote } from './protocol.js';
 import { multiKeys, type MultiRecord } from './records.js';
 import type { Step } from './step.js';

@@ -1,6 +1,6 @@
 // The proposer of a change of layout. It keeps nothing that a rerun would need.
 import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
-import { withFields } from '@synod/kernel/internal/error-fields';
+import { layoutErrors } from '../internal/error-fields.js';
 import type { LayoutReport } from '../protocol.js';
 import { awaitNewRoles, openLayout, spreadLayout } from './finish-layout.js';
 import { gainersOf, nodesIn, numberOf, readdressed, stageOf, successorOf } from './layout.js';
@@ -61,7 +61,7 @@ export function* changeLayout(latest: Layout, target: Target, nonce: string): Po
     if (current.fingerprints[number] !== fingerprint) {
       const advice = 'this file was not applied; check the new plan and run the command again';
       const error = new SynodError('refused', `another change became layout ${number}: ${advice}`);
-      throw withFields(error, { lostLayout: number });
+      throw layoutErrors.with(error, { lostLayout: number });
     }
     // A fingerprint leaves out the addresses, so the chosen layout may be an earlier attempt with a wrong one.
     isApplied = numberOf(current) > number || hasAddresses(chosen);

@@ -1,6 +1,6 @@
 import { invariant, type NodeId, type Random } from '@synod/kernel';
-import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { drawIndex, type Simulation } from '@synod/simulator';
+import { layoutErrors } from '../internal/error-fields.js';
 import { changeLayout, latestLayout, type Target } from '../layout/change-layout.js';
 import { stepAfterSeal } from '../layout/finish-layout.js';
 import { nodesIn, numberOf, patternsIn, stageOf, type Layout, type Placement } from '../layout/layout.js';
@@ -187,7 +187,7 @@ export class LayoutOperator {
     try {
       return polls.next(reports);
     } catch (error) {
-      if (fieldsOf(error).lostLayout === undefined) throw error;
+      if (layoutErrors.of(error).lostLayout === undefined) throw error;
       this.#around.count('outvoted');
       return undefined;
     }

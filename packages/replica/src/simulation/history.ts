@@ -1,6 +1,6 @@
 import { invariant, SynodError, type Clock, type NodeId, type Random } from '@synod/kernel';
-import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import type { StateMachine } from '../applier.js';
+import { commandErrors } from '../error-fields.js';
 import type { Position } from '../options.js';
 import type { ReplicaNode } from '../replica-node.js';
 
@@ -116,7 +116,7 @@ export class History {
       if (!(error instanceof SynodError) || error.code === 'config') throw error;
       if (error.definite && id === undefined) this.#refused.add(word);
       invariant(!(this.#refused.has(word) && this.#applied.has(word)), `${word} was refused, and is not applied`);
-      invariant(!fieldsOf(error).wasApplied || this.#applied.has(word), `${word} was applied, as is said`);
+      invariant(!commandErrors.of(error).wasApplied || this.#applied.has(word), `${word} was applied, as is said`);
       this.count(error.definite ? 'refused' : 'unknown');
       done(false, error);
     };

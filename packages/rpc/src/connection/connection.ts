@@ -10,8 +10,8 @@ import {
   type StatusObject,
 } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
-import { withFields } from '@synod/kernel/internal/error-fields';
 import { realTime } from '@synod/kernel/internal/real-time';
+import { connectionErrors } from '../error-fields.js';
 import { fromServiceError, senseless } from '../errors/wire-errors.js';
 import { http2StreamOf } from '../stream/layers.js';
 import { holderOf, whyNotServer } from '../tls/certificate.js';
@@ -258,7 +258,9 @@ export class Connection {
     const failure = this.#credentials?.failure;
     if (failure === undefined) return new SynodError('unavailable', `${this.address} cannot be reached`);
     const code = this.#tls?.hasWorked ? 'unavailable' : 'refused';
-    return withFields(new SynodError(code, `no TLS connection to ${this.address}: ${failure}`), { isAboutTls: true });
+    return connectionErrors.with(new SynodError(code, `no TLS connection to ${this.address}: ${failure}`), {
+      isAboutTls: true,
+    });
   }
 
   #stateChange(state: connectivityState, deadline: number, giveUp: GiveUp): Promise<void> {

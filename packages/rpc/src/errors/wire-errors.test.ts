@@ -1,7 +1,8 @@
 import { Metadata, status, type ServiceError } from '@grpc/grpc-js';
 import { describe, expect, test } from '@jest/globals';
 import { InvariantError, SynodError, type ErrorCode } from '@synod/kernel';
-import { fieldsOf, withFields, type ErrorFields } from '@synod/kernel/internal/error-fields';
+import { fieldsOf } from '@synod/kernel/internal/error-fields';
+import { connectionErrors } from '../error-fields.js';
 import { fromServiceError, toStatus } from './wire-errors.js';
 
 const change = { readOnly: false, cancelled: false };
@@ -117,11 +118,11 @@ test('an unforeseen error is answered as internal and indefinite, a broken invar
 
 describe('the fields of an error', () => {
   test('say across the wire that it is about TLS, whatever its wording', () => {
-    const sent = withFields(new SynodError('refused', 'reworded'), { isAboutTls: true });
+    const sent = connectionErrors.with(new SynodError('refused', 'reworded'), { isAboutTls: true });
     expect(fieldsOf(fromServiceError(overTheWire(sent), change))).toEqual({ isAboutTls: true });
   });
 
-  test.each<[status, string, ErrorFields]>([
+  test.each<[status, string, object]>([
     [status.UNAUTHENTICATED, 'the server requires TLS, but the connection is in plain text', { isAboutTls: true }],
     [status.UNAUTHENTICATED, 'the server requires a client certificate, but got none', { isAboutTls: true }],
     [

@@ -1,6 +1,7 @@
 import { Metadata, status, type ServiceError } from '@grpc/grpc-js';
 import { InvariantError, SynodError, type ErrorCode } from '@synod/kernel';
-import { fieldsOf, outcomes, withFields, type ErrorFields } from '@synod/kernel/internal/error-fields';
+import { outcomes, withFields, type ErrorFields } from '@synod/kernel/internal/error-fields';
+import { connectionErrors, type ConnectionErrorFields } from '../error-fields.js';
 
 /** Trailing metadata that carries a `SynodError` unchanged beside the gRPC status. */
 const codeKey = 'synod-code';
@@ -81,7 +82,7 @@ export function toStatus(error: unknown): StatusWithMetadata {
   const metadata = new Metadata();
   metadata.set(codeKey, code);
   metadata.set(definiteKey, String(definite));
-  if (fieldsOf(error).isAboutTls) metadata.set(tlsKey, 'true');
+  if (connectionErrors.of(error).isAboutTls) metadata.set(tlsKey, 'true');
   // gRPC libraries retry `UNAVAILABLE` automatically, which could apply an operation with an unknown outcome twice.
   const mayRepeat = definite || statusOf[code] !== status.UNAVAILABLE;
   return { code: mayRepeat ? statusOf[code] : status.DEADLINE_EXCEEDED, details: message, metadata };
@@ -104,8 +105,8 @@ export interface Failed {
 export function fromServiceError(error: ServiceError, failed: Failed): SynodError {
   const converted = convert(error, failed);
   const service = unservedService(error);
-  if (service !== undefined) withFields(converted, { unservedService: service });
-  if (isAboutTls(error)) withFields(converted, { isAboutTls: true });
+  if (service !== undefined) connectionErrors.with(converted, { unservedService: service });
+  if (isAboutTls(error)) connectionErrors.with(converted, { isAboutTls: true });
   return withFields(converted, outcomeIn(converted.message));
 }
 
@@ -134,9 +135,9 @@ function notServed(error: ServiceError): string | undefined {
 }
 
 /** The server's gRPC library refuses an unknown method, and names it only in its text. */
-function unservedService({ code, details }: ServiceError): ErrorFields['unservedService'] {
+function unservedService({ code, details }: ServiceError): ConnectionErrorFields['unservedService'] {
   if (code !== status.UNIMPLEMENTED) return undefined;
-  return /method \/synod\.(ledger|register|token)\./.exec(details)?.[1] as ErrorFields['unservedService'];
+  return /method \/synod\.(ledger|register|token)\./.exec(details)?.[1] as ConnectionErrorFields['unservedService'];
 }
 
 function isAboutTls({ metadata, details }: ServiceError): boolean {

@@ -1,4 +1,7 @@
 import cluster from 'node:cluster';
+import { lookup } from 'node:dns/promises';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
 import { experimental, ServerCredentials, type ChannelOptions, type Server } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 
@@ -8,15 +11,48 @@ const exclusiveScheme = 'synod-exclusive';
  * Binds `host:port`, or the path of a socket, for this process alone. Resolves to the port, and rejects with
  * `SynodError` `config`.
  */
-export function bind(server: Server, address: string, isSocket: boolean): Promise<number> {
+export async function bind(server: Server, address: string, isSocket: boolean): Promise<number> {
+  // grpc-js prints a line of its own to stderr when a bind fails, and only a logger for the whole process could stop that.
+  const refusal = isSocket ? undefined : await whyUnbindable(address);
+  if (refusal) throw bindError(address, refusal);
   return new Promise((resolve, reject) => {
     server.bindAsync(targetOf(address, isSocket), ServerCredentials.createInsecure(), (error, port) => {
-      if (!error) return resolve(port);
-      // grpc-js passes on the system's error only as text.
-      const problem = error.message.includes('EADDRINUSE') ? 'is already in use' : `cannot be bound: ${error.message}`;
-      reject(new SynodError('config', `address ${address} ${problem}`, { cause: error }));
+      if (error) reject(bindError(address, error));
+      else resolve(port);
     });
   });
+}
+
+function bindError(address: string, cause: Error): SynodError {
+  // grpc-js passes on the system's error only as text.
+  const problem = cause.message.includes('EADDRINUSE') ? 'is already in use' : `cannot be bound: ${cause.message}`;
+  return new SynodError('config', `address ${address} ${problem}`, { cause });
+}
+
+/** As for grpc-js, one address of the host is enough. A host that cannot be resolved is left to it. */
+async function whyUnbindable(address: string): Promise<Error | undefined> {
+  const [, host, port] = /^\[?(.+?)\]?:([1-9]\d*)$/.exec(address) ?? [];
+  if (host === undefined) return undefined;
+  const found = await lookup(host, { all: true }).catch(() => []);
+  let refusal: Error | undefined;
+  for (const { address: ip } of found) {
+    refusal = await tryToListen(ip, Number(port));
+    if (!refusal) return undefined;
+  }
+  return refusal;
+}
+
+async function tryToListen(host: string, port: number): Promise<Error | undefined> {
+  const probe = createServer((socket) => socket.destroy());
+  try {
+    probe.listen({ host, port, exclusive: true });
+    await once(probe, 'listening');
+  } catch (error) {
+    return error as Error;
+  }
+  probe.close();
+  await once(probe, 'close');
+  return undefined;
 }
 
 function targetOf(address: string, isSocket: boolean): string {

@@ -1,8 +1,8 @@
 import { status } from '@grpc/grpc-js';
 import { SynodError, type CallObserver, type NodeId } from '@synod/kernel';
-import { withFields } from '@synod/kernel/internal/error-fields';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { clusterKey, readOther, serverKey } from '../connection/meant.js';
+import { connectionErrors } from '../error-fields.js';
 import { NodeServiceService } from '../gen/synod/node/v1/node_service.js';
 import type { CallWatch, CallWatcher } from './call-watch.js';
 import { streamOf } from './call-guard.js';
@@ -45,7 +45,9 @@ export const refusePlainText: CallWatcher = (_, call) =>
   streamOf(call).session?.encrypted ? undefined : { arrived: startingWithTls };
 
 function startingWithTls(): SynodError {
-  return withFields(new SynodError('unavailable', 'the server is starting, and requires TLS'), { isAboutTls: true });
+  return connectionErrors.with(new SynodError('unavailable', 'the server is starting, and requires TLS'), {
+    isAboutTls: true,
+  });
 }
 
 /** Refuses calls whose metadata names something other than `name`. Calls that name nothing are accepted. */

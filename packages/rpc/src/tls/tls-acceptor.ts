@@ -3,7 +3,7 @@ import type { Server as Listener, Socket } from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';
 import { status } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
-import { withFields } from '@synod/kernel/internal/error-fields';
+import { connectionErrors } from '../error-fields.js';
 import { toStatus } from '../errors/wire-errors.js';
 import { addressOf } from '../host/caller.js';
 import type { FaultBarrier } from '../host/fault-barrier.js';
@@ -143,7 +143,7 @@ export class TlsAcceptor {
       const head = 'HTTP/1.1 401 Unauthorized\r\nContent-Type: application/json\r\nConnection: close';
       return void socket.once('data', () => socket.end(`${head}\r\n\r\n${body}`));
     }
-    const refusal = withFields(new SynodError('refused', reason), { isAboutTls: true });
+    const refusal = connectionErrors.with(new SynodError('refused', reason), { isAboutTls: true });
     const headers = {
       ':status': 200,
       'content-type': 'application/grpc',

@@ -1,6 +1,6 @@
 // A server that runs alone is the only founder of a cluster with a reserved name, and opens no port.
-import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { LevelStorage } from '@synod/storage';
+import { storeErrors } from '@synod/storage/internal/error-fields';
 import { DataDirectoryError, openStore, storeIn, type StoreConfiguration } from '../data-directory.js';
 import type { ServerOptions } from '../options.js';
 
@@ -40,7 +40,7 @@ export async function claimStore(options: ServerOptions, configuration: StoreCon
 /** Says how to open a store that was refused for the name of its cluster. Returns any other error unchanged. */
 export function withNameAdvice(error: unknown, isInstance: boolean): unknown {
   if (!(error instanceof DataDirectoryError)) return error;
-  const { storedCluster: name } = fieldsOf(error.cause);
+  const { storedCluster: name } = storeErrors.of(error.cause);
   if (name === undefined) return error;
   return new DataDirectoryError(error.code, `${error.message}: ${howToOpen(name, isInstance)}`, { cause: error.cause });
 }

@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/kernel';
-import { withFields } from '@synod/kernel/internal/error-fields';
+import { storeErrors } from '../error-fields.js';
 
 /** What is wrong with the files of a database, in words. */
 export class Damage extends Error {
@@ -22,5 +22,7 @@ export function damagedStore(directory: string, { message }: Damage): SynodError
 
 /** A `corrupt` error that names its store. `what` completes `the store in …`. */
 export function corruptStore(directory: string, what: string, options?: ErrorOptions): SynodError {
-  return withFields(new SynodError('corrupt', `the store in ${directory} ${what}`, options), { store: directory });
+  return storeErrors.with(new SynodError('corrupt', `the store in ${directory} ${what}`, options), {
+    store: directory,
+  });
 }

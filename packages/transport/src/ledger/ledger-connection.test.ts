@@ -1,7 +1,7 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
-import { withFields } from '@synod/kernel/internal/error-fields';
 import { Connection } from '@synod/rpc/client';
+import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { LedgerConnection } from './ledger-connection.js';
 
 afterEach(() => {
@@ -16,7 +16,7 @@ function lookUpFailingWith(error: SynodError): Promise<unknown> {
 }
 
 test("a server that lacks a method is recognised by the error's field, not by its text", async () => {
-  const reworded = withFields(new SynodError('refused', 'reworded'), { unservedService: 'ledger' });
+  const reworded = connectionErrors.with(new SynodError('refused', 'reworded'), { unservedService: 'ledger' });
   await expect(lookUpFailingWith(reworded)).rejects.toThrow('needs ledger servers of a release after 0.2.0');
   const other = new SynodError('refused', 'this server does not serve ledger');
   await expect(lookUpFailingWith(other)).rejects.toBe(other);

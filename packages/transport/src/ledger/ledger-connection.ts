@@ -1,5 +1,4 @@
 import { SynodError } from '@synod/kernel';
-import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import type {
   AccountBalance,
   AccountId,
@@ -19,6 +18,7 @@ import type {
 import { defaultTimeoutMs, type CallOptions } from '@synod/rpc/internal/connection/call-options';
 import { ServiceConnection } from '@synod/rpc/internal/connection/service-connection';
 import { watchLatest } from '@synod/rpc/internal/connection/watch-latest';
+import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import {
   LedgerServiceService as methods,
   type TransferRequest,
@@ -191,7 +191,7 @@ function needsUpgrade(what: string): SynodError {
 
 /** Rewords the error of a server that does not know a method which was added after `release`. */
 function explainOldServer(error: unknown, release = '0.2.0'): never {
-  if (fieldsOf(error).unservedService !== 'ledger') throw error;
+  if (connectionErrors.of(error).unservedService !== 'ledger') throw error;
   const message = `this call needs ledger servers of a release after ${release}: upgrade all of them; nothing was done`;
   throw new SynodError('refused', message, { cause: error });
 }

@@ -169,10 +169,12 @@ export class LayoutNodes {
     });
     if (state instanceof SynodError) return state;
     if (state.layout.previous) this.#learned = numberOf(state.layout);
-    const { generation = state.generation, founding = [] } = this.#first ?? {};
-    if (state.isEmpty || (state.generation === generation && !historyRecord.differ(founding, state.founding)))
-      return state;
+    const first = this.#first;
+    if (!first || state.isEmpty) return state; // there are no two histories to compare
+    const isSameGeneration = state.generation === first.generation;
+    const isSameFounding = !historyRecord.differ(first.founding, state.founding);
+    if (isSameGeneration && isSameFounding) return state;
     const advice = 'Start a new node on an empty data directory, with --replacement';
-    throw refusal('invalid_argument', `${state.node} belongs to another history than ${this.#first!.node}. ${advice}`);
+    throw refusal('invalid_argument', `${state.node} belongs to another history than ${first.node}. ${advice}`);
   }
 }

@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/kernel';
-import { fieldsOf } from '@synod/kernel/internal/error-fields';
+import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { ServerConnection, type NodeDescription, type ServerAddress } from '@synod/transport/client';
 
 /** How long a server may take to describe itself. */
@@ -56,7 +56,7 @@ export async function findClusters(
   }
   if (found.size > 0) return [...found.values()];
   const errors = answers.map((answer): unknown => answer.status === 'rejected' && answer.reason);
-  const refusal = errors.find((error) => fieldsOf(error).isAboutTls);
+  const refusal = errors.find((error) => connectionErrors.of(error).isAboutTls);
   if (refusal instanceof SynodError) throw refusal;
   throw new SynodError('unavailable', `no server is responding at ${addresses.join(', ')}`);
 }

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { startCluster } from '../../test/cluster.js';
-import { sleep } from '../clock.js';
-import type { Backend } from '../protocol.js';
-import { ClientProcess } from '../testing/client-process.js';
-import { KvClient } from './kv-client.js';
+import { startCluster } from '../../../test/cluster.js';
+import { sleep } from '../../clock.js';
+import type { Backend } from '../../protocol.js';
+import { ClientProcess } from '../../testing/client-process.js';
+import { KvClient } from '../kv-client.js';
 
 test('a key stays for its whole TTL, and is gone one upkeep later', async () => {
   const { clock, a, b } = await startCluster();

@@ -1,14 +1,14 @@
 import { SynodError } from '@synod/kernel';
 import { recognizeAcrossCopies } from '@synod/kernel/internal/copies';
 import type { CallOptions } from '@synod/replica';
-import type { Lease } from '../api.js';
-import { after, type KvClock } from '../clock.js';
-import { hasCode } from '../errors.js';
-import type { BackendOptions } from '../protocol.js';
-import type { ClientContext } from './context.js';
+import type { Lease } from '../../api.js';
+import { after, type KvClock } from '../../clock.js';
+import { hasCode } from '../../errors.js';
+import type { BackendOptions } from '../../protocol.js';
+import type { ClientContext } from '../context.js';
 import { msSince, now, requestGrant, type Grant, type Moment } from './grant.js';
-import { invalid } from './requests.js';
-import { follow, LazyController } from './signals.js';
+import { invalid } from '../requests.js';
+import { follow, LazyController } from '../signals.js';
 
 /** The holder gives up after this share of the TTL. The rest covers clocks that differ in speed, and late timers. */
 const trustedShare = 0.9;

@@ -1,7 +1,7 @@
 // etcd 3.7 answers a range with `keysOnly` from its index, which does not have the leases of the keys.
 import type { CallOptions } from '@synod/replica';
-import { pb, type Backend, type KeyValue } from '../protocol.js';
-import { rangeOf } from './requests.js';
+import { pb, type Backend, type KeyValue } from '../../protocol.js';
+import { rangeOf } from '../requests.js';
 
 /**
  * Fills in the leases of keys that were read without their values, unless one of them shows that the server has sent

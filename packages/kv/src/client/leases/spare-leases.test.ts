@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { expect, test } from '@jest/globals';
-import { contend, startStore } from '../../test/store.js';
-import { KvClient } from './kv-client.js';
+import { contend, startStore } from '../../../test/store.js';
+import { KvClient } from '../kv-client.js';
 
 /** A client that has locked often enough to have so many spare leases. */
 async function withSpares(count = 1, ttl = 10) {

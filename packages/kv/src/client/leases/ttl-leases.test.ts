@@ -1,9 +1,9 @@
 // What becomes of the lease behind a write's `ttl` once it has lost its keys.
 import { describe, expect, test } from '@jest/globals';
-import { startCluster } from '../../test/cluster.js';
-import type { Kv } from '../api.js';
-import { knownLevel } from '../store/commands.js';
-import { KvClient } from './kv-client.js';
+import { startCluster } from '../../../test/cluster.js';
+import type { Kv } from '../../api.js';
+import { knownLevel } from '../../store/commands.js';
+import { KvClient } from '../kv-client.js';
 
 const long = { ttl: 3_600 };
 

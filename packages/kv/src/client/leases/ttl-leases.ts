@@ -1,14 +1,14 @@
 import type { Random } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
-import type { PutOptions } from '../api.js';
-import { every } from '../clock.js';
-import { ignoring } from '../errors.js';
-import { isTtlLease, newLeaseId, type KeyValue } from '../protocol.js';
-import { emptiedLimits } from '../store/emptied-leases.js';
-import type { ClientContext } from './context.js';
+import type { PutOptions } from '../../api.js';
+import { every } from '../../clock.js';
+import { ignoring } from '../../errors.js';
+import { isTtlLease, newLeaseId, type KeyValue } from '../../protocol.js';
+import { emptiedLimits } from '../../store/emptied-leases.js';
+import type { ClientContext } from '../context.js';
 import { checkTtl } from './lease.js';
-import { invalid, rangeOf, type Keys } from './requests.js';
-import { scan } from './scans.js';
+import { invalid, rangeOf, type Keys } from '../requests.js';
+import { scan } from '../scans.js';
 
 /** After a delete, only the leases of this many keys are revoked. The rest expire. */
 const maxSweptKeys = 10_000n;

@@ -1,18 +1,18 @@
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
-import type { Condition, Holding, LockOptions, Value } from '../api.js';
-import { after, sleep } from '../clock.js';
-import { contenderKeyOf, type JoinResponse } from '../lock-calls.js';
-import type { BackendOptions } from '../protocol.js';
-import type { ClientContext } from './context.js';
-import { now } from './grant.js';
+import type { Condition, Holding, LockOptions, Value } from '../../api.js';
+import { after, sleep } from '../../clock.js';
+import { contenderKeyOf, type JoinResponse } from '../../lock-calls.js';
+import type { BackendOptions } from '../../protocol.js';
+import type { ClientContext } from '../context.js';
+import { now } from '../leases/grant.js';
 import { join, leave } from './join-and-leave.js';
-import { RenewedLease } from './lease.js';
-import type { Place, Standing } from './queue-view.js';
+import { RenewedLease } from '../leases/lease.js';
+import type { Place, QueueStanding } from './queue-view.js';
 import { marked } from './queue.js';
-import { bytesOf, guardOf, invalid, keysOf, rangeOf, revisionOf, txnOf, wholeNumber } from './requests.js';
-import { untilChanged } from './scans.js';
-import { follow, LazyController, unusedControllers } from './signals.js';
+import { bytesOf, guardOf, invalid, keysOf, rangeOf, revisionOf, txnOf, wholeNumber } from '../requests.js';
+import { untilChanged } from '../scans.js';
+import { follow, LazyController, unusedControllers } from '../signals.js';
 import type { Waiter } from './waiters.js';
 
 /** A holder begins to watch its own key after this time, so that a short task costs no watch. */
@@ -70,7 +70,7 @@ export class Contender {
   }
 
   /** Joins the queue. Resolves to `waits` only if it may not wait. */
-  async queue(value: Buffer, mayWait: boolean): Promise<Standing> {
+  async queue(value: Buffer, mayWait: boolean): Promise<QueueStanding> {
     const wait = unusedControllers.take();
     this.#wait = wait;
     const { token, isAlone } = await this.#join(marked(this.#permits, value), wait.signal);
@@ -170,7 +170,7 @@ export class Contender {
     return queues.sendInOrder(this.#name, granted, signal, send);
   }
 
-  async #findStanding(mayWait: boolean, signal: AbortSignal): Promise<Standing> {
+  async #findStanding(mayWait: boolean, signal: AbortSignal): Promise<QueueStanding> {
     const place = { key: this.#key, token: this.#token, permits: this.#permits };
     const standing = mayWait
       ? await this.#waitForTurn(place, signal)
@@ -179,10 +179,10 @@ export class Contender {
     return standing;
   }
 
-  async #waitForTurn(place: Place, signal: AbortSignal): Promise<Standing> {
+  async #waitForTurn(place: Place, signal: AbortSignal): Promise<QueueStanding> {
     signal.throwIfAborted();
     let waiter!: Waiter;
-    const decided = new Promise<Standing>((resolve, reject) => {
+    const decided = new Promise<QueueStanding>((resolve, reject) => {
       waiter = { ...place, resolve, reject };
     });
     const waiters = this.#context.queues.join(this.#name, waiter);

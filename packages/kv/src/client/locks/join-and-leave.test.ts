@@ -3,15 +3,15 @@ import { afterEach, expect, jest, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { Rights } from '@synod/rpc/server';
-import { startCluster } from '../../test/cluster.js';
-import { contend, startStore } from '../../test/store.js';
-import type { KvNode, KvNodeOptions } from '../node/kv-node.js';
-import { openKv } from '../open-kv.js';
-import type { Backend } from '../protocol.js';
-import { serveRequest, type Port } from '../server/serve-request.js';
-import { ClientProcess } from '../testing/client-process.js';
-import { memoryClient, MemoryPort } from '../testing/memory-channel.js';
-import { KvClient, partsOf } from './kv-client.js';
+import { startCluster } from '../../../test/cluster.js';
+import { contend, startStore } from '../../../test/store.js';
+import type { KvNode, KvNodeOptions } from '../../node/kv-node.js';
+import { openKv } from '../../open-kv.js';
+import type { Backend } from '../../protocol.js';
+import { serveRequest, type Port } from '../../server/serve-request.js';
+import { ClientProcess } from '../../testing/client-process.js';
+import { memoryClient, MemoryPort } from '../../testing/memory-channel.js';
+import { KvClient, partsOf } from '../kv-client.js';
 
 afterEach(() => void jest.restoreAllMocks());
 

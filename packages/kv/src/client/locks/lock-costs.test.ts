@@ -1,14 +1,14 @@
 // The commits, requests and messages that locks take.
 import { describe, expect, jest, test } from '@jest/globals';
 import type { FullPosition } from '@synod/replica';
-import { gate, startCluster } from '../../test/cluster.js';
-import { observedClient, Traffic } from '../../test/observed-client.js';
-import { contend } from '../../test/store.js';
-import type { LockOptions } from '../api.js';
-import type { KvNode } from '../node/kv-node.js';
-import { knownLevel } from '../store/commands.js';
-import { ClientProcess } from '../testing/client-process.js';
-import { memoryClient, MemoryPort } from '../testing/memory-channel.js';
+import { gate, startCluster } from '../../../test/cluster.js';
+import { observedClient, Traffic } from '../../../test/observed-client.js';
+import { contend } from '../../../test/store.js';
+import type { LockOptions } from '../../api.js';
+import type { KvNode } from '../../node/kv-node.js';
+import { knownLevel } from '../../store/commands.js';
+import { ClientProcess } from '../../testing/client-process.js';
+import { memoryClient, MemoryPort } from '../../testing/memory-channel.js';
 
 /** The types of the commands that a server applies from now on for its clients, block by block. */
 function blocksOf({ machine }: KvNode): string[][] {

@@ -2,15 +2,15 @@
 import { hostname } from 'node:os';
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
-import type { LockOptions } from '../api.js';
-import { after } from '../clock.js';
-import { hasCode, isTransient } from '../errors.js';
-import type { ClientContext } from './context.js';
+import type { LockOptions } from '../../api.js';
+import { after } from '../../clock.js';
+import { hasCode, isTransient } from '../../errors.js';
+import type { ClientContext } from '../context.js';
 import { Contender, type Task } from './contender.js';
-import type { Standing } from './queue-view.js';
+import type { QueueStanding } from './queue-view.js';
 import { prefixOf } from './queue.js';
-import { bytesOf, invalid } from './requests.js';
-import { checkSignal, follow, LazyController, sleepUnless } from './signals.js';
+import { bytesOf, invalid } from '../requests.js';
+import { checkSignal, follow, LazyController, sleepUnless } from '../signals.js';
 
 const retryMs = 200;
 const maxRetryMs = 5_000;
@@ -57,7 +57,7 @@ export async function acquire(
 
 /** How the wait of one contender has ended. */
 type Outcome =
-  | { readonly standing: Standing; readonly failure?: undefined }
+  | { readonly standing: QueueStanding; readonly failure?: undefined }
   | { readonly standing?: undefined; readonly failure: unknown };
 
 /** One caller's wait, which may take several contenders. */

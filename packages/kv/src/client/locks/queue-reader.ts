@@ -1,8 +1,8 @@
-import { pb, type Backend, type Event } from '../protocol.js';
-import { QueueView, type Place, type QueueListing, type Standing } from './queue-view.js';
+import { pb, type Backend, type Event } from '../../protocol.js';
+import { QueueView, type Place, type QueueListing, type QueueStanding } from './queue-view.js';
 import { isQueued, keysBelow, lacksItsLease, newestOf } from './queue.js';
-import { keysOf, rangeOf, revisionOf } from './requests.js';
-import { scan, untilChanged, untilEvents } from './scans.js';
+import { keysOf, rangeOf, revisionOf } from '../requests.js';
+import { scan, untilChanged, untilEvents } from '../scans.js';
 
 /** How much of a queue a client looks at. Safety depends on none of these, and a simulation lowers them. */
 export interface QueueLimits {
@@ -48,7 +48,7 @@ export class QueueReader {
   }
 
   /** For a contender that does not wait. */
-  async readStanding(place: Place, signal: AbortSignal): Promise<Exclude<Standing, 'unknown'>> {
+  async readStanding(place: Place, signal: AbortSignal): Promise<Exclude<QueueStanding, 'unknown'>> {
     for (let window = this.windowAfter(0); ; window = this.windowAfter(window)) {
       const view = await this.read({ window, hasValues: place.permits > 1, last: place }, signal);
       const standing = view.standingOf(place);

@@ -1,4 +1,4 @@
-import { EventType, type Event, type KeyValue } from '../protocol.js';
+import { EventType, type Event, type KeyValue } from '../../protocol.js';
 import { formerLeaseOf, isQueued, permitsOf } from './queue.js';
 
 /** A contender's place in the queue of a lock. */
@@ -10,7 +10,7 @@ export interface Place {
 }
 
 /** `gone`: the key was deleted, or written without its lease. `unknown`: the view does not reach so far. */
-export type Standing = 'holds' | 'waits' | 'gone' | 'unknown';
+export type QueueStanding = 'holds' | 'waits' | 'gone' | 'unknown';
 
 /** The oldest keys below the name of a lock, at one revision and in the order of their creation. */
 export interface QueueListing {
@@ -67,7 +67,7 @@ export class QueueView {
     return token <= this.#horizon;
   }
 
-  standingOf(place: Place): Standing {
+  standingOf(place: Place): QueueStanding {
     if (!this.covers(place)) {
       // A whole view is only behind the store, and those that it knows may have left.
       if (this.isWhole) return 'unknown';

@@ -1,11 +1,11 @@
 // What a waiter may conclude from events, and what it does when answers and events are late or missing.
 import { expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
-import { gate, startCluster } from '../../test/cluster.js';
-import { observedClient, Traffic, type Interference } from '../../test/observed-client.js';
-import { contend } from '../../test/store.js';
-import type { FullKv, LockOptions } from '../api.js';
-import { EtcdError } from '../errors.js';
+import { gate, startCluster } from '../../../test/cluster.js';
+import { observedClient, Traffic, type Interference } from '../../../test/observed-client.js';
+import { contend } from '../../../test/store.js';
+import type { FullKv, LockOptions } from '../../api.js';
+import { EtcdError } from '../../errors.js';
 
 async function setUp(interference?: Interference) {
   const { clock, a } = await startCluster();

@@ -2,9 +2,10 @@ import { status } from '@grpc/grpc-js';
 import { expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { fieldsOf, withFields } from '@synod/kernel/internal/error-fields';
-import { EtcdError } from '../errors.js';
+import { connectionErrors } from '@synod/rpc/internal/error-fields';
+import { EtcdError } from '../../errors.js';
 import { callFailed } from './call-failed.js';
-import { remoteReporter } from './reporter.js';
+import { remoteReporter } from '../reporter.js';
 import { errorOf } from './transport.js';
 
 test.each([
@@ -20,7 +21,7 @@ test.each([
 
 test('a failed call still tells that the port serves no store', () => {
   const cause = errorOf({ code: status.UNIMPLEMENTED, details: 'words' }, false);
-  expect(fieldsOf(callFailed('import', cause, true)).unservedService).toBe('kv');
+  expect(connectionErrors.of(callFailed('import', cause, true)).unservedService).toBe('kv');
 });
 
 test("a warning takes the problem from the error's field", () => {

@@ -1,12 +1,13 @@
 import type { SynodError } from '@synod/kernel';
-import { fieldsOf, outcomeError, outcomes, withFields, withoutOutcome } from '@synod/kernel/internal/error-fields';
-import type { Method } from '../protocol.js';
+import { outcomeError, outcomes, withoutOutcome } from '@synod/kernel/internal/error-fields';
+import { connectionErrors } from '@synod/rpc/internal/error-fields';
+import type { Method } from '../../protocol.js';
 
 /** The error of a call that is given up. It states the outcome of all attempts, in place of that of the one in `cause`. */
 export function callFailed(method: Method, cause: SynodError, definite: boolean): SynodError {
   const problem = withoutOutcome(cause);
   const outcome = definite ? outcomes.nothingDone : outcomes.unknown;
   const error = outcomeError(cause.code, `${method} failed: ${problem}`, outcome, { cause });
-  const { unservedService } = fieldsOf(cause);
-  return withFields(error, { problem, ...(unservedService && { unservedService }) });
+  const { unservedService } = connectionErrors.of(cause);
+  return connectionErrors.with(error, { problem, ...(unservedService && { unservedService }) });
 }

@@ -1,6 +1,6 @@
-import type { KvClock } from '../clock.js';
-import { EtcdError } from '../errors.js';
-import type { Method, pb, Request, Response } from '../protocol.js';
+import type { KvClock } from '../../clock.js';
+import { EtcdError } from '../../errors.js';
+import type { Method, pb, Request, Response } from '../../protocol.js';
 import { BatchOffer } from './batch-stream.js';
 import { CallQueue, type CallKind } from './call-queue.js';
 import type { StreamContext } from './client-stream.js';

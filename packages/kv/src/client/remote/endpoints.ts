@@ -1,8 +1,8 @@
 import { parseEndpoint } from '@synod/cluster/internal/endpoint';
 import { SynodError } from '@synod/kernel';
-import { sleep, type KvClock } from '../clock.js';
-import { EtcdError, hasCode, isTransient } from '../errors.js';
-import type { RemoteOptions } from '../options.js';
+import { sleep, type KvClock } from '../../clock.js';
+import { EtcdError, hasCode, isTransient } from '../../errors.js';
+import type { RemoteOptions } from '../../options.js';
 import type { Channel } from './channel.js';
 
 const timing = {

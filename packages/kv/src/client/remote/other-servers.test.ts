@@ -4,10 +4,10 @@ import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { TestClock } from '@synod/kernel/testing';
 import { cleanup } from '@synod/rpc/testing';
-import { headerAt, pb, type Method, type Request, type Response } from '../protocol.js';
-import { batchLimits } from '../wire.js';
+import { headerAt, pb, type Method, type Request, type Response } from '../../protocol.js';
+import { batchLimits } from '../../wire.js';
 import { Channel } from './channel.js';
-import { KvClient } from './kv-client.js';
+import { KvClient } from '../kv-client.js';
 import { RemoteBackend } from './remote-backend.js';
 import { errorOf, type StreamListener, type Transport } from './transport.js';
 

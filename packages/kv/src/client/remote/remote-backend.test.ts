@@ -1,10 +1,10 @@
 import { Server, ServerCredentials, type handleUnaryCall, type UntypedServiceImplementation } from '@grpc/grpc-js';
 import { afterEach, expect, test } from '@jest/globals';
 import { TestClock } from '@synod/kernel/testing';
-import { gate } from '../../test/cluster.js';
-import { pb } from '../protocol.js';
+import { gate } from '../../../test/cluster.js';
+import { pb } from '../../protocol.js';
 import { RemoteBackend } from './remote-backend.js';
-import { keysOf, rangeOf } from './requests.js';
+import { keysOf, rangeOf } from '../requests.js';
 
 const cleanups: (() => unknown)[] = [];
 afterEach(async () => {

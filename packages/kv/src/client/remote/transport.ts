@@ -1,12 +1,13 @@
 import { Metadata, status, type ServiceError, type StatusObject } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
-import { restate, withFields } from '@synod/kernel/internal/error-fields';
+import { restate } from '@synod/kernel/internal/error-fields';
 import { Connection, fromServiceError } from '@synod/rpc/client';
-import { wireOf } from '../wire.js';
-import { realClock } from '../clock.js';
-import { catchingUp, errorIn, EtcdError } from '../errors.js';
-import type { RemoteOptions } from '../options.js';
-import { isLocal, isRead, pb, type Method, type Request, type Response } from '../protocol.js';
+import { connectionErrors } from '@synod/rpc/internal/error-fields';
+import { wireOf } from '../../wire.js';
+import { realClock } from '../../clock.js';
+import { catchingUp, errorIn, EtcdError } from '../../errors.js';
+import type { RemoteOptions } from '../../options.js';
+import { isLocal, isRead, pb, type Method, type Request, type Response } from '../../protocol.js';
 import { Login, type Credentials } from './login.js';
 
 /** An attempt waits this long for the connection, which goes on connecting afterwards. */
@@ -173,7 +174,7 @@ export function translated(error: SynodError, sizeOfRequest?: () => number): Syn
     return new SynodError('unavailable', details, { definite: error.definite, cause: error });
   if (code === status.UNIMPLEMENTED) {
     const message = `this is not the client port of a key-value server: ${details}`;
-    return withFields(new SynodError('refused', message, { cause: error }), { unservedService: 'kv' });
+    return connectionErrors.with(new SynodError('refused', message, { cause: error }), { unservedService: 'kv' });
   }
   // A reset stream, a proposal that etcd has dropped and a response that could not be sent have no status of their own.
   const isLost = error.code === 'internal' || (error.code === 'resource_exhausted' && !error.definite);

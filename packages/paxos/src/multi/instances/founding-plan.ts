@@ -1,7 +1,7 @@
 // The rules for one plan to found a cluster, as pure functions of what its parties have stated.
 import { quorumSize, type NodeId } from '@synod/kernel';
-import type { Plan } from './model.js';
-import type { Body } from './protocol.js';
+import type { Plan } from '../model.js';
+import type { Body } from '../protocol.js';
 
 /** A server that a plan names. */
 export type Party = Plan['group'][number];

@@ -1,10 +1,10 @@
 import type { NodeId, Time } from '@synod/kernel';
-import type { Context } from './context.js';
+import type { Context } from '../context.js';
 import { draftPlan, foundersOf, hasFailed, isChosen, isFullyPledged, statementOf } from './founding-plan.js';
 import type { Party, Statement, Statements } from './founding-plan.js';
-import { firstHead, memberOf, type Config, type Member, type Plan, type Pledge } from './model.js';
-import { notForElection, type Message } from './protocol.js';
-import { multiKeys, type MultiRecord } from './records.js';
+import { firstHead, memberOf, type Config, type Member, type Plan, type Pledge } from '../model.js';
+import { notForElection, type Message } from '../protocol.js';
+import { multiKeys, type MultiRecord } from '../records.js';
 
 /** A founder votes against a plan that lacks a pledge after so many election timeouts. */
 const patience = 5;

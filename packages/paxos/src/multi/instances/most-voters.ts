@@ -1,6 +1,6 @@
-import { isVoter, type Member } from './model.js';
-import { mostVotersKey, type MultiRecord } from './records.js';
-import type { Step } from './step.js';
+import { isVoter, type Member } from '../model.js';
+import { mostVotersKey, type MultiRecord } from '../records.js';
+import type { Step } from '../step.js';
 
 /**
  * The most voters that a cluster of instances has had at once. It decides whether a stop may shrink the cluster. The log

@@ -1,7 +1,7 @@
 import type { NodeId, OperationId, Time } from '@synod/kernel';
-import type { Context } from './context.js';
-import { isMajority } from './model.js';
-import type { Body, Message } from './protocol.js';
+import type { Context } from '../context.js';
+import { isMajority } from '../model.js';
+import type { Body, Message } from '../protocol.js';
 
 /** A stop expects no answer from a leader that has been missing for so many election timeouts. */
 const patience = 8;

@@ -1,7 +1,7 @@
 import type { NodeId, Time } from '@synod/kernel';
-import type { Context } from './context.js';
-import type { Member } from './model.js';
-import type { Message } from './protocol.js';
+import type { Context } from '../context.js';
+import type { Member } from '../model.js';
+import type { Message } from '../protocol.js';
 
 /** Ticks are remembered for so many election timeouts. A slower answer is judged by the oldest one. */
 const rememberedFor = 8;

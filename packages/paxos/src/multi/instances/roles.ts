@@ -1,8 +1,8 @@
 // How a leader manages identical instances: whom it admits and removes, and who votes. These are pure functions of what
 // the leader knows, which `Roster` collects.
 import type { NodeId } from '@synod/kernel';
-import { isAwaited, maxMembers, type Join } from './changes.js';
-import { isVoter, type Member } from './model.js';
+import { isAwaited, maxMembers, type Join } from '../changes.js';
+import { isVoter, type Member } from '../model.js';
 
 /** What a leader knows about one member. */
 export interface Condition {

@@ -1,10 +1,10 @@
 import type { NodeId, Time } from '@synod/kernel';
-import type { Join } from './changes.js';
-import type { Log } from './log.js';
-import { isMajority, isVoter, memberOf, type Member } from './model.js';
-import type { Body } from './protocol.js';
+import type { Join } from '../changes.js';
+import type { Log } from '../log.js';
+import { isMajority, isVoter, memberOf, type Member } from '../model.js';
+import type { Body } from '../protocol.js';
 import { mayBecomeReady, mayStop, nextMembers, type Condition, type Situation } from './roles.js';
-import type { Step } from './step.js';
+import type { Step } from '../step.js';
 
 /** A member counts as dead when it has been absent for so many election timeouts. */
 const deadAfter = 3;

@@ -1,0 +1,10 @@
+import { errorFields, type FieldsOfErrors } from '@synod/kernel/internal/error-fields';
+
+export interface ConnectionErrorFields {
+  /** One side has refused the other's certificate, or only one side uses TLS. */
+  readonly isAboutTls?: boolean;
+  /** The service that was called, if the server lacks it or its method. */
+  readonly unservedService?: 'ledger' | 'register' | 'token' | 'kv';
+}
+
+export const connectionErrors: FieldsOfErrors<ConnectionErrorFields> = errorFields();
