@@ -268,7 +268,8 @@ export class Applier<Command> implements Progress {
     this.index = block.index + count;
     for (const { batch, notice } of batches) {
       // The queue of an earlier start is long over.
-      if (notice?.type === 'snapshot' && height > this.#stored) this.#snapshots.turns.hear(batch.origin, notice);
+      if (notice?.type === 'snapshot' && height > this.#stored)
+        this.#snapshots.turns.hear(batch.origin, notice, height);
     }
     if (answers.waiting.length > 0) this.#hold(height, answers.waiting, answers.hasRejection);
     if (height > this.#library.height) this.#library.afterBlock(block, batches, this.#check.firstThrows(height));

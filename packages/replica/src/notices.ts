@@ -22,6 +22,8 @@ export interface SwitchNotice {
 export interface SnapshotNotice {
   readonly type: 'snapshot';
   readonly isWanted: boolean;
+  /** The height at which the server took its place. Absent until it has applied that notice itself. */
+  readonly since?: number | undefined;
 }
 
 export type Notice = ReportNotice | SwitchNotice | SnapshotNotice;

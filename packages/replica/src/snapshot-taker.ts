@@ -1,4 +1,4 @@
-import { SynodError } from '@synod/kernel';
+import { Alarm, SynodError } from '@synod/kernel';
 import type { Head } from '@synod/paxos/multi';
 import type { Host } from './library-host.js';
 import type { Ports } from './ports.js';
@@ -10,8 +10,10 @@ import { tagOf, type VersionTag } from './version-tag.js';
 import type { Versions } from './versions.js';
 
 const defaultLeastLogBytes = 4 << 20;
-/** A peer whose snapshot hangs must not fill this disk. After so long, and so many times the usual log, no turn is needed. */
+/** A peer whose snapshot hangs must not fill this disk. After so long, and so many times the usual log, it is passed. */
 const patience = { ms: 60_000, logs: 4 };
+/** A snapshot that takes longer is reported. */
+const slowMs = 60_000;
 /**
  * While states differ, the log is kept up to this size. A peer that was down can then go on with its own state, which may be
  * the only right one, where it would otherwise have to take a snapshot.
@@ -49,6 +51,7 @@ export class SnapshotTaker {
    * was only accepted at the start, and a snapshot before that block would hold more than it says.
    */
   readonly #mayIncludeUpTo: number;
+  readonly #slowAlarm: Alarm;
   #writer: SnapshotWriter | undefined;
   #requests: Request[] = [];
   /** The index at the last snapshot, and how many bytes of blocks have followed. */
@@ -61,6 +64,7 @@ export class SnapshotTaker {
     this.#versions = versions;
     this.#owner = owner;
     this.turns = new SnapshotTurns(ports, owner, () => owner.onChange());
+    this.#slowAlarm = new Alarm(ports.clock, () => this.#reportSlow());
     this.#mayIncludeUpTo = ports.context.log.accepted?.block.height ?? 0;
   }
 
@@ -91,13 +95,13 @@ export class SnapshotTaker {
       this.turns.leave();
       return false;
     }
-    const isOverdue = this.turns.waitedMs >= patience.ms && logs >= patience.logs;
-    return this.turns.ask(head) || isOverdue;
+    return this.turns.ask(head, logs >= patience.logs ? patience.ms : Infinity);
   }
 
   /** Nothing may be applied until `onRead`. */
   take(head: Head): void {
     this.restored(head);
+    this.#slowAlarm.set(this.#ports.clock.now() + slowMs);
     this.#writer = new SnapshotWriter(this.#ports, {
       snapshot: this.#function!,
       head,
@@ -106,6 +110,7 @@ export class SnapshotTaker {
       onRead: () => this.#owner.onRead(),
       onEnd: (failure) => {
         this.#writer = undefined;
+        this.#slowAlarm.set(undefined);
         this.#answer(this.#storedHeight, { threw: false, value: undefined });
         if (failure) this.#answer(head.height, { threw: true, value: failure.error });
         this.turns.leave();
@@ -116,7 +121,13 @@ export class SnapshotTaker {
   }
 
   cancel(): void {
+    this.#slowAlarm.set(undefined);
     this.#writer?.cancel();
+  }
+
+  #reportSlow(): void {
+    const problem = `a snapshot has not ended after ${slowMs / 1000} s, and the log grows until it does`;
+    this.#ports.report('warn', 'snapshot-slow', `${problem}. Check that \`snapshot\` comes to an end`);
   }
 
   /** Until the switch, older servers must be able to restore every snapshot, and so must this one after a rollback. */

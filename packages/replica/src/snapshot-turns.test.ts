@@ -1,13 +1,20 @@
 import { expect, test } from '@jest/globals';
+import { TestClock } from '@synod/kernel/testing';
+import type { Head } from '@synod/paxos/multi';
 import { Scenario } from '../test/scenario.js';
+import type { Notice, SnapshotNotice } from './notices.js';
+import type { Ports } from './ports.js';
 import { History } from './simulation/history.js';
+import { SnapshotTurns } from './snapshot-turns.js';
 
 /** Each snapshot takes `snapshotMs` of its server, and commands are committed meanwhile. */
 function start(servers: number, snapshotMs: (server: string) => number, snapshotEvery?: number) {
   const taking = new Set<string>();
   const taken: { server: string; commands: number; atOnce: number }[] = [];
   const history = new History((problem) => s.simulation.violation(problem));
+  const slow: string[] = [];
   const s: Scenario = new Scenario(servers, {
+    onEvent: (server, kind) => kind === 'snapshot-slow' && slow.push(server),
     machine: (server, clock, random) => {
       const snapshot = () => {
         taking.add(server);
@@ -29,7 +36,7 @@ function start(servers: number, snapshotMs: (server: string) => number, snapshot
       s.until(() => isAnswered);
     }
   };
-  return { s, taken, taking, submit, servers: () => new Set(taken.map(({ server }) => server)).size };
+  return { s, slow, taken, taking, submit, servers: () => new Set(taken.map(({ server }) => server)).size };
 }
 
 test.each([
@@ -74,10 +81,41 @@ test('a server that crashes in its turn holds up the others for ten seconds', ()
 
 test("a snapshot that hangs does not make the others' logs grow without bound", () => {
   let hung: string | undefined;
-  const { s, submit, servers } = start(3, (server) => ((hung ??= server) === server ? 1e9 : 10));
+  const { s, taken, submit, servers } = start(3, (server) => ((hung ??= server) === server ? 1e9 : 1_000));
   submit(120);
   s.run(50_000);
   expect(servers()).toBe(1);
-  s.run(15_000);
+  s.run(20_000);
   expect(servers()).toBe(3);
+  expect(taken.map(({ atOnce }) => atOnce)).toEqual([1, 2, 2]);
+});
+
+test('a snapshot that hangs is reported once, by its server', () => {
+  let hung: string | undefined;
+  const { s, slow, submit } = start(3, (server) => ((hung ??= server) === server ? 1e9 : 10));
+  submit(30);
+  s.run(200_000);
+  expect(slow).toEqual([hung]);
+});
+
+test('servers that have missed notices, and heard the others in another order, agree on whose turn it is', async () => {
+  const clock = new TestClock();
+  const ids = ['S1', 'S2', 'S3'];
+  const head = { config: { members: ids.map((id) => ({ id, role: 'voter' })) } } as unknown as Head;
+  const sent = new Map<string, SnapshotNotice>();
+  const queues = ids.map((self) => {
+    const announce = (notice: Notice, done: () => void) => {
+      sent.set(self, notice as SnapshotNotice);
+      clock.soon(done);
+      return () => {};
+    };
+    return new SnapshotTurns({ clock, context: { self } } as unknown as Ports, { announce }, () => {});
+  });
+  for (const queue of queues) queue.ask(head, Infinity);
+  // S2 asks first, but only the others apply that block.
+  for (const queue of [queues[0]!, queues[2]!]) queue.hear('S2', sent.get('S2')!, 1);
+  for (const queue of queues) for (const id of ['S1', 'S3', 'S2']) queue.hear(id, sent.get(id)!, id === 'S2' ? 3 : 2);
+  await clock.advance(3_000);
+  for (const queue of queues) for (const id of ids) queue.hear(id, sent.get(id)!, 4);
+  expect(queues.map((queue) => queue.ask(head, Infinity))).toEqual([true, false, false]);
 });
