@@ -6,6 +6,7 @@ import { DataDirectoryError, replicaService, RequestGate, systemRandom } from '@
 import type { Application, Instruments } from '@synod/server/embed';
 import { isAlone, whenDamagedAlone } from '@synod/server/internal/alone';
 import { gaugeSources } from '@synod/server/internal/gauges';
+import { oldestLinkVersions } from '@synod/server/internal/oldest-link-versions';
 import type { CheckedOptions } from './check-options.js';
 import { addressesOf, hostOf } from './discover.js';
 import { format } from './format.js';
@@ -88,6 +89,10 @@ export function logApplication<Command, Result>(
       return theirVersion === undefined
         ? `${peer} runs another release of Synod or another system than ${self}: stop all servers to upgrade`
         : `the application's \`version\` differs: ${self} has ${ownVersion}, ${peer} has ${theirVersion}`;
+    },
+    oldestLinkVersion() {
+      const replica = owner.replica();
+      return replica && oldestLinkVersions.get(replica)?.();
     },
     dynamic: {
       join: join ?? [],

@@ -22,6 +22,8 @@ export interface Application<P extends ServedProtocol> {
   readonly fingerprint: string;
   /** Words the refusal of a peer that has another fingerprint, in at most 200 characters. The peer logs it. */
   explainFingerprint?(theirs: string, peer: NodeId): string;
+  /** Peers that speak only older link versions are refused. The answer may rise while the server runs. */
+  oldestLinkVersion?(): number | undefined;
   /**
    * Set if servers come and go: the links then follow `Members.setPeers`, and accept unknown servers as guests. `join` holds the
    * addresses (`host:port`) at which a new server asks for the members; it is empty for a founder.

@@ -1,6 +1,7 @@
 import { systemClock } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { Metrics } from '@synod/metrics';
+import { linkVersions } from '@synod/rpc/internal/peer/link-versions';
 import {
   Backlog,
   Generation,
@@ -146,6 +147,12 @@ function linksOf<P extends ServedProtocol>(
     fingerprint,
     generation,
     explainFingerprint: application.explainFingerprint?.bind(application),
+    versions: {
+      get min() {
+        return application.oldestLinkVersion?.() ?? linkVersions.min;
+      },
+      max: linkVersions.max,
+    },
     dynamic: dynamic && {
       address: () => members.ownAddress,
       admits: (peer) => !roleOf || roleOf({ name: security.tls?.service ?? peer, serverNames: [] })?.type === 'peer',

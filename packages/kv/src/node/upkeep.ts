@@ -35,6 +35,8 @@ export class Upkeep {
   readonly #options: UpkeepOptions;
   readonly #poll: LevelPoll;
   #leadsSince: number | undefined;
+  /** The level at the start, or the one that was last logged. */
+  #level = 1;
   #isBusy = false;
   #isCompacting = false;
   /** What was last logged about the quota. */
@@ -57,6 +59,7 @@ export class Upkeep {
     this.leaseClock.setRunning(replica.status().hasMajority);
     replica.on('majority', ({ hasMajority }) => this.leaseClock.setRunning(hasMajority));
     this.#reviewQuota(replica, replica.status());
+    this.#level = this.#server.machine.state.level ?? 1;
     this.#awakeAt = this.#server.clock.now();
     const stop = poll(this.#server.clock, everyMs, () => this.#submitDue(replica));
     void replica.ended.then(stop);
@@ -115,6 +118,7 @@ export class Upkeep {
     this.#awakeAt = this.#server.clock.now();
     const status = replica.status();
     this.#reviewQuota(replica, status);
+    this.#logLevel(replica, status);
     if (this.#isBusy || this.#expiring) return;
     const { id: self } = this.#options;
     const { machine, clock, clientUrl: url = '' } = this.#server;
@@ -159,6 +163,18 @@ export class Upkeep {
 
   get #knowsHeaps(): boolean {
     return this.#options.heapBytes !== undefined;
+  }
+
+  #logLevel(replica: Replica<Command, unknown>, { members }: ReplicaStatus): void {
+    const { level = 1 } = this.#server.machine.state;
+    if (level === this.#level) return;
+    this.#level = level;
+    if (members.length === 1) return;
+    replica.log(
+      'info',
+      'level-enabled',
+      `all members know level ${level}, so none can go back to a release without it`,
+    );
   }
 
   /** Lets the quota follow the members, and logs each change in how their heaps bear on it. */

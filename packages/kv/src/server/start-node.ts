@@ -6,6 +6,7 @@ import { startMemoryReplica } from '@synod/replica/internal/memory';
 import { DataDirectoryError } from '@synod/server/embed';
 import { alone } from '@synod/server/internal/alone';
 import { gaugeSources } from '@synod/server/internal/gauges';
+import { oldestLinkVersions } from '@synod/server/internal/oldest-link-versions';
 import { instanceIdIn } from '@synod/server/internal/instance-store';
 import { isInUse, listenOnSocket } from '@synod/server/internal/shared-directory';
 import { ownHeapLimit } from '../node/heap-limit.js';
@@ -60,7 +61,13 @@ export async function startNode(options: NodeOptions, socket?: string): Promise<
   });
   node.attach(replica);
   gaugeSources.set(replica, () => storeGauges(node));
+  oldestLinkVersions.set(replica, () => oldestLinkVersionFor(node.machine.state.level ?? 1));
   return serve(node, options, socket);
+}
+
+/** A server of 0.4.0 would skip the commands of locks, and then grant a lock that is held. Its links end at version 9. */
+function oldestLinkVersionFor(level: number): number | undefined {
+  return level >= 5 ? 10 : undefined;
 }
 
 /** A second process fails at the store's lock, or before that at a port. Under pm2, that is every worker but one. */

@@ -1,3 +1,4 @@
+import { status } from '@grpc/grpc-js';
 import { compareNatural, type NodeId } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { MissingPeer, PeerState } from './link-event.js';
@@ -77,6 +78,7 @@ export class LinkHealth {
     this.#timer = realTime
       .setInterval(() => {
         for (const link of this.#of.links.values()) {
+          this.#dismissIfOutdated(link);
           link.liveness.tick();
           this.beat(link);
         }
@@ -90,6 +92,12 @@ export class LinkHealth {
 
   close(): void {
     realTime.clearInterval(this.#timer);
+  }
+
+  /** The oldest version that this node accepts can rise after a link has come up. The peer's next hello is then refused. */
+  #dismissIfOutdated(link: PeerLink): void {
+    const { min } = this.#options.versions ?? linkVersions;
+    if ((link.version ?? min) < min) link.dismiss(status.UNAVAILABLE, `link version ${min} is needed from now on`);
   }
 
   #listed(): PeerLink[] {

@@ -7,7 +7,7 @@ export interface VersionRange {
 }
 
 /** What this release speaks. Release 0.1.0 accepts a hello only if `min` is 6. */
-export const linkVersions: VersionRange = { min: 6, max: 9 };
+export const linkVersions: VersionRange = { min: 6, max: 10 };
 
 /** The first version with heartbeats. */
 export const heartbeatVersion = 7;
