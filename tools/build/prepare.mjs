@@ -1,9 +1,20 @@
 // The `prepare` and `prepack` script: builds the workspaces and copies them into dist/, the content of the package `synod`.
-// Each goes to dist/node_modules as it would be published, so that they find each other, their workers and their protos
+// Each goes to dist/node_modules as it would be published, less its sources, so that they find each other, their workers and their protos
 // by name, and exist once. dist/<name>.js re-exports `@synod/<name>` as `synod/<name>`.
 // SYNOD_SKIP_BUILD=1 packs the build that is there. Plain Node: it may run before there are dependencies.
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, lstatSync, mkdirSync, realpathSync, renameSync, rmSync, unlinkSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { writeEntryFiles } from './entry-files.mjs';
 import { repository, shippedWorkspaces } from './shipped.mjs';
@@ -12,6 +23,8 @@ const { env } = process;
 const dist = join(repository, 'dist');
 /** The package is assembled here, because programs in the clone import from `dist` meanwhile. */
 const staged = join(repository, '.nx', 'staged-dist');
+/** Sources and maps would be a sixth of the installed size. "Go to definition" ends at the declarations, which have the comments. */
+const onlyForReaders = /^src\/|\.map$|^README\.md$/;
 const isWindows = process.platform === 'win32';
 const isOwnProject = realpathSync(env.npm_config_local_prefix ?? repository) === repository;
 const isGlobal = env.npm_config_global === 'true' || env.npm_config_location === 'global';
@@ -59,13 +72,28 @@ function build() {
 function assemble(target) {
   rmSync(target, { recursive: true, force: true });
   /** @type {{ name: string, files: { path: string }[] }[]} */
-  const packed = Object.values(JSON.parse(run('npm', ['pack', '--workspaces', '--dry-run', '--json'])));
+  const packed = Object.values(
+    JSON.parse(run('npm', ['pack', '--workspaces', '--dry-run', '--json', '--ignore-scripts'])),
+  );
   for (const { folder, manifest } of shippedWorkspaces()) {
     const report = packed.find(({ name }) => name === manifest.name);
     if (!report) throw new Error(`npm pack did not list ${manifest.name}`);
-    for (const { path } of report.files) cpSync(join(folder, path), join(target, 'node_modules', manifest.name, path));
+    const shipped = report.files.filter(({ path }) => !onlyForReaders.test(path));
+    for (const { path } of shipped) copy(join(folder, path), join(target, 'node_modules', manifest.name, path));
   }
   writeEntryFiles(target);
+}
+
+/**
+ * Leaves out a module's reference to its map.
+ *
+ * @param {string} from
+ * @param {string} to
+ */
+function copy(from, to) {
+  cpSync(from, to);
+  if (!/\.(js|d\.ts)$/.test(to)) return;
+  writeFileSync(to, readFileSync(to, 'utf8').replace(/^\/\/# sourceMappingURL=.*$/m, ''));
 }
 
 function replaceDist() {

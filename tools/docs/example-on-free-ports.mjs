@@ -1,4 +1,16 @@
+import { existsSync, readFileSync } from 'node:fs';
 import { freePorts } from '@synod/cluster';
+
+/**
+ * The first TypeScript block of a README.
+ *
+ * @param {string} readme the file
+ * @returns {string | undefined}
+ */
+export function exampleIn(readme) {
+  if (!existsSync(readme)) return undefined;
+  return readFileSync(readme, 'utf8').match(/^```ts\n(.*?)^```/ms)?.[1];
+}
 
 /** An example that serves on ports 7001, 7002 … of this machine, on free ones instead: others may have taken those. */
 export async function onFreePorts(example) {

@@ -1,18 +1,25 @@
 // What a program pays for importing the replica or the client: the packages it installs and the modules it loads.
 import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from '@jest/globals';
+import { openKv } from '@synod/kv';
+import { packedReadme } from '../build/packed-readme.mjs';
 import { repository, shippedWorkspaces } from '../build/shipped.mjs';
 
-/** The files that a fresh process loads to import a built package, relative to the repository. */
-function loadedBy(name) {
+const loadedBy = (name) => loadedFor(`await import('${name}')`);
+
+/** The files that a fresh process loads for some statements, relative to the repository. */
+function loadedFor(statements) {
   const program = `
     import { Session } from 'node:inspector';
     const session = new Session();
     session.connect();
     const urls = [];
     session.on('Debugger.scriptParsed', ({ params }) => urls.push(params.url));
-    await import('${name}');
+    ${statements};
     session.post('Debugger.enable');
     session.disconnect();
     console.log(urls.join('\\n'));`;
@@ -49,7 +56,7 @@ test('the replica loads no application, simulator, test support, CLI parser or Y
 
 test('the key-value client loads no server until it is embedded', () => {
   const loaded = loadedBy('@synod/kv');
-  expect(loaded).toContain('packages/kv/dist/client/remote-backend.js');
+  expect(loaded).toContain('packages/kv/dist/client/remote/remote-backend.js');
   expect(loaded.filter((file) => /^packages\/(paxos|replica|server|storage)\//.test(file))).toEqual([]);
 });
 
@@ -61,4 +68,37 @@ test('the client loads no consensus code', () => {
   expect(
     ofRegister.filter((file) => !/\/(vocabulary|quorum-read-votes|key-patterns|timestamp)\.js$/.test(file)),
   ).toEqual([]);
+});
+
+test('`synod --help` loads at most 150 modules', () => {
+  const loaded = loadedFor("await (await import('./apps/cli/dist/main.js')).main(['--help'])");
+  expect(loaded).toContain('node_modules/commander/lib/help.js');
+  expect(loaded.length).toBeLessThanOrEqual(150);
+});
+
+test('a process that does not own a shared store loads no server', async () => {
+  const options = { dataDirectory: mkdtempSync(join(tmpdir(), 'synod-footprint-')), shared: true };
+  const owner = await openKv(options);
+  try {
+    // The owner cannot answer while this process waits, so the other one only opens and closes.
+    const loaded = loadedFor(`await (await (await import('@synod/kv')).openKv(${JSON.stringify(options)})).close()`);
+    expect(loaded).toContain('packages/kv/dist/shared/socket-backend.js');
+    const ofServer = /^packages\/(paxos|metrics)\/|\/(start-node|start-server|kv-node)\.js$|\/(pino|classic-level)\//;
+    expect(loaded.filter((file) => ofServer.test(file))).toEqual([]);
+  } finally {
+    await owner.close();
+    rmSync(options.dataDirectory, { recursive: true });
+  }
+});
+
+test.each([
+  [undefined, 'a guide (`docs/a.md` in the repository), [here](#x), [a site](https://example.org)'],
+  [
+    'https://example.org/v1/',
+    '[a guide](https://example.org/v1/docs/a.md#b), [here](#x), [a site](https://example.org)',
+  ],
+])('with the sources at %s, a packed README has no relative link outside its code', (sourceUrl, expected) => {
+  const code = '\n```js\nlist[0](argument);\n```';
+  const readme = '[a guide](../../docs/a.md#b), [here](#x), [a site](https://example.org)';
+  expect(packedReadme(readme + code, 'packages/kv', sourceUrl)).toBe(expected + code);
 });

@@ -17,12 +17,12 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
-import { onFreePorts } from '../docs/example-on-free-ports.mjs';
+import { exampleIn, onFreePorts } from '../docs/example-on-free-ports.mjs';
 
 const repository = fileURLToPath(new URL('../..', import.meta.url));
 const readJson = (file) => JSON.parse(readFileSync(file, 'utf8'));
 
-const packages = ['packages', 'apps'].flatMap((parent) =>
+const workspaces = ['packages', 'apps'].flatMap((parent) =>
   readdirSync(join(repository, parent)).map((folder) => ({
     name: `@synod/${folder}`,
     directory: join(repository, parent, folder),
@@ -31,6 +31,7 @@ const packages = ['packages', 'apps'].flatMap((parent) =>
     example: exampleIn(join(repository, parent, folder, 'README.md')),
   })),
 );
+const packages = workspaces.filter(({ manifest }) => !manifest.private);
 const libraries = packages.filter(({ manifest }) => !manifest.bin);
 /** What can be imported: exports with conditions. The others are files, such as package.json. Patterns are internal. */
 const entryPoints = packages.flatMap(({ name, manifest }) =>
@@ -45,7 +46,13 @@ const packed = new Map();
 let compilerOutput;
 
 beforeAll(async () => {
-  const npmPack = ['pack', '--workspaces', '--json', '--pack-destination', consumer];
+  const npmPack = [
+    'pack',
+    ...packages.map(({ name }) => `--workspace=${name}`),
+    '--json',
+    '--pack-destination',
+    consumer,
+  ];
   const reports = Object.values(JSON.parse(run('npm', npmPack, repository)));
   for (const { name, filename, files } of reports) {
     packed.set(name, { tarball: join(consumer, filename), files: files.map(({ path }) => path) });
@@ -147,15 +154,6 @@ function targetsOf(entry, directory) {
     .map((file) => file.replace(/\.ts$/, ''));
   expect(modules).not.toEqual([]);
   return modules.flatMap((module) => targets.map((target) => target.replace('*', module)));
-}
-
-/** The first TypeScript block of a README, or undefined. */
-function exampleIn(readme) {
-  try {
-    return readFileSync(readme, 'utf8').match(/^```ts\n(.*?)^```/ms)?.[1];
-  } catch {
-    return undefined;
-  }
 }
 
 /** Runs a command to its end, at most a minute, and returns what it printed; throws with all of that if it fails. */

@@ -1,6 +1,16 @@
 // Shared by the tests that install the root package as users do. Each test file gets a scratch folder of its own.
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterAll, expect } from '@jest/globals';
@@ -51,6 +61,18 @@ export async function packRoot() {
   const folder = mkdtempSync(join(scratch, 'tarball-'));
   await run('npm', ['pack', '--pack-destination', folder], repository, { SYNOD_SKIP_BUILD: '1' });
   return join(folder, ...readdirSync(folder));
+}
+
+/** Makes a new git repository with the files as they are now, committed or not, and returns its folder. */
+export async function cleanClone() {
+  const clone = mkdtempSync(join(scratch, 'repository-'));
+  const files = await run('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], repository);
+  for (const file of files.split('\0')) {
+    if (file && existsSync(join(repository, file))) cpSync(join(repository, file), join(clone, file));
+  }
+  const settings = ['-c', 'user.name=test', '-c', 'user.email=test@example.com', '-c', 'commit.gpgsign=false'];
+  for (const args of [['init'], ['add', '-A'], [...settings, 'commit', '-qm', 'Test']]) await run('git', args, clone);
+  return clone;
 }
 
 /** Makes an empty project and returns its folder. */
@@ -147,6 +169,41 @@ export async function tryCommands(bin, env) {
 export async function tryProject(project, env) {
   await tryLibraries(project, env);
   await tryCommands(binOf(project), env);
+}
+
+/**
+ * The names of the packages that npm has installed in a project.
+ *
+ * @param {string} project
+ * @returns {string[]}
+ */
+export function packagesOf(project) {
+  const { packages } = JSON.parse(readFileSync(join(project, 'node_modules', '.package-lock.json'), 'utf8'));
+  return Object.keys(packages).map((path) => path.replace(/^.*node_modules\//, ''));
+}
+
+/**
+ * Expects that an installation is within a tenth of the size that the manual states.
+ *
+ * @param {string} project
+ * @param {string} name of the one package that was installed
+ */
+export function expectStatedSize(project, name) {
+  const manual = readFileSync(join(repository, 'docs', 'start', 'installing.md'), 'utf8');
+  const rows = manual.split('\n').map((line) => line.split('|').map((cell) => cell.trim()));
+  const row = rows.find((cells) => cells[1] === `\`${name}\``) ?? [];
+  const stated = row.slice(2, 5).map((cell) => Number(cell.replace(',', '')));
+
+  const entries = readdirSync(join(project, 'node_modules'), { recursive: true, withFileTypes: true });
+  const files = entries.filter((entry) => entry.isFile());
+  const bytes = files.reduce((sum, file) => sum + statSync(join(file.parentPath, file.name)).size, 0);
+  const measured = [packagesOf(project).length, bytes / 1e6, files.length];
+
+  const isClose = measured.every((value, i) => Math.abs(value / (stated[i] ?? 0) - 1) <= 0.1);
+  if (isClose) return;
+  throw new Error(
+    `${name}: the manual states ${stated.join(', ')} packages, MB and files, but there are ${measured.join(', ')}`,
+  );
 }
 
 /** @param {string} project */

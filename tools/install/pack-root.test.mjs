@@ -5,6 +5,7 @@ import { beforeAll, describe, expect, test } from '@jest/globals';
 import {
   binOf,
   commands,
+  expectStatedSize,
   installTimeoutMs,
   npmInstall,
   packRoot,
@@ -31,6 +32,8 @@ describe('installed from the tarball (large)', () => {
   beforeAll(async () => {
     project = await npmInstall([await packRoot()]);
   }, installTimeoutMs);
+
+  test('the package has the size that the manual states', () => expectStatedSize(project, 'synod'));
 
   test('a typed program uses replica, client and kv, which share one SynodError, and every entry point loads', () =>
     tryLibraries(project));

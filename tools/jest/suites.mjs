@@ -5,9 +5,9 @@ import { repository } from '../build/shipped.mjs';
 
 /** Suites of the long tier whose files are in tools/. Either a folder or the files are named after the suite. */
 const toolSuites = [
-  'seeds',
   'releases',
   'install',
+  'publish',
   'toolchains',
   'next',
   'newest-node',
@@ -21,16 +21,24 @@ const toolSuites = [
   'workflow',
 ];
 
-/** The suites of `npm test`, of `.ci/run` after that, and of `npm run test:long`, in the order in which they run. */
+/**
+ * The suites of `npm test`, of `.ci/run` after that, and of `npm run test:long`, in the order in which they run.
+ * A search can fail on any commit, also on one that has passed, so it runs only by name.
+ */
 export const tiers = {
   quick: ['test'],
   ci: ['compatibility', 'slow', 'e2e'],
   long: ['large', 'processes', 'torture', 'tooling', 'mutants', 'disks', 'benchmarks', 'browser', ...toolSuites],
+  search: ['seeds'],
 };
+
+/** Whether the checks that a night leaves out are run too: `npm run test:long -- --before-release`. */
+export const isBeforeRelease = process.env.BEFORE_RELEASE === '1';
 
 /** Patterns for paths relative to the repository. The first match wins, and the last one matches every path. */
 const rules = [
   { suite: 'mutants', path: /\/mutants\.test\./ },
+  { suite: 'seeds', path: /^tools\/checks\/seeds\./ },
   { suite: 'disks', path: /\/disk-search\.test\./ },
   { suite: 'compatibility', path: /^tools\/(compatibility\/|install\/pack)/ },
   { suite: 'test', path: /^tools\/install\/footprint\./ },
