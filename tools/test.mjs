@@ -2,25 +2,27 @@
 //   node tools/test.mjs [nx options]        `npm test`: the quick tests
 //   node tools/test.mjs --ci                types, lint and the suites of .ci/run; the totals include `npm test`
 //   node tools/test.mjs --long [suite...]   `npm run test:long`: the whole long tier, or the named suites of any tier
+//     --before-release                      also the checks that a night leaves out
 // A passed test is one that Jest counted. Everything else that fails or did not run (a build, a lint, a type check,
 // a suite that does not load, a test task without results) counts as one failure each.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { checkoutOf, describeResults, readResults, recordResult, stillHolds } from './jest/record.mjs';
 import { resultsFile, resultsFolder, resultsOptions } from './jest/results.mjs';
 import { filesOf, namesOf, projects, tiers } from './jest/suites.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const totalsFile = `${root}.nx/totals.json`;
+const recordFile = `${root}.nx/long-tier.json`;
 const [tier, ...names] = process.argv.slice(2);
 const totals = { passed: 0, skipped: [], failures: [] };
 /** How many seconds each suite has taken, summed over its projects. */
 const secondsBySuite = new Map();
 
 if (tier === '--long') {
-  // One project runs at a time, because its servers fill two cores.
-  await runQueue(queueOf(names.length > 0 ? names : tiers.long));
+  await runLong(names);
 } else if (tier === '--ci') {
   Object.assign(totals, readJson(totalsFile) ?? { failures: ['npm test left no totals'] });
   // These suites often wait for their servers, so there are two lanes. One of them begins with the static checks.
@@ -35,12 +37,45 @@ if (tier === '--long') {
 }
 
 const times = [...secondsBySuite].map(([suite, seconds]) => `${suite} ${Math.round(seconds)} s`);
-if (times.length > 0) console.log(`\n${times.join(', ')}`);
+if (tier === '--ci') console.log(`\n${times.join(', ')}`);
 const { passed, skipped, failures } = totals;
 for (const name of skipped) console.log(`skipped: ${name}`);
 for (const failure of failures) console.log(`✗ ${failure}`);
 console.log(`${passed} passed, ${failures.length} failed`);
 process.exit(failures.length === 0 ? 0 : 1);
+
+/** Runs the named suites, or those of the long tier that have not passed on this commit. Records each result at once. */
+async function runLong(args) {
+  const isBeforeRelease = args.includes('--before-release');
+  if (isBeforeRelease) process.env.BEFORE_RELEASE = '1';
+  const named = args.filter((arg) => arg !== '--before-release');
+  const suites = named.length > 0 ? named : tiers.long;
+  requireKnown(suites);
+  const conditions = { ...checkoutOf(root), isBeforeRelease };
+
+  for (const suite of suites) {
+    const recorded = readResults(recordFile)[suite];
+    if (named.length === 0 && stillHolds(recorded, conditions)) {
+      console.log(`> ${suite}: has passed on ${recorded.commit}`);
+      totals.passed += recorded.passed;
+      totals.skipped.push(...recorded.skipped);
+      continue;
+    }
+    const before = structuredClone(totals);
+    // One project runs at a time, because its servers fill two cores.
+    await runQueue(queueOf([suite]));
+    const after = checkoutOf(root);
+    recordResult(recordFile, suite, {
+      ...conditions,
+      hasChanges: conditions.hasChanges || after.hasChanges || after.commit !== conditions.commit,
+      seconds: secondsBySuite.get(suite) ?? 0,
+      passed: totals.passed - before.passed,
+      skipped: totals.skipped.slice(before.skipped.length),
+      failures: totals.failures.slice(before.failures.length),
+    });
+  }
+  console.log(`\n${describeResults(suites, readResults(recordFile))}`);
+}
 
 /** Runs Nx tasks, which are cached and run side by side. */
 async function runTargets(targets, options = []) {
@@ -73,14 +108,17 @@ async function runTargets(targets, options = []) {
   else if (exitCode !== 0 && totals.failures.length === failedBefore) totals.failures.push('nx failed');
 }
 
-/** The runs of Jest that these suites need: one for each project that has files of a suite. */
-function queueOf(suites) {
+function requireKnown(suites) {
   const known = Object.values(tiers).flat();
   const unknown = suites.find((suite) => !known.includes(suite));
   if (unknown !== undefined) {
     console.error(`there is no suite "${unknown}"; the suites are ${known.join(', ')}`);
     process.exit(2);
   }
+}
+
+/** The runs of Jest that these suites need: one for each project that has files of a suite. */
+function queueOf(suites) {
   return suites.flatMap((suite) => {
     const folders = projects.filter((project) => filesOf(suite, project).length > 0);
     if (folders.length === 0) totals.failures.push(`the suite ${suite} has no tests`);

@@ -2,10 +2,15 @@ name: Checks
 
 on:
   push:
+    branches: [main]
   pull_request:
   schedule:
     - cron: '17 2 * * *'
   workflow_dispatch:
+    inputs:
+      before-release:
+        description: Also run the checks that a night leaves out
+        type: boolean
 
 permissions:
   contents: read
@@ -24,10 +29,29 @@ jobs:
       - run: sudo apt-get update # .ci/run unpacks etcd and promtool from the package lists
       - run: .ci/run
 
-  long:
+  suites:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
-    timeout-minutes: 240
+    timeout-minutes: 5
+    outputs:
+      long: ${{ steps.list.outputs.long }}
+    steps:
+      - uses: actions/checkout@v4
+      - id: list
+        run: |
+          node --input-type=module >> "$GITHUB_OUTPUT" <<'END'
+          import { tiers } from './tools/jest/suites.mjs';
+          console.log('long=' + JSON.stringify(tiers.long));
+          END
+
+  long:
+    needs: suites
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: ${{ fromJSON(needs.suites.outputs.long) }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -44,7 +68,21 @@ jobs:
           sudo apt-get update
           sudo apt-get install --yes iproute2 nftables nghttp2-client etcd-server etcd-client
           sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - run: npm run test:long
+      - run: npm run test:long -- ${{ matrix.suite }} ${{ inputs.before-release && '--before-release' || '' }}
+
+  search:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+          cache: npm
+      - run: npm run test:long -- seeds
+        env:
+          MINUTES: 120
       - uses: actions/upload-artifact@v4
         if: failure()
         with:

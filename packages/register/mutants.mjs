@@ -289,7 +289,7 @@ const directed = [
     file: 'src/membership/standing.ts',
     find: 'return this.isAdmitted && !set.isSealed && this.isKnownTo(set.others);',
     replace: 'return this.isKnownTo(set.others);',
-    killedBy: { file: simulation, test: '5 nodes' },
+    killedBy: { file: simulation, test: 'whole schedules on five nodes' },
   },
   {
     name: 'a disk that waits takes the answers of the one before',
@@ -523,7 +523,7 @@ const directed = [
     find: '    if (this.#waiting.length === 0) this',
     replace:
       '    if (this.running) this.running.operations.push(operation);\n    else if (this.#waiting.length === 0) this',
-    killedBy: { file: simulation, test: '4 nodes' },
+    killedBy: { file: simulation, test: 'whole schedules on five nodes' },
   },
   {
     name: 'combined writes that share a timestamp',
@@ -914,6 +914,6 @@ export const mutants = [
   byChance('calls without a quorum that are never answered', '3 nodes'),
   alsoKilledBy('calls that are given up too soon', 'under an erring operator', {
     file: lifecycle,
-    test: 'the same for more seeds',
+    test: 'slow calls succeed',
   }),
 ];

@@ -1,4 +1,4 @@
-// Simulates seeds that nobody has run. SEEDS=200 changes their number, and FROM=1234 repeats a run.
+// Searches seeds that nobody has run, for an hour. MINUTES=20 changes the time. `synod simulate` repeats a range.
 import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
@@ -7,28 +7,44 @@ import { expect, test } from '@jest/globals';
 import { systems } from '../../packages/lab/src/simulate/systems.js';
 import { repository } from '../build/shipped.mjs';
 
-const count = Number(process.env.SEEDS ?? 5000);
-const from = Number(process.env.FROM ?? randomInt(1_000_000, 2 ** 31));
-const timeout = 60_000 + count * 2000;
-const range = `${from}..${from + count - 1}`;
+const minutes = Number(process.env.MINUTES ?? 60);
+if (!(minutes > 0)) throw new Error(`MINUTES must be a positive number, not "${process.env.MINUTES}"`);
 
-/** Where the schedule of a violation stays, for `synod replay`. */
+/** Enough for every fault, message and answer to occur, which `synod simulate` checks. */
+const seedsPerRange = 500;
+const longestRangeMs = 20 * 60_000;
+
+/** Shares of the time. The registers' faults are the rarest to show, and a seed of `kv` is the slowest. */
+const weights = { register: 3, 'register-lifecycle': 3, kv: 2 };
+const weightOf = (system) => weights[system] ?? 1;
+const totalWeight = Object.keys(systems).reduce((sum, system) => sum + weightOf(system), 0);
+
+/** Where the schedule of each violation stays, for `synod replay`. */
 const schedules = join(repository, '.nx', 'schedules');
 
 test.each(Object.keys(systems))(
-  `seeds ${range} of %s are clean, and exercise every fault and message`,
+  'fresh seeds of %s are clean, and exercise every fault and message',
   (system) => {
-    const args = ['simulate', system, '--seeds', range];
-    process.stderr.write(`synod ${args.join(' ')}\n`);
-    mkdirSync(schedules, { recursive: true });
-    const options = { cwd: schedules, encoding: 'utf8', timeout };
-    const { status, stdout, stderr } = spawnSync(
-      process.execPath,
-      [join(repository, 'bin/synod.js'), ...args],
-      options,
-    );
-    if (status !== 0) throw new Error(`exit code ${status}, in ${schedules}\n${stdout}${stderr}`);
-    expect(stdout).toContain(`${count.toLocaleString('en-US')} clean`);
+    const end = performance.now() + (minutes * 60_000 * weightOf(system)) / totalWeight;
+    const failures = [];
+    do {
+      const failure = searchOneRange(system);
+      if (failure) failures.push(failure);
+    } while (performance.now() < end);
+    expect(failures).toEqual([]);
   },
-  timeout,
+  minutes * 60_000 + longestRangeMs,
 );
+
+/** Returns what the command printed, unless the range is clean. */
+function searchOneRange(system) {
+  const from = randomInt(1_000_000, 2 ** 31);
+  const args = ['simulate', system, '--seeds', `${from}..${from + seedsPerRange - 1}`];
+  const command = `synod ${args.join(' ')}`;
+  process.stderr.write(`${command}\n`);
+  mkdirSync(schedules, { recursive: true });
+  const options = { cwd: schedules, encoding: 'utf8', timeout: longestRangeMs };
+  const { status, stdout, stderr } = spawnSync(process.execPath, [join(repository, 'bin/synod.js'), ...args], options);
+  if (status === 0 && stdout.includes(`${seedsPerRange} clean`)) return undefined;
+  return `${command} ended with ${status}, in ${schedules}\n${stdout}${stderr}`;
+}

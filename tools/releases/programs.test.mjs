@@ -13,7 +13,7 @@ import { jest, nodeFlags } from '../jest/command.mjs';
 import jestConfig from '../jest/jest.config.mjs';
 import { compileErrors, differences } from './programs-that-differ.mjs';
 import { extractPublicTests } from './public-tests.mjs';
-import { releases } from './releases.mjs';
+import { testedReleases } from './releases.mjs';
 
 const repository = fileURLToPath(new URL('../..', import.meta.url));
 const tsc = join(repository, 'node_modules/typescript/bin/tsc');
@@ -31,7 +31,7 @@ const slow = [
 /** What must be among the tests that pass, if the release has it. The client's tests are in the server's folder. */
 const represented = ['packages/replica', 'packages/client', 'apps/kv-server', 'apps/cli'];
 
-describe.each(releases)('what was written for %s', (release) => {
+describe.each(testedReleases)('what was written for %s', (release) => {
   let root;
   let projects;
   let examples;

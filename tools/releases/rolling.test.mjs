@@ -1,5 +1,7 @@
 // An upgrade from a release is rolling: its servers are replaced by today's one at a time, while its clients write.
-import { mkdtempSync, rmSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
@@ -8,7 +10,7 @@ import { ids, load as importFrom, startCluster, synod } from '../compatibility/c
 import { collect, phases, systems } from '../compatibility/systems.mjs';
 import { repository } from '../build/shipped.mjs';
 import { buildRelease } from './build.mjs';
-import { releases } from './releases.mjs';
+import { testedReleases } from './releases.mjs';
 
 const accountAt = { S1: 'alice', S2: 'bob', S3: 'carol' };
 
@@ -102,7 +104,7 @@ afterEach(async () => {
   directory = cluster = undefined;
 });
 
-describe.each(releases)('from %s', (release) => {
+describe.each(testedReleases)('from %s', (release) => {
   let checkout;
   beforeAll(() => void (checkout = buildRelease(release)), 900_000);
 
@@ -187,6 +189,33 @@ describe.each(releases)('from %s', (release) => {
     }, 120_000);
   });
 });
+
+test('a key-value server that goes back to 0.4.0 after the upgrade is refused, and serves after another upgrade', async () => {
+  const earlier = buildRelease('5a8709b2');
+  const { files, observe } = systems.kv;
+  directory = mkdtempSync(join(tmpdir(), 'synod-rolling-'));
+  cluster = await startCluster({ checkout: repository, directory, system: 'kv', files, separate: true });
+  const logOf = (id) => readFileSync(join(directory, 'data', id, 'server.log'), 'utf8');
+  for (const id of ids) await until(() => logOf(id).includes('level-enabled'), `${id} has enabled the level`);
+
+  await cluster.restart('S3', repository, async () => {
+    const program = join(earlier, 'apps/kv-server/bin/synod-kv-server.js');
+    const args = ['--config', 'cluster.yaml', '--id', 'S3', '--data', 'data/S3', '--client', '127.0.0.1:0'];
+    const server = spawn(process.execPath, [program, ...args], { cwd: directory, stdio: 'ignore' });
+    const exited = once(server, 'exit');
+    try {
+      await until(() => logOf('S3').includes('no link version in common'), 'S3 is refused');
+      await cluster.call('S1', 'write', 'meanwhile/');
+      const status = await cluster.synod('status', '--config', 'cluster.yaml').catch(({ stdout }) => stdout);
+      expect(status).toContain('degraded');
+    } finally {
+      server.kill();
+      await exited;
+    }
+  });
+  await observe(cluster);
+  expect(logOf('S3')).not.toContain('apply-threw');
+}, 900_000);
 
 test('among ledger servers of 0.3.0 a statement is complete, and times begin when the last one is upgraded', async () => {
   const { files } = systems.ledger;

@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { repository } from '../build/shipped.mjs';
 import { buildRelease } from './build.mjs';
-import { releases } from './releases.mjs';
+import { testedReleases } from './releases.mjs';
 import { typeChanges } from './type-changes.mjs';
 import { reviewedTypeChanges } from './types-that-differ.mjs';
 
 const limitMs = 900_000;
 
-describe.each(releases)('the types of %s', (release) => {
+describe.each(testedReleases)('the types of %s', (release) => {
   let checkout;
   beforeAll(() => {
     checkout = buildRelease(release);

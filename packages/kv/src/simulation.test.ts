@@ -1,6 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { missing, noCoverage, simulateSeed, simulateSeedAsync, Tape } from '@synod/simulator';
-import { overusedExcuses } from '@synod/simulator/internal/excuses';
+import { noCoverage, simulateSeed, simulateSeedAsync, Tape } from '@synod/simulator';
 import { kvSystem } from './simulation/index.js';
 import { longTtl } from './simulation/operations.js';
 
@@ -74,9 +73,3 @@ test('(large) no call of a random run fails, and no watch ends, without an injec
     expect(violation?.message).toBeUndefined();
   }
 }, 300_000);
-
-test('(large) the same for more seeds, in which every kind of fault and answer occurs', async () => {
-  const coverage = await simulate(7, 150);
-  expect(missing(coverage, kvSystem)).toEqual([]);
-  expect(overusedExcuses(coverage, kvSystem)).toEqual([]);
-}, 900_000);

@@ -32,10 +32,6 @@ test('no history loses a word or mixes with another, whatever the operator start
   simulate(ledgerLifecycle, { from: 1, to: 10, complete: false });
 }, 60_000);
 
-test('(large) the same for more seeds, in which every kind of fault and answer occurs', () => {
-  simulate(ledgerLifecycle, { from: 11, to: 200 });
-}, 300_000);
-
 test('an empty disk does not admit another one into a history, beside a founder that never met that server', () => {
   const run = start(4);
   const { simulation } = run;

@@ -5,7 +5,3 @@ import { replicaLifecycle } from './simulation/index.js';
 test('no history loses a word or mixes with another, whatever the operator starts', () => {
   simulate(replicaLifecycle, { from: 1, to: 10, complete: false });
 }, 60_000);
-
-test('(large) the same for more seeds, in which every kind of fault and answer occurs', () => {
-  simulate(replicaLifecycle, { from: 11, to: 200 });
-}, 300_000);

@@ -359,7 +359,3 @@ test('a schedule with another deployment can be saved and read again', () => {
 test('instances keep their guarantees through all faults', () => {
   simulate(instancesSystem, { from: 1, to: 7, complete: false });
 });
-
-test('(large) instances keep their guarantees in more seeds, which exercise every fault', () => {
-  simulate(instancesSystem, { from: 8, to: 200 });
-}, 600_000);
