@@ -364,7 +364,7 @@ browserTest('all sets of a file can be played at once', async () => {
 describe('the address', () => {
   browserTest('follows the run without filling the history, and a reload shows the same', async () => {
     const page = await ownRun('Multi-Paxos', 5);
-    const { hash } = new URL(await sharedAddress(page));
+    const hash = await sharedAddress(page);
     await page.waitForURL((url) => url.hash === hash);
     const entries = await page.evaluate(() => history.length);
     await page.getByLabel('Command', { exact: true }).fill('</script><i>é</i>');
