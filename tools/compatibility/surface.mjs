@@ -69,11 +69,26 @@ process.exitCode = gone.length > 0 ? 1 : 0;
 function readCommands({ folder, name, bin = {} }) {
   for (const [command, file] of Object.entries(bin)) {
     offered.add(`bin ${name} ${command}`);
-    const args = ['--import', import.meta.resolve('./print-commands.mjs'), join(folder, file), '--help'];
-    for (const line of JSON.parse(execFileSync(process.execPath, args, { encoding: 'utf8' }))) {
-      offered.add(`command ${command}${line}`);
+    const listed = commandLines(join(folder, file), '--help');
+    const lines = new Set(listed);
+    // `synod` loads the flags of a group of commands only when one of them is named.
+    for (const line of listed.filter((it) => /^ \w[\w-]*$/.test(it))) {
+      const isLoaded = [...lines].some((other) => other.startsWith(`${line} `));
+      if (isLoaded) continue;
+      for (const more of commandLines(join(folder, file), line.trim())) lines.add(more);
     }
+    for (const line of lines) offered.add(`command ${command}${line}`);
   }
+}
+
+/**
+ * @param {string} program
+ * @param {string} argument
+ * @returns {string[]}
+ */
+function commandLines(program, argument) {
+  const args = ['--import', import.meta.resolve('./print-commands.mjs'), program, argument];
+  return JSON.parse(execFileSync(process.execPath, args, { encoding: 'utf8' }));
 }
 
 /** Asks a running server for every recorded route, and for every path that the code of `@synod/server` names. */

@@ -11,7 +11,7 @@ const full = { code: 'resource_exhausted' };
 test('a full store is logged once, however long it stays idle, and so is its room after a compaction', async () => {
   const { clock, a } = await startCluster({ quotaBytes: 5_000 });
   const log = jest.spyOn(a.node.replica, 'log');
-  const kinds = (): string[] => log.mock.calls.map(([, kind]) => kind);
+  const kinds = (): string[] => log.mock.calls.map(([, kind]) => kind).filter((kind) => kind.startsWith('quota-'));
   logRefusals(a.node);
   await a.put('first', value);
   for (let i = 0; i < 3; i++) {

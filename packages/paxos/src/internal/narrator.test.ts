@@ -79,7 +79,7 @@ test('each message of a round is described with its contents and what it caused'
     'no accepted block; local log: 1 entry',
     '  S1 #1  rent',
   ]);
-  expect(deliver('promise', 'S1', 'S1')).toMatch(/^S1 counted it, 1 promise so far, and waited, because it needs 2 /);
+  expect(deliver('promise', 'S1', 'S1')).toMatch(/^S1 counted it, 1 promise so far, and waited, because it needs 2\.$/);
   expect(gather('S1', ['S2', 'S3'])).toMatch(/^S1 proposed a new block of 1 entry from the logs, because a majority/);
   expect(contents('accept', 'S1', 'S2').slice(1)).toEqual([
     expect.stringMatching(/^block 1 of ballot \(1, S1\), hash \w{16}…: 1 entry$/),

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
-import { Client, credentials, Metadata, type ServerDuplexStream } from '@grpc/grpc-js';
+import { Client, credentials, Metadata, Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { readFast, writeFast } from '../stream/fast-path.js';
 import { http2StreamOf } from '../stream/layers.js';
@@ -79,10 +79,15 @@ test.each([
   expect(String(await once(call, 'data'))).toBe('hello');
 });
 
-test("a server leaves the host program's log of grpc-js on", async () => {
+test("a server leaves the host program's log of grpc-js on, and adds nothing to it for a port in use", async () => {
   const { address } = keep(await GrpcHost.listen({ address: '127.0.0.1:0', services: [] }));
   const logged = jest.spyOn(console, 'error').mockImplementation(() => {});
   keep({ close: () => logged.mockRestore() });
   await expect(GrpcHost.listen({ address, services: [] })).rejects.toThrow('is already in use');
+  expect(logged).not.toHaveBeenCalled();
+
+  const ofHostProgram = new Server();
+  keep({ close: () => ofHostProgram.forceShutdown() });
+  await new Promise((resolve) => ofHostProgram.bindAsync(address, ServerCredentials.createInsecure(), resolve));
   expect(logged).toHaveBeenCalledWith(expect.stringContaining('No address added'));
 });
