@@ -29,7 +29,7 @@ test('every test file is run by exactly one tier, and every suite has files', ()
     .filter(({ target }) => target.target === 'test')
     .flatMap(({ target }) => filesOf('test', graph.nodes[target.project].data.root));
   const filesIn = (suite) => projects.flatMap((project) => filesOf(suite, project));
-  const slow = [...tiers.ci, ...tiers.long];
+  const slow = [...tiers.ci, ...tiers.long, ...tiers.search];
   expect(slow.filter((suite) => filesIn(suite).length === 0)).toEqual([]);
   const run = [...quick, ...slow.filter((suite) => suite !== 'large').flatMap(filesIn)];
   const all = ['packages', 'apps', 'tools', 'examples']
