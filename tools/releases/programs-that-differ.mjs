@@ -474,7 +474,18 @@ export const compileErrors = {
     "packages/replica/src/first-release.test.ts(155,10): error TS18048: 'founder.servers' is possibly 'undefined'.",
     lacksDiverged(17),
   ],
-  '5a8709b2': [lacksDiverged(18)],
+  '5a8709b2': [
+    // All but the table of codes use `@synod/kernel/internal/error-fields`, which is no part of the promise.
+    "packages/kernel/src/error-fields.test.ts(10,23): error TS2353: Object literal may only specify known properties, and 'isAboutTls' does not exist in type 'ErrorFields'.",
+    lacksDiverged(18),
+    "packages/rpc/src/errors/wire-errors.test.ts(119,70): error TS2353: Object literal may only specify known properties, and 'isAboutTls' does not exist in type 'ErrorFields'.",
+    'packages/rpc/src/errors/wire-errors.test.ts(123,8): error TS2769: No overload matches this call.',
+    "packages/rpc/src/errors/wire-errors.test.ts(133,74): error TS2345: Argument of type '(code: any, details: any, fields: any) => void' is not assignable to parameter of type '(arg: [Status, string, ErrorFields], done: DoneFn_2) => void | TestReturnValuePromise | TestReturnValueGenerator | undefined'.",
+    "packages/rpc/src/errors/wire-errors.test.ts(133,75): error TS7006: Parameter 'code' implicitly has an 'any' type.",
+    "packages/rpc/src/errors/wire-errors.test.ts(133,81): error TS7006: Parameter 'details' implicitly has an 'any' type.",
+    "packages/rpc/src/errors/wire-errors.test.ts(133,90): error TS7006: Parameter 'fields' implicitly has an 'any' type.",
+    "packages/transport/src/ledger/ledger-connection.test.ts(19,72): error TS2353: Object literal may only specify known properties, and 'unservedService' does not exist in type 'ErrorFields'.",
+  ],
 };
 
 /**

@@ -79,7 +79,7 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
   }
 
   /** Without a `reader`, the client chooses one, and tries others if it fails. */
-  async read(id: string, reader: NodeId | undefined): Promise<Facts> {
+  async read(id: string, reader?: NodeId): Promise<Facts> {
     const { token, tag } = await (reader === undefined
       ? this.#cluster.client.token(id).read()
       : this.#readAt(id, reader));

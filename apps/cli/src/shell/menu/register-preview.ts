@@ -22,7 +22,7 @@ export class RegisterPreview implements ServerPreview {
     return `shows ${count(tokens.length, 'token')} and the local state of each replica`;
   }
 
-  read(id: string, reader: NodeId | undefined): string {
+  read(id: string, reader?: NodeId): string {
     const { replicas } = this.#token(id);
     if (reader === undefined) return `reads token ${shownName(id)} from a majority of ${replicas.join(', ')}`;
     this.requireReader(id, reader);
