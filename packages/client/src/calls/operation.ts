@@ -198,6 +198,8 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   #redirect(error: SynodError, limit: number, refusedBy?: ServerLink): void {
     if (this.#redirects >= limit) return this.#settle(error);
     this.#redirects++;
+    // The other tries of a hedged read followed the same layout. Their refusals must not use up the redirects.
+    if (this.#isRead) this.#withdrawAll();
     this.#renewLayout(refusedBy);
   }
 

@@ -1,6 +1,7 @@
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import type { RegisterLayout } from '@synod/transport/client';
 import type { TestNode } from '@synod/transport/testing';
 import { asked, testClusters, three } from '../../test/test-cluster.js';
@@ -96,6 +97,23 @@ describe('a server that is the wrong one', () => {
     const written = await one.registers.writeMany(writes);
     expect(written.filter((it) => it instanceof SynodError)).toEqual([]);
     expect(times()).toBe(1);
+  });
+
+  test('a hedged read follows its key, although each of four former replicas refuses it', async () => {
+    const former = ['S1', 'S4', 'S5', 'S6'];
+    const { client, node } = await testCluster({ nodes: [...three, 'S4', 'S5', 'S6'] });
+    let hasMoved = false;
+    const before = [{ key: 'pair', writer: 'S1', replicas: former }];
+    for (const id of [...former, 'S2', 'S3']) {
+      tells(node(id), (layout) => (hasMoved ? layout : { ...layout, registers: before }));
+    }
+    for (const id of former) node(id).hold();
+    const read = client({ hedgeMs: 10 }).register('pair').read();
+    await until(() => former.every((id) => node(id).heldAnswers > 0));
+
+    hasMoved = true;
+    for (const id of former) node(id).release();
+    expect(await read).toMatchObject({ tag: undefined });
   });
 
   test('after three times its refusal is believed', async () => {
