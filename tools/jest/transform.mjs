@@ -19,7 +19,7 @@ export default {
         onMutated('getCacheKey')(source, file, {
           ...details,
           config: { ...details.config, rootDir },
-          configString: '',
+          configString: rootDir, // a source map names its checkout
         }),
     };
   },
