@@ -4,6 +4,9 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { runInContext } from 'node:vm';
 import { TestEnvironment } from 'jest-environment-node';
 import { hasMutation } from '../mutants/mutation.mjs';
+import { compileOnce } from './compile-once.mjs';
+
+compileOnce();
 
 /** None that tests replace: timers, `Date` and `performance` stay what they are. */
 const builtIns =
