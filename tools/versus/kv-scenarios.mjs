@@ -158,11 +158,19 @@ export const scenarios = { keys, contenders, semaphore, watchers, leases, freeze
  */
 async function withClient(cluster, use, address) {
   const kv = await cluster.openKv({ endpoints: address ?? (await untilLeader(cluster)), timeoutMs });
-  const deadline = setTimeout(() => kv.close(), timeoutMs);
+  const late = AbortSignal.timeout(timeoutMs);
+  const close = () => kv.close();
+  late.addEventListener('abort', close);
   try {
     return await use(kv);
+  } catch (error) {
+    if (!late.aborted) throw error;
+    const server = cluster.services[0]?.child.spawnargs.join(' ');
+    throw new Error(`the work did not end within ${timeoutMs / 1000} s, on servers such as ${server}`, {
+      cause: error,
+    });
   } finally {
-    clearTimeout(deadline);
+    late.removeEventListener('abort', close);
     await kv.close();
   }
 }

@@ -93,20 +93,26 @@ async function compare(row, known) {
     return { row, missing };
   }
   const { scenario } = row.ours;
-  // Each run of a scenario has its own cluster.
+  // The rows of a scenario share one set of runs.
   const counts = { pairs, clusters: scenario ? 1 : clusters };
   const warmed = { ...options, warmUp: warmUpsOf(row) * warmUp, pairs: counts.pairs };
-  const told = ({ ours, theirs }, i) => {
-    const [a, b] = [ours, theirs].map((run) => run[row.measure]?.toPrecision(4));
-    tell(`${row.name} ${i}/${counts.pairs}: ${a} beside ${b} (${row.measure})`);
+  let toldPairs = 0;
+  const told = ({ ours, theirs }) => {
+    toldPairs++;
+    const [a, b] = [ours, theirs].map((side) => side[row.measure]?.toPrecision(4));
+    tell(`${row.name} ${toldPairs}/${counts.clusters * pairs}: ${a} beside ${b} (${row.measure})`);
+  };
+  const run = () => {
+    if (!scenario?.needsNewCluster) return inTurns(row, warmed, told);
+    return onClusters({ pairs: 1, clusters: pairs }, () => inTurns(row, { ...warmed, pairs: 1 }, told));
   };
   const measure = () => {
-    const runs = scenarioRuns.get(scenario) ?? inTurns(row, warmed, told);
+    const runs = scenarioRuns.get(scenario) ?? run();
     if (scenario) scenarioRuns.set(scenario, runs);
     return runs;
   };
   const measured = await onClusters(counts, measure, known);
-  const lacking = measured.flatMap(Object.values).find((run) => run[row.measure] === undefined);
+  const lacking = measured.flatMap(Object.values).find((side) => side[row.measure] === undefined);
   if (lacking) throw new Error(lacking.notes.join('; '));
   return { row, pairs: measured, summary: summarise(row, measured) };
 }

@@ -241,7 +241,8 @@ export const kvRows = [
   ...scenarioRows({ name: 'freezes', count: 5 }, [
     ['kv-freezes', 'resumeMs', 'longest time until writes resume, of five freezes of the leader 3 s apart'],
   ]),
-  ...scenarioRows({ name: 'keys', count: 1_000_000 }, [
+  // etcd would keep the history of each run, and take several times as long for the fourth.
+  ...scenarioRows({ name: 'keys', count: 1_000_000, needsNewCluster: true }, [
     ...['written', 'listed', 'deleted'].map((done) => [
       `kv-million-${done}`,
       `${done}Ms`,

@@ -23,7 +23,7 @@ export async function onClusters({ pairs, clusters }, measure, known = []) {
   return measured;
 }
 
-/** Resolves with `pairs` times `{ ours, theirs }`; `told` gets each, and its number. `quietMs`: the longest wait before a turn. */
+/** Resolves with `pairs` times `{ ours, theirs }`; `told` gets each. `quietMs`: the longest wait before a turn. */
 export function inTurns(row, { parent, warmUp, seconds, pairs, quietMs = 5000 }, told) {
   const turn = async (run) => {
     await untilQuiet(quietMs);
@@ -37,7 +37,7 @@ export function inTurns(row, { parent, warmUp, seconds, pairs, quietMs = 5000 },
       const measured = [];
       while (measured.length < pairs) {
         measured.push({ ours: await turn(ours), theirs: await turn(theirs) });
-        told(measured.at(-1), measured.length);
+        told(measured.at(-1));
       }
       return measured;
     }),
