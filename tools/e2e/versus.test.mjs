@@ -67,9 +67,10 @@ describe('what is said of pairs of runs', () => {
     [1, 0],
   ])('%i lost locks beside %i give no ratio and no bar, also in a stored report', (ours, theirs) => {
     const row = { work: 'locks', against: 'other', measure: 'locksLost' };
-    const pairs = [{ ours: { locksLost: ours, notes: [] }, theirs: { locksLost: theirs, notes: [] } }];
+    const pair = { ours: { locksLost: ours, notes: [] }, theirs: { locksLost: theirs, notes: [] } };
+    const pairs = [pair, pair];
     const results = JSON.parse(JSON.stringify([{ row, pairs, summary: summarise(row, pairs) }]));
-    expect(markdownTable(results)[2]).toBe(`| locks | other | ${ours} | ${theirs} |  |  | 1 |`);
+    expect(markdownTable(results)[2]).toBe(`| locks | other | ${ours} | ${theirs} |  |  | 2 |`);
     expect(ratioChart('title', results)).not.toContain('class="bar"');
   });
 

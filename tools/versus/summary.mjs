@@ -29,14 +29,18 @@ function shown({ measure }, figure) {
 export const hasRatio = ({ lowest, highest }) => lowest > 0 && Number.isFinite(highest);
 const times = (ratio) => `${ratio.toPrecision(2)}×`;
 
+function ratioCells({ ratio, lowest, highest }, pairCount) {
+  const range = pairCount > 1 ? `${times(lowest)} … ${times(highest)}` : '';
+  return [`**${times(ratio)}**`, range];
+}
+
 /** The results as a Markdown table. A row without figures gives the reason instead. */
 export function markdownTable(results) {
   const header = ['work', 'against', 'Synod', 'other', 'ratio', 'range', 'pairs'];
   const lines = results.map(({ row, pairs, summary, missing }) => {
     if (missing) return [row.work, row.against, missing, '', '', '', ''];
-    const { ours, theirs, ratio, lowest, highest } = summary;
-    const range = pairs.length > 1 ? `${times(lowest)} … ${times(highest)}` : '';
-    const ratios = hasRatio(summary) ? [`**${times(ratio)}**`, range] : ['', ''];
+    const { ours, theirs } = summary;
+    const ratios = hasRatio(summary) ? ratioCells(summary, pairs.length) : ['', ''];
     return [row.work, row.against, shown(row, ours), shown(row, theirs), ...ratios, pairs.length];
   });
   return [header, header.map((_, i) => (i > 1 ? '---:' : '---')), ...lines].map((cells) => `| ${cells.join(' | ')} |`);
