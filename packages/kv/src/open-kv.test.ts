@@ -55,6 +55,22 @@ test('a misspelt option is reported under openKv, with the nearest of its own', 
 test('a `discover` from a variable that is not set is named in the error', async () => {
   const options = { dataDirectory: 'unused', shared: true, cluster: 'c', address: '127.0.0.1:1', discover: undefined };
   await expect(openKv(options as never)).rejects.toThrow(/^discover: is undefined/);
+  await expect(openKv({ ...options, address: undefined } as never)).rejects.toThrow(/^discover: is undefined/);
+});
+
+test.each([
+  [{ dataDir: 'unused' }, 'dataDir', 'dataDirectory'],
+  [{ endpoint: '127.0.0.1:1' }, 'endpoint', 'endpoints'],
+  [{ dataDirectory: 'unused', cluster: 'c', address: '127.0.0.1:1', discovery: 'host:1' }, 'discovery', 'discover'],
+])('the error for %j names the misspelt option', async (options, typo, meant) => {
+  const warn = jest.spyOn(process, 'emitWarning').mockReturnValue();
+  const hint = `; the option "${typo}" is unknown, and the nearest known option is "${meant}"`;
+  const opened = openKv(options as never).finally(() => warn.mockRestore());
+  await expect(opened).rejects.toMatchObject({ code: 'config', message: expect.stringContaining(hint) });
+});
+
+test('an error does not blame a setting of the program itself', async () => {
+  await expect(openKv({ greeting: 'hello' } as never)).rejects.toThrow(/to embed the store$/);
 });
 
 test('a port in use gives one error, and prints nothing', async () => {

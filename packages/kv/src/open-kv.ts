@@ -4,7 +4,7 @@ import { KvClient } from './client/kv-client.js';
 import { PortBackend } from './client/remote/remote-backend.js';
 import { embeddedReporter, remoteReporter } from './client/reporter.js';
 import { realClock } from './clock.js';
-import { embeddedOptionNames, remoteOptionNames } from './options.js';
+import { embeddedOptionNames, likelyTypo, remoteOptionNames } from './options.js';
 import type {
   AloneOptions,
   EmbeddedOptions,
@@ -47,6 +47,18 @@ export async function openKv(options: ServerOptions): Promise<KvInstance>;
 export async function openKv(options: TlsMayBeOff<RemoteOptions> | (ServerOptions & MayBeShared)): Promise<FullKv>;
 export async function openKv(options: TlsMayBeOff<RemoteOptions> | TlsMayBeOff<EmbeddedOptions>): Promise<FullKv>;
 export async function openKv(given: TlsMayBeOff<RemoteOptions> | ServerOptions): Promise<FullKv> {
+  try {
+    return await open(given);
+  } catch (error) {
+    if (!(error instanceof SynodError && error.code === 'config')) throw error;
+    // A warning would come too late, because the error ends most programs first.
+    const typo = likelyTypo({ ...given });
+    if (typo === undefined) throw error;
+    throw new SynodError('config', `${error.message}; ${typo}`, { cause: error });
+  }
+}
+
+async function open(given: TlsMayBeOff<RemoteOptions> | ServerOptions): Promise<FullKv> {
   const isRemote = (given as Partial<RemoteOptions> | undefined)?.endpoints !== undefined;
   const plain = readOptions(
     given as TlsMayBeOff<RemoteOptions>,

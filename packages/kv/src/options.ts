@@ -1,5 +1,6 @@
 import { memberOptionNames } from '@synod/cluster/internal/option-names';
 import type { OptionNames } from '@synod/kernel';
+import { editDistance, nearestName } from '@synod/kernel/internal/edit-distance';
 import type { InstanceOptions, Logger, ReplicaOptions } from '@synod/replica';
 
 /** A client's certificates, each as PEM and not as a path. */
@@ -113,3 +114,18 @@ export const embeddedOptionNames: OptionNames<EmbeddedOptions & InstanceOptions 
   keepRevisions: true,
   timeoutMs: true,
 };
+
+/** A greater `editDistance` is more likely a setting of the program itself. `dataDir` is 0.3 from `dataDirectory`. */
+const typoDistance = 0.3;
+
+/** Names an option that looks like a misspelling of one that is not given; undefined if there is none. */
+export function likelyTypo(options: object): string | undefined {
+  const known = Object.keys({ ...remoteOptionNames, ...embeddedOptionNames });
+  const given = Object.keys(options);
+  for (const name of given.filter((it) => !known.includes(it))) {
+    const nearest = nearestName(name, known)!;
+    if (editDistance(name, nearest) > typoDistance || given.includes(nearest)) continue;
+    return `the option ${JSON.stringify(name)} is unknown, and the nearest known option is "${nearest}"`;
+  }
+  return undefined;
+}

@@ -117,7 +117,7 @@ export function checkOptions<Command>(options: ExactOptions<Command, unknown> & 
   if (options.discover !== undefined)
     return { instance: instanceOf(options), cluster: alone(options), quorumTimeoutMs };
   const isDiscoverMissing = 'discover' in options && (options.servers ?? options.join) === undefined;
-  if (isDiscoverMissing && options.address !== undefined) {
+  if (isDiscoverMissing && (options.address !== undefined || !('servers' in options))) {
     throw wrong('discover', 'is undefined: give a DNS name with a port, or a list such as host1:7001,host2:7001');
   }
   return { cluster: options.join === undefined ? founders(options) : joiner(options), quorumTimeoutMs };

@@ -10,3 +10,8 @@ export function editDistance(a: string, b: string): number {
   }
   return row[b.length]! / (a.length + b.length);
 }
+
+/** The one of `names` that needs the fewest edits to become `name`. */
+export function nearestName(name: string, names: readonly string[]): string | undefined {
+  return names.toSorted((a, b) => editDistance(name, a) - editDistance(name, b))[0];
+}

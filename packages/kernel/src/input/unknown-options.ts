@@ -1,4 +1,4 @@
-import { editDistance } from './edit-distance.js';
+import { nearestName } from './edit-distance.js';
 
 /** The names of all options of `Options`; the compiler refuses a table that lacks one. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
@@ -15,7 +15,7 @@ export function unknownOptionCheck(sink: { emitWarning(message: string, options:
       if (known[name] === true || warned.has(name) || (options as Record<string, unknown>)[name] === undefined)
         continue;
       warned.add(name);
-      const [nearest] = Object.keys(known).sort((a, b) => editDistance(name, a) - editDistance(name, b));
+      const nearest = nearestName(name, Object.keys(known));
       const message = `${method}: unknown option ${JSON.stringify(name)} is ignored; the nearest known option is "${nearest}"`;
       sink.emitWarning(message, { code: 'SYNOD_UNKNOWN_OPTION' });
     }
