@@ -26,6 +26,9 @@ const delays = ['stall', 'cut off', 'work'] as const;
 const delayShare = 0.06;
 const turnsPerClient = 10;
 
+/** These holders stall and lose their locks on purpose, and the report counts that. */
+const silent = { debug() {}, info() {}, warn() {}, error() {} };
+
 /** What a holder does in one turn. */
 interface Plan {
   readonly lock: string;
@@ -85,7 +88,7 @@ async function compete(lock: string): Promise<void> {
   while (!over.signal.aborted) {
     const network = new Network();
     const endpoints = await Promise.all(shuffled(random, ports).map((port) => network.relay(port)));
-    const kv = await openKv({ endpoints, timeoutMs: 2000 });
+    const kv = await openKv({ endpoints, timeoutMs: 2000, logger: silent });
     try {
       for (let turn = 0; turn < turnsPerClient; turn++) {
         const ttl = drawOne(random, [2, 3]);
