@@ -43,7 +43,7 @@ export async function tryExample(project, program) {
 
 /** @param {string} project */
 export async function tryTokensScript(project) {
-  cpSync(examples, join(project, 'examples'), { recursive: true });
+  cpSync(join(project, 'node_modules', 'synod', 'examples'), join(project, 'examples'), { recursive: true });
   const [writer, ...readers] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
   writeFileSync(join(project, 'scheme.yaml'), JSON.stringify([{ token: 101, writer, readers }]));
   expect(await run('sh', ['examples/tokens.sh', 'scheme.yaml'], project)).toContain('final x=70');
