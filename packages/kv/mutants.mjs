@@ -1741,12 +1741,12 @@ export const mutants = [
     killedBy: { file: 'src/simulation.test.ts', test: 'no call of a random run fails' },
   },
   {
-    name: 'a complete attempt that is forgotten with its lock',
-    rule: 'a complete task is not repeated',
+    name: 'the end of an attempt that is forgotten with its lock',
+    rule: 'the record says how each attempt has ended',
     file: 'src/jobs/job-worker.ts',
     find: 'this.#turn?.run === run ? this.#turn.unrecorded : undefined;',
     replace: 'undefined;',
-    killedBy: job('after an outage of the store before and after its task'),
+    killedBy: job('keeps its error through an outage that costs the lock'),
   },
   {
     name: 'runs in the order of their ids',
@@ -2011,7 +2011,7 @@ export const mutants = [
     file: 'src/client/remote/remote-watch.ts',
     find: 'if (signal.aborted || this.#failure) break;',
     replace: 'if (signal.aborted) break;',
-    killedBy: { file: 'src/simulation.test.ts', test: 'one of two streams' },
+    killedBy: { file: 'src/client/remote/remote-watch.test.ts', test: 'one of two streams' },
   },
   {
     name: 'a registration that puts a deleted override back',

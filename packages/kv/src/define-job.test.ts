@@ -188,6 +188,25 @@ describe('a run that has reached the store is finished without a further call', 
 });
 
 describe('a run that fails', () => {
+  test('keeps its error through an outage that costs the lock', async () => {
+    const { store, worker } = await startWorkers();
+    const { kv, faults } = worker();
+    const failed = gate();
+    const job = defineJob(kv, 'invoices', ({ attempt }) => {
+      if (attempt > 1) return 'sent';
+      faults.cut();
+      failed.open();
+      throw failure;
+    });
+    const call = job.run('monday');
+    await store.advanceUntil(failed);
+    await store.advance(25_000);
+    faults.heal();
+    expect(await store.advanceUntil(call)).toEqual({ ran: true, value: 'sent' });
+    const [run] = await job.runs();
+    expect(run!.attempts).toMatchObject([{ outcome: 'failed', error: 'no such table' }, { outcome: 'done' }]);
+  });
+
   test('gets three attempts among all workers, with growing pauses, and all callers hear of its last failure', async () => {
     const { store, worker } = await startWorkers();
     const workers = [worker(), worker(), worker(), worker()];

@@ -55,12 +55,6 @@ test('a seed gives the same run each time, although its code awaits promises', a
   expect(() => simulateSeed(kvSystem, 7, {}, noCoverage())).toThrow('simulateSeedAsync');
 }, 60_000);
 
-test('(large) a watch that is compacted on one of two streams yields nothing more from the other', async () => {
-  // In this run, a watch resumes on two servers after an outage, and only one of them still has its history.
-  const { violation } = await Tape.of(kvSystem, kvSystem.plan(578_405_904));
-  expect(violation?.message).toBeUndefined();
-}, 60_000);
-
 test('(large) a caller starts no task whose completion is noted while it records its own start', async () => {
   const { violation } = await Tape.of(kvSystem, kvSystem.plan(1_035_381_033));
   expect(violation?.message).toBeUndefined();
