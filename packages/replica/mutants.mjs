@@ -195,7 +195,7 @@ export const mutants = [
     file: multi('instances/roles'),
     find: 'return !hasSuccessor && !isSurplus && !hasPartner;',
     replace: 'return [hasSuccessor, isSurplus, hasPartner].length > 0;',
-    killedBy: instances('instances keep their guarantees through all faults'),
+    killedBy: instances('without a network, and hands over its vote'),
   },
   {
     name: 'a read that sometimes fails without a cause',
@@ -1691,7 +1691,7 @@ export const mutants = [
     rule: 'a copy does not outvote the right server',
     file: 'src/comparison/comparer.ts',
     find: 'saved.disk !== this.#self.disk',
-    replace: 'false',
+    replace: 'saved.disk !== saved.disk',
     killedBy: divergence('does not outvote the right server'),
   },
   {
@@ -1739,7 +1739,7 @@ export const mutants = [
     rule: 'a server that a majority contradicts finds that out',
     file: 'src/comparison/comparer.ts',
     find: 'saved?.disk === identity.disk',
-    replace: 'false',
+    replace: "saved?.disk === identity.disk + 'other'",
     killedBy: divergence('stays refused after a restart'),
   },
   {
@@ -1771,7 +1771,7 @@ export const mutants = [
     rule: 'servers of two versions keep the same state',
     file: 'src/held-commands.ts',
     find: "request.type !== 'submit' || !this.#versions.isWaiting",
-    replace: 'true',
+    replace: "request.type !== 'submit' || Boolean(this.#versions)",
     killedBy: versions('its commands wait'),
   },
   {

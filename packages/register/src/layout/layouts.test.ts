@@ -133,6 +133,14 @@ describe('the choice of a layout', () => {
     expect(nodes.drive(nodes.command(placement('BAC'), 'next'), 'AB')).toMatch(/no majority of A, B, C, D, E/);
   });
 
+  test('needs a majority of all nodes also if some fall silent once the vote has begun', () => {
+    const nodes = new LayoutNodes(placement('ABC'));
+    const command = nodes.command(placement('BAC'), 'next');
+    const prepare = nodes.drive(command, nodes.all, ({ request }) => request.ballot !== undefined) as Poll;
+    const promises = nodes.poll(prepare, 'AB');
+    expect(nodes.drive(command, 'AB', isSeal, promises)).toMatch(/no majority of A, B, C, D, E/);
+  });
+
   test('does not count a disk whose predecessor may have voted, unless all nodes agree', () => {
     const nodes = new LayoutNodes(placement('ABC', 'ABC'));
     nodes.drive(nodes.command(placement('BAC', 'ABC'), 'killed'), 'AB', isSeal);
