@@ -39,20 +39,20 @@ describe('synod simulate', () => {
     },
   );
 
-  test.each(['register', 'ledger'])(
-    '%s: a violation ends with 1, leaves its schedule, and that replays it',
-    async (system) => {
-      const { code, stdout } = await runMain('simulate', system, ...losing, '--trace', 'found.json');
-      expect(code).toBe(exitCodes.failed);
-      expect(stdout).toMatch(/^VIOLATED in seed \d+, at \d+\.\d{3} ms: /m);
-      expect(stdout).toMatch(/^1 faults and [1-6] operations lead to it, on S1, S2, S3:$/m);
-      expect(stdout).toMatch(/ {"kind":"lost-write",/);
-      expect(stdout).toContain('written to found.json; to replay it: synod replay found.json\n');
-      const [, what] = /VIOLATED in seed \d+, at [\d.]+ ms: (.*)/.exec(stdout)!;
-      const again = await runMain('replay', 'found.json');
-      expect([again.code, again.stdout.split('\n')[0]]).toEqual([exitCodes.failed, what]);
-    },
-  );
+  test.each([
+    ['register', 2],
+    ['ledger', 1],
+  ])('%s: a violation ends with 1, leaves its schedule, and that replays it', async (system, faults) => {
+    const { code, stdout } = await runMain('simulate', system, ...losing, '--trace', 'found.json');
+    expect(code).toBe(exitCodes.failed);
+    expect(stdout).toMatch(/^VIOLATED in seed \d+, at \d+\.\d{3} ms: /m);
+    expect(stdout).toMatch(new RegExp(`^${faults} faults and [1-6] operations lead to it, on S1, S2, S3:$`, 'm'));
+    expect(stdout).toMatch(/ {"kind":"lost-write",/);
+    expect(stdout).toContain('written to found.json; to replay it: synod replay found.json\n');
+    const [, what] = /VIOLATED in seed \d+, at [\d.]+ ms: (.*)/.exec(stdout)!;
+    const again = await runMain('replay', 'found.json');
+    expect([again.code, again.stdout.split('\n')[0]]).toEqual([exitCodes.failed, what]);
+  });
 
   test('of one seed keeps the schedule that was run', async () => {
     expect((await runMain('simulate', 'ledger', '--seeds', '7', '--trace', 'seven.json')).code).toBe(exitCodes.done);
