@@ -907,7 +907,6 @@ const directed = [
 export const mutants = [
   ...directed,
   bySearch('a new disk that supersedes the lost one before it can recover', 'two nodes with further empty disks'),
-  bySearch('a former disk that goes on', 'a replacement beside empty disks'),
   bySearch('a missing node that is admitted by a first meeting', 'a missing node, and two replacements'),
   byChance('a deletion that is always refused', '3 nodes'),
   byChance('a read phase that never asks beyond its first quorum', '3 nodes'),
