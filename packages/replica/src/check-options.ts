@@ -118,7 +118,8 @@ export function checkOptions<Command>(options: ExactOptions<Command, unknown> & 
     return { instance: instanceOf(options), cluster: alone(options), quorumTimeoutMs };
   const isDiscoverMissing = 'discover' in options && (options.servers ?? options.join) === undefined;
   if (isDiscoverMissing && (options.address !== undefined || !('servers' in options))) {
-    throw wrong('discover', 'is undefined: give a DNS name with a port, or a list such as host1:7001,host2:7001');
+    const forms = 'a DNS name with a port, or a list such as host1:7001,host2:7001';
+    throw wrong('discover', `is undefined: give ${forms}. A cluster of fixed members has \`servers\` instead`);
   }
   return { cluster: options.join === undefined ? founders(options) : joiner(options), quorumTimeoutMs };
 }
