@@ -35,6 +35,7 @@ function remote(instances: number, endpoints: readonly string[], close: () => Pr
 
 async function onSynod(instances: number): Promise<Place> {
   const servers = await Servers.start(3);
+  await servers.levelEnabled();
   return remote(instances, servers.endpoints, () => servers.close());
 }
 

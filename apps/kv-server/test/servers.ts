@@ -82,6 +82,11 @@ export class Servers extends ServerWorkspace {
     await server.kill(signal);
   }
 
+  /** Waits until each running server of a new cluster takes the commands of this release, some moments after the election. */
+  async levelEnabled(): Promise<void> {
+    await Promise.all([...this.#running.values()].map((server) => server.logged('level-enabled')));
+  }
+
   /** Waits until all running servers name the same one of them as the leader, and returns its id. */
   async leader(): Promise<string> {
     const ids = [...this.#running.keys()];
