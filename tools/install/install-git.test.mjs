@@ -32,13 +32,15 @@ test('the npm of this machine installs libraries and commands that work', async 
 
 if (isBeforeRelease) {
   test('pnpm installs libraries and commands that work', async () => {
-    const [env, project] = [await packageManager(pnpm), newProject()];
+    const env = await packageManager(pnpm);
+    const project = newProject();
     const commit = (await run('git', ['rev-parse', 'HEAD'], copy)).trim();
     const builds = [`synod@${url}#${commit}`, 'classic-level', 'protobufjs'].map((name) => `--allow-build=${name}`);
     await run('pnpm', ['add', ...builds, url], project, env);
     await tryProject(project);
   });
 
+  // npm 12 needs a newer Node, which comes from conda-forge.
   (hasMicromamba ? test : test.skip)(
     'npm 12 installs libraries and commands that work (needs micromamba)',
     async () => {

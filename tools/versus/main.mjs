@@ -99,8 +99,10 @@ async function compare(row, known) {
   let toldPairs = 0;
   const told = ({ ours, theirs }) => {
     toldPairs++;
-    const [a, b] = [ours, theirs].map((side) => side[row.measure]?.toPrecision(4));
-    tell(`${row.name} ${toldPairs}/${counts.clusters * pairs}: ${a} beside ${b} (${row.measure})`);
+    const figure = (side) => side[row.measure]?.toPrecision(4);
+    tell(
+      `${row.name} ${toldPairs}/${counts.clusters * pairs}: ${figure(ours)} beside ${figure(theirs)} (${row.measure})`,
+    );
   };
   const run = () => {
     if (!scenario?.needsNewCluster) return inTurns(row, warmed, told);
