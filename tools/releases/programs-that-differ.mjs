@@ -29,6 +29,17 @@ const moneyCommands = [
   },
 ];
 
+/** Shared by the releases from df7de959 on, which keep this test in different files. */
+function awaitsNoMismatch(file) {
+  const seeds = [20260101, 20260102, 20260103, 20260104];
+  return {
+    file,
+    reason: 'A race in the test: it expects a mismatch within 200 calls of its mock, and real pauses order the calls.',
+    isRace: true,
+    tests: seeds.map((seed) => `SEED=${seed} a history with compare-and-set is violated if its atomicity is false`),
+  };
+}
+
 /**
  * The tests of each release that fail against today's packages for a reviewed reason: a corrected result, a reworded
  * message, or an addition to something that the test compares exactly. Anything else is a break, and must be mended.
@@ -369,6 +380,7 @@ export const differences = {
   ],
   df7de959: [
     ...refusedWhileBusy,
+    awaitsNoMismatch('apps/cli/src/verify/record/workload.test.ts'),
     {
       file: 'packages/replica/src/replica.test.ts',
       reason: 'Added: a command may have 1.5 MiB, as in etcd, so this one is not refused for its size.',
@@ -432,6 +444,7 @@ export const differences = {
   a0db18cf: [
     ...refusedWhileBusy,
     ...moneyCommands,
+    awaitsNoMismatch('packages/lab/src/record/workload.test.ts'),
     {
       file: 'apps/kv-server/e2e/client.test.ts',
       reason:
@@ -447,6 +460,7 @@ export const differences = {
   '5a8709b2': [
     ...refusedWhileBusy,
     ...moneyCommands,
+    awaitsNoMismatch('packages/lab/src/record/workload.test.ts'),
     {
       file: 'packages/ledger/src/file/transaction-file.test.ts',
       reason: 'Corrected: a new account keeps the spelling of its name, as in 0.3.0.',

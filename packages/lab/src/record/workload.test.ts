@@ -65,6 +65,7 @@ describe.each([0, 1, 2, 3].map((i) => firstSeed + i))('SEED=%i', (seed) => {
   ])('a history with compare-and-set is %s if its atomicity is %s', async (verdict, isAtomic) => {
     const values = new Map<string, string>();
     let calls = 0;
+    let hasMismatched = false;
     const subject: Subject = {
       read: (key) => turn().then(() => ({ value: values.get(key) ?? null })),
       write: (key, value) =>
@@ -74,11 +75,16 @@ describe.each([0, 1, 2, 3].map((i) => firstSeed + i))('SEED=%i', (seed) => {
         }),
       compareAndSet: async (key, expected, value) => {
         const call = ++calls;
-        if (call === 200) stop.abort();
+        // Without atomicity a mismatch is rare, and its time depends on the clients' pauses, so the work waits for one.
+        if (call >= 200 && hasMismatched) stop.abort();
         const before = values.get(key) ?? null;
         await turn();
         if (call % 20 === 0) throw new SynodError('unavailable', 'refused', { definite: true });
-        if ((isAtomic ? (values.get(key) ?? null) : before) !== expected) return false;
+        const compared = isAtomic ? (values.get(key) ?? null) : before;
+        if (compared !== expected) {
+          hasMismatched = true;
+          return false;
+        }
         values.set(key, value);
         if (call % 20 === 1) throw new SynodError('unavailable', 'no answer', { definite: false });
         return true;
