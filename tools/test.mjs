@@ -58,7 +58,6 @@ async function runLong(args) {
     if (named.length === 0 && stillHolds(recorded, conditions)) {
       console.log(`> ${suite}: has passed on ${recorded.commit}`);
       totals.passed += recorded.passed;
-      totals.skipped.push(...recorded.skipped);
       continue;
     }
     const before = structuredClone(totals);

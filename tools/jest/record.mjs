@@ -59,6 +59,8 @@ export function recordResult(file, suite, result) {
  */
 export function stillHolds(result, now) {
   if (result?.failures?.length !== 0) return false;
+  // The program that a skipped test lacked may have been installed since.
+  if (result.skipped.length > 0) return false;
   if (result.hasChanges || now.hasChanges) return false;
   if (now.isBeforeRelease && !result.isBeforeRelease) return false;
   return result.commit === now.commit;
@@ -77,8 +79,17 @@ export function describeResults(suites, results) {
     if (!result) return `${suite.padEnd(14)}never run`;
     const commit = result.commit + (result.hasChanges ? ' with changes' : '');
     const time = `${Math.round(result.seconds)} s`.padStart(7);
-    const outcome = result.failures.length === 0 ? 'ok' : 'FAILED';
-    return `${suite.padEnd(14)}${outcome.padEnd(6)}${time}  ${commit}`;
+    return `${suite.padEnd(14)}${outcomeOf(result).padEnd(12)}${time}  ${commit}`;
   });
   return lines.join('\n');
+}
+
+/**
+ * @param {Result} result
+ * @returns {string}
+ */
+function outcomeOf({ failures, skipped }) {
+  if (failures.length > 0) return 'FAILED';
+  if (skipped.length > 0) return `${skipped.length} skipped`;
+  return 'ok';
 }

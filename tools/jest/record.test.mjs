@@ -19,6 +19,7 @@ test('a suite that has passed on this commit is not run again', () => {
 test.each([
   ['it has never run', undefined, now],
   ['it failed', { ...passed, failures: ['a test'] }, now],
+  ['it skipped a test', { ...passed, skipped: ['a test'] }, now],
   ['it ran on another commit', { ...passed, commit: 'bbbbbbbb' }, now],
   ['it ran on changed files', { ...passed, hasChanges: true }, now],
   ['files have changed since', passed, { ...now, hasChanges: true }],
@@ -34,11 +35,13 @@ test('the record keeps the last result of each suite, and starts afresh after da
   recordResult(file, 'large', { ...passed, failures: ['a test'] });
   recordResult(file, 'disks', { ...passed, hasChanges: true, failures: ['a test'] });
   recordResult(file, 'large', passed);
+  recordResult(file, 'network', { ...passed, skipped: ['a test', 'another'] });
   expect(complain).toHaveBeenCalledTimes(1);
   complain.mockRestore();
-  expect(describeResults(['large', 'disks', 'pm2'], readResults(file)).split('\n')).toEqual([
-    'large         ok       61 s  aaaaaaaa',
-    'disks         FAILED   61 s  aaaaaaaa with changes',
+  expect(describeResults(['large', 'disks', 'network', 'pm2'], readResults(file)).split('\n')).toEqual([
+    'large         ok             61 s  aaaaaaaa',
+    'disks         FAILED         61 s  aaaaaaaa with changes',
+    'network       2 skipped      61 s  aaaaaaaa',
     'pm2           never run',
   ]);
 });
