@@ -66,7 +66,8 @@ jobs:
       - name: Install the programs of the network test and the benchmarks
         run: |
           sudo apt-get update
-          sudo apt-get install --yes iproute2 nftables nghttp2-client etcd-server etcd-client
+          sudo apt-get install --yes iproute2 nftables dnsmasq-base nghttp2-client etcd-server etcd-client redis-server
+          sudo apt-get install --yes golang-go golang-github-hashicorp-raft-dev golang-github-hashicorp-raft-boltdb-dev
           sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: npm run test:long -- ${{ matrix.suite }} ${{ inputs.before-release && '--before-release' || '' }}
 
