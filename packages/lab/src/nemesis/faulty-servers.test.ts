@@ -85,3 +85,16 @@ test('a failpoint that waited behind the loss of a disk is not armed in the next
   await loss;
   expect(events).toEqual(['S1 starts on 0 writes']);
 });
+
+test.each([
+  ['a peer', 'S2 remembers that another disk of S1 has superseded this one (1)'],
+  ['a change of layout', 'another disk of S1 (2) has superseded this one (1): mount that disk'],
+])('a superseded disk is refused as expected if it learns that from %s', async (_, refusal) => {
+  const hasRecovered = () => events.includes('S1 starts on 0 writes');
+  const { local, events } = fakeMachines((writes) => (writes > 0 && hasRecovered() ? refusal : undefined));
+  const faulty = new FaultyServers({ local, lostDisk: 'recovers', seed: 1 });
+  const swap = { kind: 'swapped-disk', node: 'S1' } as const;
+  await faulty.make(swap);
+  await faulty.heal(swap);
+  expect(events.slice(-4)).toEqual([0, 1, 2, 0].map((writes) => `S1 starts on ${writes} writes`));
+});

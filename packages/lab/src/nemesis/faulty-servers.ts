@@ -30,8 +30,8 @@ const everything = { phase: undefined, afterMs: 0 };
 /** How long a server runs after its backup if its writes cannot be observed, and how long peers may take to refuse a disk. */
 const pastBackupMs = 1000;
 const refusedWithinMs = 60_000;
-/** A peer refuses an outdated disk. If that takes over a second, the server may notice it first, from a block. */
-const outdatedWords = / remembers |this disk has lost acknowledged writes/;
+/** A peer refuses an outdated disk. The server may notice it first, from a block or from a change of layout. */
+const outdatedWords = / remembers |this disk has lost acknowledged writes|has superseded this one/;
 
 /** For how long a server stays down that was killed at a failpoint, ms. */
 const downMs = [0, 300] as const;
