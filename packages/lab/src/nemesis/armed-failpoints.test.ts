@@ -57,6 +57,24 @@ test('one that cannot be reached any more is not waited for when the servers end
   expect(failpoints.isFree('S1')).toBe(true);
 });
 
+test('none is armed after the end, because no server would confirm its disarming', async () => {
+  const { sent, failpoints } = setUp();
+  failpoints.ofRecovery = { atServer: ['page:a'], atPeers: ['copy:a'] };
+  failpoints.close();
+  expect(await failpoints.beforeRecovery('S1', ['S2', 'S3'])).toEqual([]);
+  expect(await failpoints.set('S2', 'nack:before-write', 1, never)).toBe(false);
+  expect(sent).toEqual([]);
+});
+
+test('a recovery arms no more failpoints if the end comes while it arms the first', async () => {
+  const { sent, failpoints } = setUp();
+  failpoints.ofRecovery = { atServer: ['page:a'], atPeers: ['copy:a', 'copy:b'] };
+  const flags = failpoints.beforeRecovery('S1', ['S2', 'S3']);
+  failpoints.close();
+  expect(await flags).toEqual([]);
+  expect(sent).toEqual(['S2 copy:a kill']);
+});
+
 test('one that is killed otherwise starts without', async () => {
   const { failpoints } = setUp();
   const set = failpoints.set('S1', 'ack:before-write', timeoutMs, never);

@@ -41,6 +41,7 @@ export class ArmedFailpoints {
   /** How often each failpoint of a recovery was tried. */
   readonly #tries = new Map<string, number>();
   #isSuspended = false;
+  #isClosed = false;
 
   constructor(options: ArmedFailpointsOptions) {
     this.#options = options;
@@ -71,6 +72,7 @@ export class ArmedFailpoints {
    * Arms a failpoint on a free server. Resolves to true once it has died there and restarted, or to false on timeout.
    */
   async set(server: NodeId, name: string, withinMs: number, signal: AbortSignal): Promise<boolean> {
+    if (this.#isClosed) return false;
     const over = this.#waitFor(server, name, withinMs, signal);
     await this.#options.arm(server, { name, action: 'kill', hits: 1 });
     return over;
@@ -91,8 +93,12 @@ export class ArmedFailpoints {
     this.#end(server, this.#set.get(server), false);
   }
 
-  /** Forgets all failpoints and ends the waits for them. Call before the servers are stopped. */
+  /**
+   * Forgets all failpoints and ends the waits for them. Call before the servers are stopped. No failpoint is armed
+   * afterwards, because the wait to disarm it would never end.
+   */
   close(): void {
+    this.#isClosed = true;
     for (const [server, armed] of [...this.#set]) this.#end(server, armed, false);
   }
 
@@ -107,13 +113,13 @@ export class ArmedFailpoints {
       if (name === undefined || !this.#options.isUp(peer)) continue;
       // Meanwhile the peer may die and get another failpoint, or be paused until this fault has been made.
       while (this.#set.has(peer) && this.#options.isUp(peer)) await this.#tryDisarm(peer, this.#set.get(peer)!);
-      if (this.#set.has(peer)) continue;
+      if (this.#isClosed || this.#set.has(peer)) continue;
       const over = this.#waitFor(peer, name, recoveryMs, never);
       over.catch(() => {}); // a failure to restart is reported elsewhere
       await this.#options.arm(peer, { name, action: 'kill', hits: 1 });
     }
     const name = this.#leastTried(atServer);
-    if (name === undefined) return [];
+    if (name === undefined || this.#isClosed) return [];
     this.#waitFor(server, name, recoveryMs, never).catch(() => {});
     return ['--failpoint', name];
   }

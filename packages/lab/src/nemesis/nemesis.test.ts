@@ -134,3 +134,14 @@ test('a failed injection stops the nemesis, which heals the other faults and rep
   expect(log.length).toBeGreaterThan(1);
   expect([...patients.wrong]).toEqual([]);
 });
+
+test('a fault whose healing failed is not healed again, which could hide the first error', async () => {
+  const healed: Fault[] = [];
+  const heal = async (fault: Fault) => {
+    healed.push(fault);
+    if (healed.length === 1) throw new Error('the server did not come back');
+  };
+  const run = runNemesis(100, { breakable: { make: async () => {}, heal } });
+  await expect(run).rejects.toThrow('the server did not come back');
+  expect(healed.filter((fault) => fault === healed[0])).toHaveLength(1);
+});

@@ -131,8 +131,9 @@ export class Nemesis {
   /** Heals disk faults last, because their recovery needs the other servers. */
   async #heal(faults: readonly Fault[]): Promise<void> {
     const heal = async (fault: Fault) => {
-      await this.#do('healed', fault);
+      // A healing that failed halfway is not repeated at the end: a second error would hide the first.
       this.#inForce.delete(fault);
+      await this.#do('healed', fault);
     };
     await settleAll(faults.filter((fault) => !isOfDisk(fault)).map(heal));
     await settleAll(faults.filter(isOfDisk).map(heal));
