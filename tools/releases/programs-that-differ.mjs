@@ -483,7 +483,6 @@ export const compileErrors = {
     "packages/replica/src/replica.test.ts(216,75): error TS18048: 'cluster.servers' is possibly 'undefined'.",
     "packages/replica/src/testing/words.ts(55,24): error TS2532: Object is possibly 'undefined'.",
   ],
-  df7de959: [lacksDiverged(17)],
   a0db18cf: [
     "packages/replica/src/first-release.test.ts(155,10): error TS18048: 'founder.servers' is possibly 'undefined'.",
     lacksDiverged(17),
