@@ -104,6 +104,8 @@ export async function startCluster(options) {
       const health = () => hostOf(id).process.whileRunning(fetch(`http://${admin}/health`));
       await until(async () => (await health()).ok, `${id} is ready`);
     }
+    // A register server is ready with a majority, but never gets a write that ended while its link was down.
+    if (system === 'registers') await untilLinked(client);
   };
   /** @type {import('@synod/client').SynodClient} */
   const client = (await load(checkout, 'client')).connect({
@@ -155,6 +157,14 @@ export async function startCluster(options) {
   } catch (error) {
     await cluster.kill();
     throw error;
+  }
+}
+
+/** Waits until each register server has a link to all its peers. @param {import('@synod/client').SynodClient} client */
+async function untilLinked(client) {
+  for (const id of ids) {
+    const isLinked = async () => (await client.registers.status(id)).peers.every(({ linked }) => linked);
+    await until(isLinked, `${id} is linked to its peers`);
   }
 }
 
