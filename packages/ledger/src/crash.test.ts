@@ -98,6 +98,19 @@ describe('without a majority', () => {
   });
 });
 
+describe('a proposer that stops for good right after its commit', () => {
+  test.each(['arrive', 'are lost'])('leaves a block that all others get, if its last messages %s', (fate) => {
+    const bank = new SimulatedBank();
+    bank.simulation.invoke('S1', { ...command('t1', '10 to S2'), durability: 'committed' });
+    bank.simulation.runUntil(() => bank.audit.chain.length === 1, { within: 3000 });
+    if (fate === 'are lost') bank.simulation.partition([['S1'], ['S2', 'S3', 'S4', 'S5']]);
+    expect(bank.abandon('S1')).toBe(true);
+    expect(bank.states().map(({ height }) => height)).toEqual([0, 0, 0, 0]);
+    settle(bank, 20_000);
+    expect(bank.states().map(({ height }) => height)).toEqual([1, 1, 1, 1]);
+  });
+});
+
 function command(id: string, what: string, from = 'S1'): TransferCommand {
   return {
     type: 'transfer',

@@ -1,17 +1,20 @@
 import { invariant, type NodeId } from '@synod/kernel';
 import type { Holdings } from '../ledger-audit.js';
+import type { LedgerStatus } from '../protocol.js';
 import type { SimulatedBank } from './simulated-bank.js';
 
 /**
- * Lets time pass until all surviving servers stand at one height with one hash, and no queue's head would be covered by
- * all that is executed; then holds what each of them says against the audit. Throws where that takes longer than
- * `within` ms, or is not so.
+ * Lets time pass until all surviving servers stand at the last committed block with one hash, and no queue's head would
+ * be covered by all that is executed; then holds what each of them says against the audit. Throws where that takes
+ * longer than `within` ms, or is not so.
  */
 export function settle(bank: SimulatedBank, within: number): void {
   const { simulation, audit } = bank;
   const end = simulation.now + within;
-  while (!isSettled(bank)) {
+  for (let states = bank.states(); !isSettled(bank, states); states = bank.states()) {
     invariant(simulation.now < end, `settled within ${within} ms`);
+    const isUnknownToAll = states.every(({ height }) => height < audit.chain.length);
+    if (isUnknownToAll) askForLastBlock(bank);
     simulation.run({ for: 1000 });
   }
   for (const server of bank.surviving) checkBlocks(bank, server);
@@ -21,9 +24,18 @@ export function settle(bank: SimulatedBank, within: number): void {
   invariant(audit.problems.length === 0, audit.problems.join('\n'));
 }
 
-function isSettled(bank: SimulatedBank): boolean {
-  const states = bank.states();
+/**
+ * A proposer that has stopped for good may be the only server that knows of its last commit. No round starts by itself,
+ * but a read that asks a majority must finish the block.
+ */
+function askForLastBlock(bank: SimulatedBank): void {
+  const read = { type: 'balance', account: bank.accounts[0]!.id, requireMajority: true } as const;
+  bank.simulation.invoke(bank.nodeOf(bank.surviving[0]!), read);
+}
+
+function isSettled(bank: SimulatedBank, states: readonly LedgerStatus[]): boolean {
   if (new Set(states.map(({ height, hash }) => `${height} ${hash}`)).size > 1) return false;
+  if (states.some(({ height }) => height < bank.audit.chain.length)) return false;
   if (states.some(({ undecided, round, missing }) => undecided > 0 || round !== undefined || missing)) return false;
   const logs = bank.surviving.map((server) => bank.ask(server, { type: 'log' }, 'log').log);
   const balances = new Map(bank.accounts.map(({ id, initial }) => [id, initial]));
