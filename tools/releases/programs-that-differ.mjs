@@ -29,7 +29,11 @@ const moneyCommands = [
   },
 ];
 
-/** Shared by the releases from df7de959 on, which keep this test in different files. */
+/**
+ * Shared by the releases from df7de959 on, which keep this test in different files.
+ *
+ * @param {string} file
+ */
 function awaitsNoMismatch(file) {
   const seeds = [20260101, 20260102, 20260103, 20260104];
   return {
