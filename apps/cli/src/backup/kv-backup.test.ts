@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
+import { until } from '@synod/kernel/testing';
 import { openKv, type FullKv } from '@synod/kv';
 import { startReplica } from '@synod/replica';
 import { cleanup, TestCa } from '@synod/rpc/testing';
@@ -358,12 +359,16 @@ test('after a bump, the digests of the old state make no server take itself for 
   const servers = await serversOf('prod', 3);
   const old = await Promise.all(servers.map(({ id }) => openServer('prod', servers, id)));
   const { replica } = old[0]!;
-  await old[0]!.put('key', 'value');
-  // Idle servers add only their reports, which are blocks without commands.
-  let idleFrom = replica.status();
-  while (replica.status().height < idleFrom.height + 2) {
-    await replica.sync();
-    if (replica.status().index > idleFrom.index) idleFrom = replica.status();
+  // Idle servers add only their reports, which have no commands, so two such blocks hold those of a majority. All three
+  // reports may also share one block, after which the servers stay silent until the next write.
+  let isReported = false;
+  while (!isReported) {
+    await old[0]!.put('key', 'value');
+    const written = replica.status();
+    const silence = AbortSignal.timeout(3_000);
+    const hasTwoBlocks = () => replica.status().height >= written.height + 2;
+    await until(() => hasTwoBlocks() || silence.aborted);
+    isReported = hasTwoBlocks() && replica.status().index === written.index;
   }
   await replica.takeSnapshot();
   await old[0]!.put('key', 'later');
