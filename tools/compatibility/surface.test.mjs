@@ -104,6 +104,32 @@ describe('the public surface', () => {
     );
   });
 
+  test('leaves out what is marked as internal, and misses a recorded name that gets the mark (large)', () => {
+    const report = join(workspace({}), 'surface.txt');
+    const withDeclarations = (declarations) => checkout({ a: [declarations, 'export {};'] }, '');
+    const released = withDeclarations(`
+      export interface Door {
+        size: number;
+        /** @internal */
+        hinge: { angle: number };
+      }
+      /** @internal */
+      export type Latch = 'open';`);
+    expect(surface('--checkout', released, '--report', report, '--update')).toEqual({ status: 0, lines: [] });
+    const recordedTypes = readFileSync(report, 'utf8').match(/^@synod\/a .*/gm);
+    expect(recordedTypes).toEqual(['@synod/a type Door', '@synod/a type Door.size']);
+
+    const marked = withDeclarations(`
+      export interface Door {
+        /** @internal */
+        size: number;
+      }`);
+    expect(surface('--checkout', marked, '--report', report)).toEqual({
+      status: 1,
+      lines: ['gone: @synod/a type Door.size'],
+    });
+  });
+
   test('includes the exports of a worker, which is not started (large)', () => {
     const report = join(workspace({}), 'surface.txt');
     const withWorker = (declarations) =>

@@ -8,6 +8,19 @@ const maxDepth = 5;
 const isLibrary = (symbol) =>
   symbol?.declarations?.every((node) => node.getSourceFile().fileName.includes('/node_modules/')) ?? false;
 
+/**
+ * Whether an export or a member is marked `@internal`. It is then not offered to programs, and may change or go.
+ * A member that several types contribute is offered if one of them leaves it unmarked.
+ *
+ * @param {ts.Symbol} symbol
+ * @returns {boolean}
+ */
+export function isInternal({ declarations = [] }) {
+  /** @param {ts.Declaration} node */
+  const isMarked = (node) => ts.getJSDocTags(node).some(({ tagName }) => tagName.text === 'internal');
+  return declarations.length > 0 && declarations.every(isMarked);
+}
+
 /** @param {string[]} files the declaration files of all entry points */
 export function readTypes(files) {
   const program = ts.createProgram(files, { module: ts.ModuleKind.NodeNext, strict: true, types: ['node'] });
@@ -19,8 +32,9 @@ export function readTypes(files) {
     const source = program.getSourceFile(file);
     const module = source && checker.getSymbolAtLocation(source);
     if (!module) throw new Error(`${file} is not a module`);
-    const list = checker.getExportsOfModule(module).map((exported) => {
+    const list = checker.getExportsOfModule(module).flatMap((exported) => {
       const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
+      if (isInternal(symbol)) return [];
       return {
         name: exported.name,
         type: symbol.flags & ts.SymbolFlags.Type ? checker.getDeclaredTypeOfSymbol(symbol) : undefined,
@@ -64,6 +78,7 @@ export function readTypes(files) {
       for (const member of checker.getPropertiesOfType(type)) {
         const flags = member.valueDeclaration ? ts.getCombinedModifierFlags(member.valueDeclaration) : 0;
         if (flags & ts.ModifierFlags.Private || /^(#|prototype$)/.test(member.name) || isLibrary(member)) continue;
+        if (isInternal(member)) continue;
         const step = `.${member.name.replace(/^__@(\w+)@\d+$/, '[$1]')}`;
         add(step, checker.getTypeOfSymbol(member));
         if (member.flags & ts.SymbolFlags.Optional) add(`${step}?`);

@@ -471,6 +471,7 @@ export const differences = {
       tests: ['OpenAccount names its account as the ledger does, and refuses an invisible name unless it exists'],
     },
   ],
+  '08a39da3': [],
 };
 
 /**

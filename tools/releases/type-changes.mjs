@@ -2,6 +2,7 @@
 // name is gone. Names that are gone are the business of ../compatibility/surface.mjs.
 import ts from 'typescript';
 import { entryPointsOf } from '../compatibility/entry-points.mjs';
+import { isInternal } from '../compatibility/type-paths.mjs';
 
 /**
  * Lists each member that has become required, optional or unable to hold `undefined`, and each new required parameter.
@@ -123,6 +124,7 @@ function readDeclarations(checkout) {
     const module = source && checker.getSymbolAtLocation(source);
     for (const exported of module ? checker.getExportsOfModule(module) : []) {
       const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
+      if (isInternal(symbol)) continue;
       const path = `${entry} ${exported.name}`;
       const isValue =
         symbol.flags & ts.SymbolFlags.Value && !exported.declarations?.some(ts.isTypeOnlyImportOrExportDeclaration);
@@ -165,7 +167,7 @@ function closest(old, candidates) {
 
 /** The public members by name. @param {ts.Type} type */
 function membersOf(type) {
-  const members = type.getProperties().filter((member) => !isPrivate(member));
+  const members = type.getProperties().filter((member) => !isPrivate(member) && !isInternal(member));
   // The name of a symbol member ends in a number that differs between programs.
   return new Map(members.map((member) => [member.name.replace(/^__@(\w+)@\d+$/, '[$1]'), member]));
 }

@@ -135,4 +135,5 @@ export const reviewedTypeChanges = {
     },
   ],
   '5a8709b2': [],
+  '08a39da3': [],
 };
