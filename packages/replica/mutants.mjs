@@ -1759,6 +1759,22 @@ export const mutants = [
     killedBy: divergence('hands over the lead'),
   },
   {
+    name: 'a header that older runtimes refuse',
+    rule: 'stored bytes do not depend on the runtime',
+    file: 'src/serializer.ts',
+    find: '  if (isPortable(bytes)) bytes.set(portableHeader);\n',
+    replace: '',
+    killedBy: { file: 'src/runtimes.test.ts', test: 'is read on an older one' },
+  },
+  {
+    name: 'a command that only another runtime applies',
+    rule: 'no server skips a command',
+    file: 'src/serializer.ts',
+    find: 'if (isReadable) return undefined;',
+    replace: 'if (isReadable || own) return undefined;',
+    killedBy: { file: 'src/runtimes.test.ts', test: 'halts a server' },
+  },
+  {
     name: 'a halt that counts as an outcome',
     rule: 'nothing is applied after a halt',
     file: 'src/results.ts',

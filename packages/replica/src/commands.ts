@@ -1,9 +1,9 @@
 import { isUint8Array } from 'node:util/types';
-import { deserialize, serialize } from 'node:v8';
 import { ByteReader, ByteWriter, SynodError } from '@synod/kernel';
 import type { Batch } from '@synod/paxos/multi';
 import type { Notice } from './notices.js';
 import type { Codec } from './options.js';
+import { deserializeOrHalt, haltForRefusedHeader, isPortable, serializePortably } from './serializer.js';
 import { messageOf } from './thrown.js';
 import type { VersionTag } from './version-tag.js';
 
@@ -13,6 +13,9 @@ const maxCommandBytes = 1.5 * 2 ** 20;
  * A codec that keeps all that `structuredClone` keeps: bytes, BigInt, Date, Map, Set, `undefined`, `Infinity` and `NaN`.
  * Instances of classes arrive as plain objects. It also suits a snapshot.
  *
+ * Node and Deno read each other's bytes in every version. Bun has a format of its own, so `encode` warns there, and `decode`
+ * throws a `HaltError` for the bytes of the other kind of runtime.
+ *
  * @example
  * ```ts
  * import { structuredCodec } from '@synod/replica';
@@ -21,9 +24,23 @@ const maxCommandBytes = 1.5 * 2 ** 20;
  * ```
  */
 export const structuredCodec = {
-  encode: (value: unknown): Uint8Array => serialize(value),
-  decode: <T>(bytes: Uint8Array): T => deserialize(bytes) as T,
+  encode: (value: unknown): Uint8Array => {
+    const bytes = serializePortably(value);
+    if (!isPortable(bytes)) warnOfOwnFormat();
+    return bytes;
+  },
+  decode: <T>(bytes: Uint8Array): T => deserializeOrHalt(bytes) as T,
 };
+
+let hasWarnedOfOwnFormat = false;
+
+function warnOfOwnFormat(): void {
+  if (hasWarnedOfOwnFormat) return;
+  hasWarnedOfOwnFormat = true;
+  const problem = 'structuredCodec writes the format of Bun, which Node cannot read';
+  const advice = 'Keep all servers and their data on Bun, or use JSON or a codec of your own';
+  process.emitWarning(`${problem}. ${advice}`, { code: 'SYNOD_UNPORTABLE_CODEC' });
+}
 
 /** A command on its way into a batch: JSON, or the bytes of a codec. */
 export interface Encoded {
@@ -41,7 +58,7 @@ export interface Decoded<Command> {
   readonly ids: readonly (string | undefined)[];
   /** Whether a codec has encoded them. JSON is read whatever the codec is, so an existing log can get one. */
   readonly needsCodec: boolean;
-  /** Decodes one command. Throws what the codec throws. */
+  /** Decodes one command. Throws what the codec throws, or a `HaltError` if only another runtime can read it. */
   readonly command: (place: number, codec: Codec<Command> | undefined) => Command;
 }
 
@@ -112,8 +129,16 @@ export function unpackBatch<Command>({ count, data }: Batch): Decoded<Command> {
   const version = reader.hasMore ? readVersion(reader) : undefined;
   const notice = count === 0 && reader.hasMore ? (JSON.parse(reader.text()) as Notice) : undefined;
   const command: Decoded<Command>['command'] = (place, codec) =>
-    commands ? commands[place]! : codec!.decode(encoded[place]!);
+    commands ? commands[place]! : decodeWith(codec!, encoded[place]!);
   return { ids, version, notice, needsCodec: !commands, command };
+}
+
+function decodeWith<Command>(codec: Codec<Command>, bytes: Uint8Array): Command {
+  try {
+    return codec.decode(bytes);
+  } catch (error) {
+    throw haltForRefusedHeader(bytes, error) ?? error;
+  }
 }
 
 function readVersion(reader: ByteReader): VersionTag {

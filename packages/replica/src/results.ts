@@ -1,11 +1,13 @@
 import { isNativeError } from 'node:util/types';
-import { DefaultDeserializer, DefaultSerializer, deserialize, serialize } from 'node:v8';
+import { deserialize } from 'node:v8';
 import { Fifo, SynodError } from '@synod/kernel';
 import type { Decoded } from './commands.js';
 import { commandErrors } from './error-fields.js';
 import { HaltError } from './halt-error.js';
 import type { ExactOptions, FullPosition } from './options.js';
+import { readPrelude, writePrelude, type Prelude, type Primitive } from './prelude.js';
 import type { SavedLibraryState } from './saved-library-state.js';
+import { isPortable, serializePortably } from './serializer.js';
 import { isPromise } from './snapshot-writer.js';
 import type { VersionTag } from './version-tag.js';
 
@@ -41,7 +43,7 @@ export function applyCommand<Command>(
  * A copy of an outcome, in a form that is cheap to keep and to put into a snapshot. A string starts with its kind:
  * `s` a string, `v` a serialised result, `t` a thrown value, `e` the fields of a thrown error, `?` not known.
  */
-type Stored = number | boolean | bigint | null | undefined | string;
+type Stored = Primitive;
 
 /** The first outcomes of the last commands with ids. It is part of the replicated state. */
 export class Results {
@@ -66,12 +68,13 @@ export class Results {
     if (typeof stored !== 'string') return { threw: false, value: stored };
     const [kind, rest] = [stored[0], stored.slice(1)];
     if (kind === 's') return { threw: false, value: rest };
-    if (kind === '?') {
-      const message = 'the command was applied, but its result is not known on this server';
-      const error = new SynodError('unavailable', message, { definite: false });
-      return { threw: true, value: commandErrors.with(error, { wasApplied: true }) };
+    if (kind === '?') return unknownOutcome();
+    let value: unknown;
+    try {
+      value = deserialize(Buffer.from(rest, 'latin1'));
+    } catch {
+      return unknownOutcome(); // a snapshot has brought it from another runtime
     }
-    const value: unknown = deserialize(Buffer.from(rest, 'latin1'));
     return { threw: kind !== 'v', value: kind === 'e' ? Object.assign(new Error(), value) : value };
   }
 
@@ -80,41 +83,44 @@ export class Results {
     while (this.#ids.length > window) this.#stored.delete(this.#ids.shift()!);
   }
 
-  /** The library's part of a snapshot. The version and the library's state come last, where earlier releases ignore them. */
+  /** The library's part of a snapshot. */
   save(version: VersionTag = null, library?: SavedLibraryState): Uint8Array {
-    const serializer = new DefaultSerializer();
-    serializer.writeHeader();
-    for (const value of [this.#stored, version, JSON.stringify(library)]) serializer.writeValue(value);
-    return serializer.releaseBuffer();
+    return writePrelude({ results: portableOf(this.#stored), version, library });
   }
 
-  /** Returns what follows the results. The snapshot of an earlier release lacks one or both. */
-  load(saved: Uint8Array): { version: VersionTag | undefined; library: SavedLibraryState | undefined } {
-    const deserializer = new DefaultDeserializer(saved);
-    deserializer.readHeader();
-    this.#stored = deserializer.readValue() as Map<string, Stored>;
+  /** Returns what follows the results. */
+  load(saved: Uint8Array): Omit<Prelude, 'results'> {
+    const { results, version, library } = readPrelude(saved);
+    this.#stored = results;
     this.#ids = new Fifo();
     for (const id of this.#stored.keys()) this.#ids.push(id);
-    const version = nextValue(deserializer) as VersionTag | undefined;
-    const library = nextValue(deserializer) as string | undefined;
-    return { version, library: library === undefined ? undefined : (JSON.parse(library) as SavedLibraryState) };
+    return { version, library };
   }
 }
 
-function nextValue(deserializer: DefaultDeserializer): unknown {
-  try {
-    return deserializer.readValue();
-  } catch {
-    return undefined; // nothing follows
+function unknownOutcome(): Outcome {
+  const message = 'the command was applied, but its result is not known on this server';
+  const error = new SynodError('unavailable', message, { definite: false });
+  return { threw: true, value: commandErrors.with(error, { wasApplied: true }) };
+}
+
+/** Node cannot read what Bun has serialized, so such an outcome enters a snapshot as not known. */
+function portableOf(results: Map<string, Stored>): Map<string, Stored> {
+  if (isPortable(serializePortably(null))) return results;
+  const portable = new Map(results);
+  for (const [id, stored] of results) {
+    if (typeof stored !== 'string' || stored.startsWith('s')) continue;
+    if (!isPortable(Buffer.from(stored.slice(1), 'latin1'))) portable.set(id, '?');
   }
+  return portable;
 }
 
 function store({ threw, value }: Outcome): Stored {
   if (!threw && typeof value === 'string') return `s${value}`;
   if (!threw && (value === null || !['object', 'function', 'symbol'].includes(typeof value))) return value as Stored;
   try {
-    if (!threw || !isNativeError(value)) return (threw ? 't' : 'v') + serialize(value).toString('latin1');
-    return `e${serialize({ ...value, name: value.name, message: value.message }).toString('latin1')}`;
+    if (!threw || !isNativeError(value)) return (threw ? 't' : 'v') + serializePortably(value).toString('latin1');
+    return `e${serializePortably({ ...value, name: value.name, message: value.message }).toString('latin1')}`;
   } catch {
     return '?'; // it holds something that cannot be copied, such as a function
   }
