@@ -76,7 +76,7 @@ export function parseArguments(argv: readonly string[]): Arguments | undefined {
       ]),
       new Option(
         '--quota-bytes <bytes>',
-        'refuse writes above this size of the store (default: 512 MiB, less if a heap is below 2 GiB)',
+        'refuse writes above this size of the store (default: 512 MiB, less in a heap below 1 GiB)',
       ).argParser(wholeNumber),
       new Option(
         '--keep-revisions <count>',

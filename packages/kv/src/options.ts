@@ -48,13 +48,13 @@ export interface EmbeddedOptions extends Omit<
   /** With `tls`: `optional` also serves clients without a certificate, on the client port only. */
   readonly clientCertificate?: 'required' | 'optional' | undefined;
   /**
-   * Writes through this server are refused if the store would exceed this size. Default 512 MiB, or about a quarter of the
-   * smallest heap among the members if that is less.
+   * Writes through this server are refused if the store would exceed this size. Default 512 MiB, or what this
+   * server's heap can hold if that is less: 42 MiB in a heap of 128 MiB.
    */
   readonly quotaBytes?: number | undefined;
   /**
-   * How many revisions stay readable while this server leads; fewer if the quota is near. `Infinity` turns automatic
-   * compaction off. Default 100,000.
+   * How many revisions stay readable while this server leads; fewer if the history crowds the quota of any voter. With
+   * `Infinity`, this server never compacts by itself. Default 100,000.
    */
   readonly keepRevisions?: number | undefined;
   /** How long a request may take, in milliseconds. Default: `quorumTimeoutMs`, one minute. */

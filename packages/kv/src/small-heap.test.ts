@@ -2,22 +2,21 @@
 import { connect } from 'node:http2';
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
-import { until } from '@synod/kernel/testing';
 import { cleanup } from '@synod/rpc/testing';
 import { heapMiB, newDirectory, run, serve } from '../test/small-heap.js';
 import { keysOf } from './client/requests.js';
 import { watchOf } from './client/scans.js';
 import { openKv, type Kv } from './index.js';
-import { MiB, safeStoreBytes } from './node/heap-limit.js';
+import { largestStoreBytes, MiB } from './node/heap-limit.js';
 import { pb } from './protocol.js';
 import { startNode } from './server/start-node.js';
 
 jest.setTimeout(240_000);
 const opened = cleanup(afterEach);
 const quiet = { debug() {}, info() {}, warn() {}, error() {} };
-const quotaBytes = safeStoreBytes(heapMiB * MiB);
+const quotaBytes = largestStoreBytes(heapMiB * MiB);
 const namesHeap = expect.stringMatching(new RegExp(`the heap of the server \\S+ is limited to ${heapMiB} MiB`));
-/** An explicit quota stands in for release 0.4.0, which takes writes whatever the heaps are. */
+/** A quota that takes writes whatever the heap is. */
 const unaware = { quotaBytes: 8_192 * MiB };
 /** JSON has no `Infinity`. */
 const keepsAll = 1e9;
@@ -65,7 +64,8 @@ describe('a process with a small heap (large)', () => {
     'is refused at the quota with %s, and opens the full store again',
     async (program) => {
       const options = { dataDirectory: await newDirectory() };
-      expect(await run(program, options)).toMatchObject({ refusal: namesHeap });
+      const stderr = expect.stringMatching(/SYNOD_QUOTA_NEAR.*--max-old-space-size/);
+      expect(await run(program, options)).toMatchObject({ refusal: namesHeap, stderr });
       expect(await run(program, options)).toMatchObject({ refusal: namesHeap, count: 0 });
     },
   );
@@ -183,10 +183,9 @@ describe('a learner with a small heap beside a leader with a large one (large)',
 
   const putOf = (key: string, bytes: number) => pb.PutRequest.create({ ...keysOf(key), value: Buffer.alloc(bytes) });
 
-  test('lowers its quota, and installs a snapshot full of leases while it holds another', async () => {
-    const { node, startLearner } = await startPair();
+  test('installs a snapshot full of leases while it holds another', async () => {
+    const { node, startLearner } = await startPair({ quotaBytes });
     const learner = await startLearner();
-    await until(() => node.quotaBytes === quotaBytes);
     const grant = () => node.call('leaseGrant', { ID: 0n, TTL: 3_600n }, {});
     while (node.machine.bytes < quotaBytes - 500 * 192 - 110_000) await Promise.all(Array.from({ length: 500 }, grant));
     // The learner's own snapshot then has all leases, and the leader's log moves on by more than it keeps.

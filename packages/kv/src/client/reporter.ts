@@ -55,8 +55,13 @@ function reasonOf(failure: Error): string {
 
 /** If there is no logger, or it throws or rejects, the process gets the warning. */
 function warn(logger: Logger | undefined, message: string, kind: WarningKind = 'store-unreachable'): void {
+  const fallBack = (): void => warnProcess(kind, message);
+  if (logger) new Promise((resolve) => resolve(logger.warn(message, { kind }))).catch(fallBack);
+  else fallBack();
+}
+
+/** Emits a process warning whose code is made from the kind. */
+export function warnProcess(kind: string, message: string): void {
   const code = `SYNOD_${kind.toUpperCase().replaceAll('-', '_')}`;
-  const warnProcess = (): void => process.emitWarning(message, { code });
-  if (logger) new Promise((resolve) => resolve(logger.warn(message, { kind }))).catch(warnProcess);
-  else warnProcess();
+  process.emitWarning(message, { code });
 }

@@ -1,20 +1,30 @@
 // How far a server compacts by itself.
 import type { KvMachine } from '../store/kv-machine.js';
 import { Revisions } from '../store/revisions.js';
+import type { Quota } from './quota.js';
 
-/** Whether the history takes more than half of the room that the current keys and the leases leave. */
-export function isHistoryTooLarge(machine: KvMachine, quotaBytes: number): boolean {
+type Sizes = Pick<Quota, 'bytes' | 'preferredBytes'>;
+
+/** The size of the current keys and the leases, which no compaction frees. */
+export function currentBytesOf(machine: KvMachine): number {
   const { store } = machine.state;
-  return store.bytes - store.liveBytes > allowedHistoryBytes(machine, quotaBytes);
+  const historyBytes = store.bytes - store.liveBytes;
+  return machine.bytes - historyBytes;
+}
+
+/** Whether the history takes more than its share of the room that the current keys and the leases leave. */
+export function isHistoryTooLarge(machine: KvMachine, quota: Sizes): boolean {
+  const { store } = machine.state;
+  return store.bytes - store.liveBytes > allowedHistoryBytes(machine, quota);
 }
 
 /** The revision to compact at, or undefined if no compaction is due. */
-export function dueCompaction(machine: KvMachine, quotaBytes: number, keepRevisions: number): number | undefined {
+export function dueCompaction(machine: KvMachine, quota: Sizes, keepRevisions: number): number | undefined {
   const { store } = machine.state;
   const stored = store.revision - Math.max(store.compacted, 0);
   const isTooLong = stored > keepRevisions * 1.1;
-  if (!isTooLong && !isHistoryTooLarge(machine, quotaBytes)) return undefined;
-  const allowedBytes = allowedHistoryBytes(machine, quotaBytes);
+  if (!isTooLong && !isHistoryTooLarge(machine, quota)) return undefined;
+  const allowedBytes = allowedHistoryBytes(machine, quota);
   let kept = Math.min(stored, keepRevisions);
   // One halving frees little if the large values are among the last ones.
   while (kept > 0 && Revisions.historyBytesAfter(store, store.revision - kept) > allowedBytes) {
@@ -23,9 +33,13 @@ export function dueCompaction(machine: KvMachine, quotaBytes: number, keepRevisi
   return store.revision - kept;
 }
 
-function allowedHistoryBytes(machine: KvMachine, quotaBytes: number): number {
-  const { store } = machine.state;
-  const historyBytes = store.bytes - store.liveBytes;
-  const currentBytes = machine.bytes - historyBytes;
-  return Math.max(0, quotaBytes - currentBytes) / 2;
+function allowedHistoryBytes(machine: KvMachine, quota: Sizes): number {
+  const currentBytes = currentBytesOf(machine);
+  const roomBytes = quota.bytes - currentBytes;
+  // No compaction gives this server room. It would only take the history away from the servers with a larger quota.
+  if (roomBytes <= 0) return Infinity;
+  const usualBytes = (quota.preferredBytes - currentBytes) / 2;
+  // The keys alone may exceed the preferred size. Without some history, each write would then cancel the watches that lag.
+  const leastBytes = roomBytes / 8;
+  return Math.max(usualBytes, leastBytes);
 }

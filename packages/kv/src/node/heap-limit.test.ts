@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { heapLimitWithin, MiB, safeStoreBytes } from './heap-limit.js';
+import { comfortableStoreBytes, heapLimitWithin, largestStoreBytes, MiB } from './heap-limit.js';
 
 test.each([
   ["V8's figure if nothing is set", { heap: 259 }, 259],
@@ -10,14 +10,13 @@ test.each([
   ['what three semi-spaces leave', { heap: 448, flags: '--max-semi-space-size=64' }, 256],
   ["V8's figure if the semi-spaces cannot be its own", { heap: 131, flags: '--max-semi-space-size=64' }, 131],
   ["what a worker's young generation leaves", { heap: 176, workerYoungMiB: 48 }, 128],
-  ['no more than the container has', { heap: 4_144, memory: 512, flags: '--max-old-space-size=4096' }, 512],
-  ['the memory if there is no other', { heap: Infinity, memory: 8_192 }, 8_192],
 ])('the heap limit is %s', (_, given, expected) => {
-  const { heap, memory, ...settings } = { memory: 16_384, flags: '', ...given };
-  expect(heapLimitWithin({ heapBytes: heap * MiB, memoryBytes: memory * MiB, ...settings })).toBe(expected * MiB);
+  const { heap, ...settings } = { flags: '', ...given };
+  expect(heapLimitWithin({ heapBytes: heap * MiB, ...settings })).toBe(expected * MiB);
 });
 
-test('a heap of 2 GiB is safe for 512 MiB, and the smallest one still for some keys', () => {
-  const safeMiB = [32, 128, 256, 512, 1_024, 2_048].map((heap) => safeStoreBytes(heap * MiB) / MiB);
-  expect(safeMiB).toEqual([1, 21, 54, 122, 256, 526]);
+test('a heap of 1 GiB holds 512 MiB, half of that comfortably, and the smallest one still some keys', () => {
+  const heaps = [32, 128, 256, 512, 1_024, 2_048].map((heap) => heap * MiB);
+  expect(heaps.map((heap) => largestStoreBytes(heap) / MiB)).toEqual([1, 42, 109, 244, 513, 1_052]);
+  expect(heaps.map((heap) => comfortableStoreBytes(heap) / MiB)).toEqual([1, 21, 54, 122, 256, 526]);
 });

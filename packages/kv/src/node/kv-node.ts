@@ -15,8 +15,9 @@ import { rangeInSlices, refuseRange } from '../store/reads.js';
 import { Revisions } from '../store/revisions.js';
 import { emptyState, readSnapshot } from '../store/state.js';
 import { validateKey, validatePut, validateRange, validateSize, validateTxn } from '../store/validate.js';
-import { safeStoreBytes } from './heap-limit.js';
+import { comfortableStoreBytes } from './heap-limit.js';
 import { OffHeap } from './off-heap.js';
+import { largerHeap, quotaOf, whyLowered, type Quota, type QuotaOptions } from './quota.js';
 import { Upkeep, type UpkeepOptions } from './upkeep.js';
 import { WatchIndex } from './watch-index.js';
 import { WatchStream } from './watch-stream.js';
@@ -31,7 +32,7 @@ type Result = ReturnType<KvMachine['apply']>;
 type NodeOptions<M extends Method> = BackendOptions<M> & { readonly beforeRead?: () => Promise<void> };
 type Handlers = { readonly [M in Method]: (request: Request<M>, options: NodeOptions<M>) => Promise<Response<M>> };
 
-export interface KvNodeOptions extends UpkeepOptions, Pick<ReplicaOptions<never, never>, 'onDivergence'> {
+export interface KvNodeOptions extends UpkeepOptions, QuotaOptions, Pick<ReplicaOptions<never, never>, 'onDivergence'> {
   readonly cluster: string;
   /** A store in memory has none. */
   readonly dataDirectory?: string;
@@ -49,7 +50,8 @@ export class KvNode implements Omit<Backend, 'close'> {
   readonly machine = new KvMachine();
   readonly index = new WatchIndex(this.machine.state.store);
   readonly clock: KvClock;
-  /** The limit of this server's heap. */
+  readonly quota: Quota;
+  /** How far this server's heap can grow: to its limit, or until the container is full. */
   readonly heapBytes: number;
   /** What the clients of all its watch streams have not taken yet. */
   readonly unreadEvents = { bytes: 0 };
@@ -64,13 +66,16 @@ export class KvNode implements Omit<Backend, 'close'> {
   readonly #offHeap: OffHeap;
   readonly #ids: Pick<pb.ResponseHeader, 'clusterId' | 'memberId'>;
   #replica!: Replica<Command, Result>;
+  /** The store was dropped to make room for a snapshot, which is not whole yet. Nothing may be read meanwhile. */
+  #isDropped = false;
 
   constructor(options: KvNodeOptions) {
     this.#options = options;
     this.clock = options.clock ?? realClock;
-    this.heapBytes = options.heapBytes ?? Infinity;
+    this.quota = quotaOf(options);
+    this.heapBytes = Math.min(this.quota.heapBytes, this.quota.memoryBytes);
     this.#upkeep = new Upkeep(this, options);
-    this.#offHeap = new OffHeap(safeStoreBytes(this.heapBytes));
+    this.#offHeap = new OffHeap(comfortableStoreBytes(this.heapBytes));
     this.#ids = { clusterId: this.#idOf(''), memberId: this.#idOf(options.id) };
     this.#sweepInSlices();
   }
@@ -85,13 +90,13 @@ export class KvNode implements Omit<Backend, 'close'> {
 
   /** The size of the store above which writes through this server are refused now. */
   get quotaBytes(): number {
-    return this.#upkeep.quota.bytes;
+    return this.quota.bytes;
   }
 
   /** How to get more room, if a small heap has lowered the quota. */
   get heapAdvice(): string | undefined {
-    const { quota } = this.#upkeep;
-    return quota.isLowered ? quota.advice : undefined;
+    if (!this.quota.isLowered) return undefined;
+    return `${whyLowered(this.quota, this.#options.id)}: delete keys and compact, or give that server ${largerHeap}`;
   }
 
   attach(replica: Replica<Command, Result>): void {
@@ -121,11 +126,17 @@ export class KvNode implements Omit<Backend, 'close'> {
   readonly digest = (): string => this.machine.digest();
 
   readonly restore = async (data: AsyncIterable<Uint8Array>): Promise<void> => {
+    if (!this.#hasRoomForSecondStore) this.#dropStore();
     const state = emptyState();
     this.machine.state = await readSnapshot(this.#offHeap.whileReading(data, state.store), state);
-    this.#upkeep.heaps.restored();
+    this.#isDropped = false;
     this.#storeReplaced();
   };
+
+  /** Resolves once `machine.state` can be read. Only the restore of a large snapshot makes it wait. */
+  async untilReadable(options: CallOptions): Promise<void> {
+    while (this.#isDropped) await this.#replica.sync(options);
+  }
 
   get isImporting(): boolean {
     return this.machine.state.import?.copy !== undefined;
@@ -141,6 +152,24 @@ export class KvNode implements Omit<Backend, 'close'> {
   /** The replica refuses by itself, but stale reads and watches do not ask it. */
   #refuseIfDiverged(): void {
     if (this.whyDiverged !== undefined) throw nothingDone('diverged', this.whyDiverged);
+  }
+
+  /** The size of a snapshot's store is known only once it is read. It may be full, and larger quotas may have filled it. */
+  get #hasRoomForSecondStore(): boolean {
+    const { bytes } = this.machine;
+    const expectedBytes = Math.max(bytes, this.quota.bytes);
+    return bytes + expectedBytes <= this.quota.capacityBytes;
+  }
+
+  /** Frees the keys and the leases. The revisions, the level and the addresses stay, because answers other than reads give them. */
+  #dropStore(): void {
+    const { store: dropped, clientUrls, level = 1 } = this.machine.state;
+    const store = new Revisions();
+    store.revision = dropped.revision;
+    store.compacted = dropped.compacted;
+    this.index.suspend(store);
+    this.machine.state = { store, leases: new Map(), clientUrls, level };
+    this.#isDropped = true;
   }
 
   #storeReplaced(): void {
@@ -238,8 +267,9 @@ export class KvNode implements Omit<Backend, 'close'> {
     range: async (request, options) => {
       validateRange(request);
       if (!request.serializable) await this.#replica.sync(options);
-      if (this.isJoining) await this.#replica.sync(options);
+      if (this.isJoining || this.#isDropped) await this.#replica.sync(options);
       if (options.beforeRead) await options.beforeRead();
+      if (this.#isDropped) await this.untilReadable(options);
       this.#refuseDuringImport();
       return request.rangeEnd.length === 0 ? accepted(this.machine.range(request)) : this.#readInSlices(request);
     },
@@ -256,8 +286,9 @@ export class KvNode implements Omit<Backend, 'close'> {
       if (!isRead('txn', request)) return this.#submit('txn', request, options);
       const ranges = [...request.success, ...request.failure].map((each) => each.request!.value as pb.RangeRequest);
       if (ranges.length === 0 || !ranges.every(({ serializable }) => serializable)) await this.#replica.sync(options);
-      if (this.isJoining) await this.#replica.sync(options);
+      if (this.isJoining || this.#isDropped) await this.#replica.sync(options);
       await options.beforeRead?.();
+      if (this.#isDropped) await this.untilReadable(options);
       this.#refuseDuringImport();
       return accepted(this.machine.txn(request));
     },

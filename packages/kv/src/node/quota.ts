@@ -1,67 +1,53 @@
+// The sizes that a server derives from its options and its own memory.
+//
+// No server knows another's heap. Each puts its own quota into the commands that it submits, and `apply` judges a command by
+// the quota in it. So all servers judge a write alike, and a small server limits only its own clients.
 import { defaults } from '../options.js';
-import { MiB, safeStoreBytes } from './heap-limit.js';
-import type { HeapPoll } from './heap-poll.js';
-
-const largerHeap = "a larger heap (Node's --max-old-space-size)";
+import { comfortableStoreBytes, largestStoreBytes, MiB } from './heap-limit.js';
 
 export interface QuotaOptions {
-  /** Default: what the smallest heap among the members can hold, up to `defaults.quotaBytes`. */
+  /** Default: what this server's heap can hold, up to `defaults.quotaBytes`. */
   readonly quotaBytes?: number | undefined;
-  readonly keepRevisions: number;
+  /** The limit of this server's heap. Default: none. */
+  readonly heapBytes?: number | undefined;
+  /** The memory of its container, or else of its machine. Default: no limit. */
+  readonly memoryBytes?: number | undefined;
 }
 
-/** The quota that this server gives its writes, and what to tell the user about it. */
-export class Quota {
-  readonly #options: QuotaOptions;
-  readonly #heaps: HeapPoll;
-
-  constructor(options: QuotaOptions, heaps: HeapPoll) {
-    this.#options = options;
-    this.#heaps = heaps;
-  }
-
-  get bytes(): number {
-    return this.#options.quotaBytes ?? Math.min(defaults.quotaBytes, this.#safeBytes);
-  }
-
+export interface Quota {
+  /** Writes through this server are refused if the store would exceed this size. */
+  readonly bytes: number;
+  /** The server compacts so that the store stays within this size, as far as the current keys allow that. */
+  readonly preferredBytes: number;
   /** Whether a small heap has lowered the default. */
-  get isLowered(): boolean {
-    return this.#options.quotaBytes === undefined && this.#safeBytes < defaults.quotaBytes;
-  }
-
-  /** Why a lowered quota is what it is. */
-  get reason(): string {
-    return `the quota is ${inMiB(this.bytes)}, because ${this.#smallestHeap}`;
-  }
-
-  /** For a write that a lowered quota has refused. */
-  get advice(): string {
-    return `${this.reason}: delete keys and compact, or give that server ${largerHeap}`;
-  }
-
-  /** Undefined if the options suit the smallest heap. */
-  get warning(): string | undefined {
-    if (this.bytes > this.#safeBytes) {
-      const problem = `quotaBytes is ${inMiB(this.bytes)}, but ${this.#smallestHeap}, which is safe for ${inMiB(this.#safeBytes)}`;
-      return `${problem}. Its process may run out of memory: lower the quota, or give it ${largerHeap}`;
-    }
-    if (this.isLowered && this.#options.keepRevisions === Infinity) {
-      const problem = `automatic compaction is off, and ${this.reason}`;
-      return `${problem}. Writes are refused once the history fills it: compact in time, or give that server ${largerHeap}`;
-    }
-    return undefined;
-  }
-
-  get #safeBytes(): number {
-    return safeStoreBytes(this.#heaps.smallest.bytes);
-  }
-
-  get #smallestHeap(): string {
-    const { server, bytes } = this.#heaps.smallest;
-    return `the heap of the server ${server} is limited to ${inMiB(bytes)}`;
-  }
+  readonly isLowered: boolean;
+  readonly heapBytes: number;
+  readonly memoryBytes: number;
+  /** The largest store that the heap can hold. */
+  readonly capacityBytes: number;
 }
 
-function inMiB(bytes: number): string {
+export const largerHeap = "a larger heap (Node's --max-old-space-size)";
+
+export function quotaOf({ quotaBytes, heapBytes = Infinity, memoryBytes = Infinity }: QuotaOptions): Quota {
+  const capacityBytes = largestStoreBytes(heapBytes);
+  // A small container shortens the history, but is no reason to refuse a write: nobody knows what else runs in it.
+  const comfortableBytes = comfortableStoreBytes(Math.min(heapBytes, memoryBytes));
+  return {
+    bytes: quotaBytes ?? Math.min(defaults.quotaBytes, capacityBytes),
+    preferredBytes: quotaBytes ?? Math.min(defaults.quotaBytes, comfortableBytes),
+    isLowered: quotaBytes === undefined && capacityBytes < defaults.quotaBytes,
+    heapBytes,
+    memoryBytes,
+    capacityBytes,
+  };
+}
+
+/** Why a lowered quota is what it is. */
+export function whyLowered({ bytes, heapBytes }: Quota, server: string): string {
+  return `the quota is ${inMiB(bytes)}, because the heap of the server ${server} is limited to ${inMiB(heapBytes)}`;
+}
+
+export function inMiB(bytes: number): string {
   return `${Math.ceil(bytes / MiB)} MiB`;
 }

@@ -2,20 +2,21 @@ import type { Replica, ReplicaStatus } from '@synod/replica';
 import { poll, type KvClock } from '../clock.js';
 import { knownLevel, type Command } from '../store/commands.js';
 import type { KvMachine } from '../store/kv-machine.js';
-import { dueCompaction, isHistoryTooLarge } from './compaction.js';
-import { HeapPoll } from './heap-poll.js';
+import { currentBytesOf, dueCompaction, isHistoryTooLarge } from './compaction.js';
 import { LeaseClock } from './lease-clock.js';
 import { LevelPoll } from './level-poll.js';
-import { Quota, type QuotaOptions } from './quota.js';
+import { MemoryWarnings, type MemoryWarningKind } from './memory-warnings.js';
+import { whyLowered, type Quota } from './quota.js';
 
 const [everyMs, timeoutMs, expiriesAtOnce] = [100, 5_000, 1_000];
 
-export interface UpkeepOptions extends QuotaOptions {
+export type WarningKind = MemoryWarningKind | 'level-enabled';
+
+export interface UpkeepOptions {
   readonly id: string;
-  /** The limit of this server's heap. Without it, the server neither reports a heap nor heeds one, like release 0.4.0. */
-  readonly heapBytes?: number | undefined;
-  /** Gets the warnings about the heap, which are also logged. */
-  readonly onWarning?: ((message: string) => void) | undefined;
+  readonly keepRevisions: number;
+  /** Gets the warnings that the user must not miss. They are also logged. */
+  readonly onWarning?: ((kind: WarningKind, message: string) => void) | undefined;
   /** The highest level of commands that this server admits to. A simulation lowers it to play an earlier release. */
   readonly level?: number;
 }
@@ -24,13 +25,12 @@ interface Server {
   readonly machine: KvMachine;
   readonly clock: KvClock;
   readonly clientUrl: string | undefined;
+  readonly quota: Quota;
 }
 
-/** The commands that a server submits by itself: its address and heap, the level, the leases' ages and ends, and compactions. */
+/** The commands that a server submits by itself: its address, the level, the leases' ages and ends, and compactions. */
 export class Upkeep {
   readonly leaseClock: LeaseClock;
-  readonly heaps: HeapPoll;
-  readonly quota: Quota;
   readonly #server: Server;
   readonly #options: UpkeepOptions;
   readonly #poll: LevelPoll;
@@ -39,8 +39,13 @@ export class Upkeep {
   #level = 1;
   #isBusy = false;
   #isCompacting = false;
-  /** What was last logged about the quota. */
-  #notice: string | undefined;
+  /** Whether the store had commands at the start. */
+  #hadCommands = false;
+  /** Whether this server was a voter when the timer last ran. */
+  #isVoter = false;
+  /** Both are undefined while the log is replayed at the start. */
+  #replica: Replica<Command, unknown> | undefined;
+  #memoryWarnings: MemoryWarnings | undefined;
   /** When the timer last ran, or a request stood in for it. */
   #awakeAt = Infinity;
   #expiring: Promise<void> | undefined;
@@ -49,16 +54,17 @@ export class Upkeep {
     this.#server = server;
     this.#options = options;
     this.leaseClock = new LeaseClock(server.clock);
-    this.heaps = new HeapPoll({ server: options.id, bytes: options.heapBytes ?? Infinity });
-    this.quota = new Quota(options, this.heaps);
     this.#poll = new LevelPoll(server.clock, options.level ?? knownLevel);
   }
 
   /** Runs until the replica ends. */
   start(replica: Replica<Command, unknown>): void {
+    this.#replica = replica;
     this.leaseClock.setRunning(replica.status().hasMajority);
     replica.on('majority', ({ hasMajority }) => this.leaseClock.setRunning(hasMajority));
-    this.#reviewQuota(replica, replica.status());
+    this.#hadCommands = replica.status().index > 0;
+    this.#isVoter = isVoter(replica.status());
+    this.#watchMemory(replica);
     this.#level = this.#server.machine.state.level ?? 1;
     this.#awakeAt = this.#server.clock.now();
     const stop = poll(this.#server.clock, everyMs, () => this.#submitDue(replica));
@@ -74,13 +80,15 @@ export class Upkeep {
       if (lease?.renewal === index) this.leaseClock.renewed(lease);
     } else if (command.type === 'advertise') {
       this.#poll.applied(command, index, this.#options.id);
-      if (command.heap && this.#knowsHeaps) this.heaps.applied(command.server, command.heap);
     } else if (agedAt === index) this.leaseClock.aged();
+    // A short program may end before the timer runs.
+    if (command.type === 'enable' && this.#replica) this.#logLevel(this.#replica, this.#replica.status());
   }
 
   /** Call it before each write, because a fast writer fills a small quota between two runs of the timer. */
   makeRoom(replica: Replica<Command, unknown>): void {
-    if (isHistoryTooLarge(this.#server.machine, this.quota.bytes)) this.#compact(replica);
+    this.#checkSize();
+    if (isHistoryTooLarge(this.#server.machine, this.#server.quota)) this.#compact(replica);
   }
 
   /**
@@ -117,7 +125,8 @@ export class Upkeep {
     this.expireAfterStall(replica);
     this.#awakeAt = this.#server.clock.now();
     const status = replica.status();
-    this.#reviewQuota(replica, status);
+    this.#isVoter = isVoter(status);
+    this.#checkSize();
     this.#logLevel(replica, status);
     if (this.#isBusy || this.#expiring) return;
     const { id: self } = this.#options;
@@ -126,12 +135,10 @@ export class Upkeep {
     this.#leadsSince = leader === self ? (this.#leadsSince ?? clock.now()) : undefined;
     if (!hasMajority) return;
     this.#compact(replica);
-    const hasPeersToTell = this.#knowsHeaps && members.length > 1;
     const own = { type: 'advertise', server: self, url } as const;
     const commands = [
       (machine.state.clientUrls.get(self) ?? '') !== url && own,
       this.#poll.due(own, machine.state.level ?? 1, leader === self ? members.map(({ id }) => id) : undefined),
-      hasPeersToTell && this.heaps.due(own),
       ...(leader === self ? [...this.#expiries(), this.#ageing()] : []),
       ...(leader === self ? this.#withdrawals(members) : []),
     ].filter((command) => !!command);
@@ -161,66 +168,65 @@ export class Upkeep {
     return ms > 0 ? { type: 'age', since, ms } : undefined;
   }
 
-  get #knowsHeaps(): boolean {
-    return this.#options.heapBytes !== undefined;
-  }
-
   #logLevel(replica: Replica<Command, unknown>, { members }: ReplicaStatus): void {
     const { level = 1 } = this.#server.machine.state;
     if (level === this.#level) return;
     this.#level = level;
-    if (members.length === 1) return;
-    replica.log(
-      'info',
-      'level-enabled',
-      `all members know level ${level}, so none can go back to a release without it`,
-    );
-  }
-
-  /** Lets the quota follow the members, and logs each change in how their heaps bear on it. */
-  #reviewQuota(replica: Replica<Command, unknown>, { members }: ReplicaStatus): void {
-    this.heaps.keepOnly(members.map(({ id }) => id));
-    const { warning, isLowered, reason } = this.quota;
-    const notice = warning ?? (isLowered ? reason : undefined);
-    if (notice === this.#notice) return;
-    this.#notice = notice;
-    if (warning) {
-      replica.log('warn', 'heap-too-small', warning);
-      this.#options.onWarning?.(warning);
-    } else if (isLowered) {
-      replica.log('info', 'quota-lowered', reason);
+    if (members.length > 1) {
+      const message = `all members know feature level ${level}, so none can go back to a release without it`;
+      replica.log('info', 'level-enabled', message);
+    } else if (this.#hadCommands) {
+      // A cluster keeps its level while one old member runs. A single node gives its operator no such chance.
+      const problem = `the store has raised its feature level to ${level}, so it cannot go back to a release without that level`;
+      const advice = 'To roll this upgrade back, restore a backup from before it; see "Upgrading" in the manual';
+      this.#warn(replica, 'level-enabled', `${problem}. ${advice}`);
     }
   }
 
-  /** Submits a compaction if one is due, and this server is to do it. */
+  #warn(replica: Replica<Command, unknown>, kind: WarningKind, message: string): void {
+    replica.log('warn', kind, message);
+    this.#options.onWarning?.(kind, message);
+  }
+
+  #watchMemory(replica: Replica<Command, unknown>): void {
+    const { id, keepRevisions } = this.#options;
+    const { quota, clock } = this.#server;
+    if (quota.isLowered) replica.log('info', 'quota-lowered', whyLowered(quota, id));
+    this.#memoryWarnings = new MemoryWarnings(id, quota, clock, (kind, message) => this.#warn(replica, kind, message));
+    this.#memoryWarnings.checkOptions(keepRevisions);
+    this.#checkSize();
+  }
+
+  #checkSize(): void {
+    const { machine } = this.#server;
+    const mayCompact = this.#isVoter && this.#options.keepRevisions !== Infinity;
+    const lastingBytes = mayCompact ? currentBytesOf(machine) : machine.bytes;
+    this.#memoryWarnings?.checkSize({ bytes: machine.bytes, lastingBytes });
+  }
+
+  /** Submits a compaction if one is due. Any voter makes room under its own quota, and the leader also counts revisions. */
   #compact(replica: Replica<Command, unknown>): void {
     const { keepRevisions } = this.#options;
     if (this.#isCompacting || keepRevisions === Infinity) return;
     const status = replica.status();
-    // A server that is alone takes its first writes before it has elected itself.
-    const isAlone = status.members.length === 1 && status.members[0]!.id === status.id;
-    const leads = isAlone || status.leader === status.id;
-    if (!leads && !this.#standsInForLeader(status)) return;
-    const quotaBytes = this.quota.bytes;
-    const revision = dueCompaction(this.#server.machine, quotaBytes, leads ? keepRevisions : Infinity);
+    // A learner has no say in how much history the cluster keeps.
+    if (!isVoter(status)) return;
+    // The only member takes its first writes before it has elected itself.
+    const leads = status.members.length === 1 || status.leader === status.id;
+    const { machine, quota } = this.#server;
+    const revision = dueCompaction(machine, quota, leads ? keepRevisions : Infinity);
     if (revision === undefined) return;
     this.#isCompacting = true;
     const request = { revision: BigInt(revision), physical: false };
     const done = (): void => {
       this.#isCompacting = false;
     };
-    replica.submit({ type: 'compact', request, quotaBytes }, { timeoutMs }).then(done, done);
+    replica.submit({ type: 'compact', request, quotaBytes: quota.bytes }, { timeoutMs }).then(done, done);
   }
+}
 
-  /**
-   * A leader of release 0.4.0 knows nothing of a lowered quota, and would let the history fill it. A learner never stands in,
-   * because its `keepRevisions` has no say in how much the cluster keeps.
-   */
-  #standsInForLeader({ id: self, leader, members }: ReplicaStatus): boolean {
-    const isVoter = members.some(({ id, role }) => id === self && role === 'voter');
-    const isLeaderUnaware = leader !== undefined && !this.heaps.hasReported(leader);
-    return this.quota.isLowered && isVoter && isLeaderUnaware;
-  }
+function isVoter({ id: self, members }: ReplicaStatus): boolean {
+  return members.some(({ id, role }) => id === self && role === 'voter');
 }
 
 /** The lease whose TTL begins with this command, unless the command is refused. */

@@ -18,6 +18,8 @@ export class WatchIndex {
   store: Revisions;
   /** The subscribers have been notified of all changes up to this revision. */
   revision: number;
+  /** `store` only stands in for one that was dropped, and has none of its changes. Watchers wait for `replace`. */
+  isSuspended = false;
   readonly #ofKey = new Map<string, Set<Subscriber>>();
   readonly #ofRange = new Set<Subscriber>();
 
@@ -70,11 +72,19 @@ export class WatchIndex {
     for (const flush of touched) flush();
   };
 
+  /** Lets go of the store. `standIn` is an empty one at the same revision. */
+  suspend(standIn: Revisions): void {
+    this.notify();
+    this.store = standIn;
+    this.isSuspended = true;
+  }
+
   /** Continues with a store that a snapshot has brought. Its log may begin after the last revision of the old one. */
   replace(store: Revisions): void {
     this.notify();
     const first = this.revision + 1;
     [this.store, this.revision] = [store, store.revision];
+    this.isSuspended = false;
     const all = this.#all;
     if (first <= store.revision) for (const subscriber of all) subscriber.changed(first);
     for (const { flush } of all) flush();

@@ -213,7 +213,7 @@ export class WatchStream {
     let scanned = 0;
     for (const watcher of this.#behind) {
       this.#wasFull ||= this.isFull;
-      if (this.isFull || this.#isWaiting) return;
+      if (this.isFull || this.#isWaiting || this.#source.index.isSuspended) return;
       if (scanned >= limits.scannedChanges) return this.#source.clock.soon(this.#flush);
       scanned += this.#sendEvents(watcher);
     }

@@ -103,7 +103,7 @@ export class ElectionCall {
   }
 
   /** Whether this server's store has the key with this create revision. */
-  exists({ key, createRevision }: Pick<KeyValue, 'key' | 'createRevision'>): boolean {
+  #exists({ key, createRevision }: Pick<KeyValue, 'key' | 'createRevision'>): boolean {
     return this.#port.node.machine.state.store.get(key.toString('latin1'))?.create === Number(createRevision);
   }
 
@@ -117,7 +117,7 @@ export class ElectionCall {
     }));
     for (const each of subscribers) index.add(each);
     try {
-      while (keys.every((key) => this.exists(key))) await this.#sleep();
+      while (keys.every((key) => this.#exists(key))) await this.#sleep();
     } finally {
       for (const each of subscribers) index.remove(each);
     }

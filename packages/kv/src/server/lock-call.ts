@@ -9,6 +9,7 @@ import { after, sleep } from '../clock.js';
 import { hasCode, isTransient, StatusError } from '../errors.js';
 import type { KvNode } from '../node/kv-node.js';
 import { noBytes, pb, type KeyValue } from '../protocol.js';
+import type { Change } from '../store/revisions.js';
 import { deletion, equal, guarded, oldest, type ElectionCall } from './election-call.js';
 import { demandKeys } from './rights.js';
 import { callOptions, type Port } from './serve-request.js';
@@ -123,7 +124,7 @@ class LockCall {
     const own = { key: this.#key, createRevision: place.createRevision };
     for (;;) {
       const { header, kvs } = await this.#readAhead(place);
-      if (!this.#call.exists(own)) throw new StatusError(status.UNKNOWN, 'mutex: session is expired');
+      if (await this.#isGone(place)) throw new StatusError(status.UNKNOWN, 'mutex: session is expired');
       if (!kvs[0]) return { header, name: this.#name, key: this.#key, rev: place.createRevision, lease: this.#lease };
       this.#call.hold(undefined);
       await this.#call.untilOneIsGone([own, kvs[0]]);
@@ -149,10 +150,9 @@ class LockCall {
    */
   async #withdraw(place: Place): Promise<boolean> {
     const key = this.#key;
-    const own = { key, createRevision: place.createRevision };
     // A late put may have landed on the key of a repeated call, which still waits at another server.
-    if (place.isAdopted && place.isLate) return !this.#call.exists(own);
-    while (this.#node.machine.state.store.get(key.toString('latin1'))?.mod === Number(place.modRevision)) {
+    if (place.isAdopted && place.isLate) return this.#isGone(place);
+    while ((await this.#storedKey())?.mod === Number(place.modRevision)) {
       const withdrawal = guarded(key, 'modRevision', place.modRevision, deletion(key));
       if (place.isAdopted) {
         const ahead = await this.#localKeyAhead(place);
@@ -161,7 +161,18 @@ class LockCall {
       }
       await this.#node.call('txn', withdrawal, untilDecided);
     }
-    return !this.#call.exists(own);
+    return this.#isGone(place);
+  }
+
+  async #isGone({ createRevision }: Place): Promise<boolean> {
+    const stored = await this.#storedKey();
+    return stored?.create !== Number(createRevision);
+  }
+
+  /** The key as this server's store has it. */
+  async #storedKey(): Promise<Change | undefined> {
+    await this.#node.untilReadable(untilDecided);
+    return this.#node.machine.state.store.get(this.#key.toString('latin1'));
   }
 
   async #localKeyAhead(place: Place): Promise<KeyValue | undefined> {

@@ -9,10 +9,11 @@ import { gaugeSources } from '@synod/server/internal/gauges';
 import { oldestLinkVersions } from '@synod/server/internal/oldest-link-versions';
 import { instanceIdIn } from '@synod/server/internal/instance-store';
 import { isInUse, listenOnSocket } from '@synod/server/internal/shared-directory';
-import { ownHeapLimit } from '../node/heap-limit.js';
+import { warnProcess } from '../client/reporter.js';
+import { ownHeapLimit, ownMemoryLimit } from '../node/heap-limit.js';
 import { KvNode, type KvNodeOptions } from '../node/kv-node.js';
 import { defaults } from '../options.js';
-import { commandCodec, format } from '../store/commands.js';
+import { commandCodec, format, knownLevel } from '../store/commands.js';
 import { openEtcdPort, type EtcdPort } from './etcd-port.js';
 import { checkOwnOptions, isAlone, isInMemory, replicaOptionsOf, type NodeOptions } from './node-options.js';
 import { storeGauges } from './store-gauges.js';
@@ -27,8 +28,8 @@ export interface StartedNode {
 function sizesOf(options: NodeOptions): Omit<KvNodeOptions, 'cluster' | 'id'> {
   const { quotaBytes, keepRevisions = defaults.keepRevisions } = options;
   const showsLog = Boolean(options.logger) || Boolean(options.console);
-  const warnProcess = (message: string): void => process.emitWarning(message, { code: 'SYNOD_HEAP_TOO_SMALL' });
-  return { quotaBytes, keepRevisions, heapBytes: ownHeapLimit(), onWarning: showsLog ? undefined : warnProcess };
+  const onWarning = showsLog ? undefined : warnProcess;
+  return { quotaBytes, keepRevisions, heapBytes: ownHeapLimit(), memoryBytes: ownMemoryLimit(), onWarning };
 }
 
 async function startInMemory(options: NodeOptions): Promise<StartedNode> {
@@ -60,9 +61,19 @@ export async function startNode(options: NodeOptions, socket?: string): Promise<
     throw await withSharingAdvice(error, dataDirectory);
   });
   node.attach(replica);
+  if (isAlone(options)) enableLevelIfNew(replica);
   gaugeSources.set(replica, () => storeGauges(node));
   oldestLinkVersions.set(replica, () => oldestLinkVersionFor(node.machine.state.level ?? 1));
   return serve(node, options, socket);
+}
+
+/**
+ * A new single-node store has nobody to ask for its feature level. If it left that to its upkeep, a short program could end
+ * before, and the next start would warn of an upgrade that never was. After a failure the upkeep enables it all the same.
+ */
+function enableLevelIfNew(replica: KvNode['replica']): void {
+  if (replica.status().index > 0) return;
+  replica.submit({ type: 'enable', level: knownLevel }).catch(() => {});
 }
 
 /** A server of 0.4.0 would skip the commands of locks, and then grant a lock that is held. Its links end at version 9. */

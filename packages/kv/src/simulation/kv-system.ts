@@ -39,6 +39,7 @@ const lockKey = /^(run-once\/)?lock\//;
 const temporaryKey = /^(lock|run-once\/(job-)?lock|ttl|service)/;
 /** The share of commands at which a server halts, in one run of three. */
 const haltRate = 0.0005;
+const slowRestoreMs = 100;
 /** The levels of the releases 0.2.0, 0.3.0 and 0.4.0. */
 const earlierLevels = [1, importLevel, emptiedLevel];
 /** With these, a queue of a few contenders makes a client sleep, and read further windows. */
@@ -349,11 +350,14 @@ class Run implements RunningSystem<Operation> {
     const earlierLevel = earlierLevels[Math.floor(seed / 4) % earlierLevels.length]!;
     const isEarlierRelease = seed % 4 === 0 && now === 0 && random() < 0.5;
     const level = isEarlierRelease ? earlierLevel : knownLevel;
+    const hasSmallHeaps = seed % 5 < 2;
     const options = {
       cluster: 'kv',
       id: address.replace("'", ''),
       quotaBytes: 1 << 30,
       keepRevisions: seed % 3 ? 100 : 10,
+      // A heap that cannot hold two full stores, so that the server drops its own before it restores a snapshot.
+      heapBytes: hasSmallHeaps ? 1 << 30 : undefined,
     };
     const node = new KvNode({ ...options, clock, random, level });
     this.#servers.get(address)?.client?.process.crash();
@@ -376,7 +380,7 @@ class Run implements RunningSystem<Operation> {
       },
       restore: (chunks, done) => {
         this.#workload.count('restored');
-        const data = streamOf([...chunks]);
+        const data = streamOf([...chunks], hasSmallHeaps ? clock : undefined);
         node.restore(data).then(
           () => clock.soon(() => done()),
           (error: unknown) => done({ error }),
@@ -439,6 +443,8 @@ function areAlike(machines: readonly KvNode['machine'][]): boolean {
   return new Set(summaries).size === 1;
 }
 
-async function* streamOf(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
+/** With a clock, the snapshot takes some time, in which reads and watches arrive. */
+async function* streamOf(chunks: readonly Uint8Array[], clock: Clock | undefined): AsyncGenerator<Uint8Array> {
+  if (clock) await sleep(clock, slowRestoreMs);
   yield* chunks;
 }

@@ -31,8 +31,8 @@ const requests = [
 const [putType, expireType, advertiseType, enableType, bindType, ageType, importType] = [6, 7, 8, 9, 10, 11, 12];
 const lockTypes = { lockJoin: 13, lockLeave: 14 };
 
-/** A heap report follows a poll. Without one it follows this question, which no log reaches, so that 0.4.0 ignores both. */
-const noPoll: Poll = { question: Number.MAX_SAFE_INTEGER, level: 0 };
+/** Release 0.5.0 puts a report of its heap after a poll. In a command without a poll, this question stands in for one. */
+const noQuestion = Number.MAX_SAFE_INTEGER;
 
 export type LoggedMethod = 'put' | 'import' | 'lockJoin' | 'lockLeave' | (typeof requests)[number][0];
 
@@ -50,14 +50,7 @@ export type Command =
    * Records where clients reach a server. Level 1 ignores `poll`: in it a leader asks for the servers' levels, or a
    * server answers the question that has the index `question`.
    */
-  | {
-      readonly type: 'advertise';
-      readonly server: string;
-      readonly url: string;
-      readonly poll?: Poll | undefined;
-      /** @internal The state machine ignores it, and so does release 0.4.0. */
-      readonly heap?: HeapReport | undefined;
-    }
+  | { readonly type: 'advertise'; readonly server: string; readonly url: string; readonly poll?: Poll | undefined }
   /** Permits the commands of a level, which all members know, and binds the leases of earlier writes with `ttl`. */
   | { readonly type: 'enable'; readonly level: number }
   /** Level 2: the lease ends when its last key leaves it, and from level 4 on some time after that. */
@@ -69,20 +62,6 @@ export type Command =
 interface Poll {
   readonly question: number;
   readonly level: number;
-}
-
-/** @internal The limit of a server's heap. */
-export interface Heap {
-  readonly server: string;
-  readonly bytes: number;
-}
-
-/** @internal A server tells the limit of its heap, and the smallest that it knows of. */
-export interface HeapReport {
-  readonly bytes: number;
-  /** Whether all other members are to report theirs. */
-  readonly asks: boolean;
-  readonly smallest: Heap;
 }
 
 type Advertise = Extract<Command, { type: 'advertise' }>;
@@ -138,25 +117,17 @@ export const commandCodec: Codec<Command> = {
   },
 };
 
-function writeAdvertise(writer: ByteWriter, { server, url, poll, heap }: Advertise): ByteWriter {
+function writeAdvertise(writer: ByteWriter, { server, url, poll }: Advertise): ByteWriter {
   writer.number(advertiseType).text(server).text(url);
-  if (!poll && !heap) return writer;
-  const { question, level } = poll ?? noPoll;
-  writer.number(question).number(level);
-  if (!heap) return writer;
-  return writer.number(heap.bytes).boolean(heap.asks).text(heap.smallest.server).number(heap.smallest.bytes);
+  return poll ? writer.number(poll.question).number(poll.level) : writer;
 }
 
+/** Ignores what follows the poll. */
 function readAdvertise(reader: ByteReader): Advertise {
   const plain: Advertise = { type: 'advertise', server: reader.text(), url: reader.text() };
   if (!reader.hasMore) return plain;
   const poll = { question: reader.number(), level: reader.number() };
-  const command = poll.question === noPoll.question ? plain : { ...plain, poll };
-  if (!reader.hasMore) return command;
-  const bytes = reader.number();
-  const asks = reader.boolean();
-  const smallest = { server: reader.text(), bytes: reader.number() };
-  return { ...command, heap: { bytes, asks, smallest } };
+  return poll.question === noQuestion ? plain : { ...plain, poll };
 }
 
 function readPut(reader: ByteReader, bytes: Uint8Array): Command {
