@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { onFreePorts } from '../docs/example-on-free-ports.mjs';
 import { binOf, installTimeoutMs, packRoot, run, scratch } from './installed-package.mjs';
+import { otherRuntimes } from './other-runtimes.mjs';
 import { repository } from '../build/shipped.mjs';
 
 jest.setTimeout(installTimeoutMs);
@@ -20,8 +21,7 @@ const manifest = {
     '@nestjs/testing': '11.2.14',
     '@types/jest': '30.0.0',
     '@types/node': '22.20.8',
-    bun: '1.5.0',
-    deno: '2.9.6',
+    ...otherRuntimes.manifest.dependencies,
     esbuild: '0.25.12',
     jest: '30.5.2',
     'reflect-metadata': '0.2.2',
@@ -31,7 +31,7 @@ const manifest = {
     typescript: '5.9.3',
     vitest: '3.2.7',
   },
-  allowScripts: { bun: true, deno: true },
+  allowScripts: otherRuntimes.manifest.allowScripts,
   // As `nest new` writes it.
   jest: {
     moduleFileExtensions: ['js', 'json', 'ts'],
@@ -42,14 +42,7 @@ const manifest = {
   },
 };
 
-/** No flag of this test run reaches the tools, and Bun and Deno neither call their makers nor keep a cache elsewhere. */
-const env = {
-  NODE_OPTIONS: '',
-  DO_NOT_TRACK: '1',
-  BUN_RUNTIME_TRANSPILER_CACHE_PATH: '0',
-  DENO_NO_UPDATE_CHECK: '1',
-  DENO_DIR: join(scratch, 'deno'),
-};
+const env = otherRuntimes.env(scratch);
 const tool = (name, ...args) => run(join(binOf(project), name), args, project, env);
 const node = (...args) => run(process.execPath, args, project, env);
 

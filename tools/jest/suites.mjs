@@ -12,6 +12,7 @@ const toolSuites = [
   'next',
   'newest-node',
   'long-runs',
+  'month',
   'network',
   'deployments',
   'kubernetes',

@@ -1,0 +1,118 @@
+// The README's service, with default options and a run each minute, through snapshots, expiry and restarts.
+import { execFile } from 'node:child_process';
+import { mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, expect, jest, test } from '@jest/globals';
+import { openKv } from '@synod/kv';
+import { repository } from '../build/shipped.mjs';
+import { condaPrograms, hasMicromamba } from '../install/conda.mjs';
+import { binOf, run, scratch } from '../install/installed-package.mjs';
+import { otherRuntimes } from '../install/other-runtimes.mjs';
+
+const hourMs = 60 * 60_000;
+jest.setTimeout(hourMs);
+
+const service = join(repository, 'tools', 'month', 'service.mjs');
+const dayMinutes = 24 * 60;
+/** How long a run is remembered by default. */
+const keptDays = 7;
+
+/**
+ * Runs the service for so many days. It is restarted after each, and every other time it is killed.
+ *
+ * @param {string[]} runtime the program and its flags
+ * @param {number} days
+ * @returns {Promise<{ directory: string, printed: string }>}
+ */
+async function serve([program = '', ...flags], days) {
+  const directory = mkdtempSync(join(scratch, 'service-'));
+  const options = { cwd: directory, env: { ...process.env, ...otherRuntimes.env(scratch) }, timeout: hourMs / 4 };
+  let printed = '';
+  for (let day = 0; day < days; day++) {
+    const isKilled = day % 2 === 1;
+    const minutes = [day * dayMinutes, (day + 1) * dayMinutes].map(String);
+    const words = [...flags, service, ...minutes, isKilled ? 'kill' : 'close'];
+    const end = await new Promise((resolve) => {
+      const child = execFile(program, words, options, (_, stdout, stderr) => {
+        printed += stdout + stderr;
+        resolve(child.signalCode ?? child.exitCode);
+      });
+    });
+    if (end !== (isKilled ? 'SIGKILL' : 0)) throw new Error(`day ${day} has ended with ${end}:\n${printed}`);
+  }
+  return { directory, printed };
+}
+
+/** @param {string} folder */
+function filesIn(folder) {
+  const entries = readdirSync(folder, { withFileTypes: true }).filter((entry) => entry.isFile());
+  return entries.map(({ name }) => join(folder, name));
+}
+
+/**
+ * Each tick has run once and in order, and this Node finds the runs of the last week in the store, and no older ones.
+ *
+ * @param {string} directory
+ * @param {number} days
+ */
+async function expectToHaveServed(directory, days) {
+  const sent = readFileSync(join(directory, 'sent.txt'), 'utf8').trimEnd().split('\n');
+  expect(sent.find((id, minute) => id !== `minute-${minute}`)).toBeUndefined();
+  expect(sent).toHaveLength(days * dayMinutes);
+
+  const dataDirectory = join(directory, 'data');
+  const logs = filesIn(dataDirectory).map((file) => readFileSync(file, 'utf8'));
+  const events = logs.flatMap((log) => log.match(/^\{.*\}$/gm) ?? []).map((line) => JSON.parse(line));
+  expect(events.filter(({ kind }) => kind === 'snapshot-stored').length).toBeGreaterThanOrEqual(3);
+  expect(events.filter(({ level }) => level === 'error')).toEqual([]);
+  const storeBytes = filesIn(join(dataDirectory, 'store')).reduce((sum, file) => sum + statSync(file).size, 0);
+  expect(storeBytes).toBeLessThan(100 << 20);
+
+  const kv = await openKv({ dataDirectory });
+  try {
+    const { length } = await kv.list('run-once/ended/invoices/', { keysOnly: true });
+    const keptRuns = Math.min(days, keptDays) * dayMinutes;
+    // Real time passes too, and each restart forgets the time that the store had not logged yet.
+    expect(length).toBeGreaterThanOrEqual(keptRuns - 60);
+    expect(length).toBeLessThanOrEqual(keptRuns + dayMinutes);
+  } finally {
+    await kv.close();
+  }
+}
+
+/**
+ * @param {string[]} runtime the program and its flags
+ * @param {number} days
+ */
+async function expectToServeQuietly(runtime, days) {
+  const { directory, printed } = await serve(runtime, days);
+  expect(printed).toBe('');
+  await expectToHaveServed(directory, days);
+}
+
+const someDays = 5;
+
+const withConda = hasMicromamba ? test.concurrent : test.skip;
+
+beforeAll(async () => {
+  writeFileSync(join(scratch, 'package.json'), JSON.stringify({ private: true, ...otherRuntimes.manifest }));
+  await run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund'], scratch);
+});
+
+withConda('it runs for a month on the oldest Node, in 128 MiB and without a warning (needs micromamba)', async () => {
+  await expectToServeQuietly([join(condaPrograms('nodejs=20.19'), 'node'), '--max-old-space-size=128'], 30);
+});
+
+withConda('it runs past several snapshots on the newest Node (needs micromamba)', async () => {
+  await expectToServeQuietly([join(condaPrograms('nodejs'), 'node')], someDays);
+});
+
+test.concurrent('it runs past several snapshots on Bun', async () => {
+  await expectToServeQuietly([join(binOf(scratch), 'bun')], someDays);
+});
+
+test.concurrent('it runs past several snapshots on Deno, with the warning of a weak lock', async () => {
+  const { directory, printed } = await serve([join(binOf(scratch), 'deno'), 'run', '-A'], someDays);
+  expect(new Set(printed.match(/SYNOD_\w+/g))).toEqual(new Set(['SYNOD_WEAK_LOCK']));
+  await expectToHaveServed(directory, someDays);
+});
