@@ -71,10 +71,11 @@ export async function restore(options, file) {
  * @param {string} [options.replacedAt] where S3 listens since it was replaced; its peers have that on their disks
  * @param {boolean} [options.replace] S3 is empty, and is given its place at `replacedAt` now
  * @param {boolean} [options.joins] S3 was removed, and starts with `join`
+ * @param {boolean} [options.isFirstPhase] the system `versions` runs its first version
  * @param {boolean} [options.separate] each server gets a process of its own, which `restart` needs
  */
 export async function startCluster(options) {
-  const { checkout, directory, system, replacedAt, replace, joins, separate } = options;
+  const { checkout, directory, system, replacedAt, replace, joins, isFirstPhase, separate } = options;
   const members = await configure(options);
   const servers = members.map((member) => ({
     id: member.id,
@@ -90,7 +91,7 @@ export async function startCluster(options) {
   const hosts = {};
   /** @type {(build: string, group: typeof servers) => Promise<unknown>} */
   const launch = (build, group) => {
-    const common = { checkout: build, system, config: join(directory, 'cluster.yaml'), console: false };
+    const common = { checkout: build, system, isFirstPhase, config: join(directory, 'cluster.yaml'), console: false };
     const host = startHost(
       new URL('servers.mjs', import.meta.url),
       group.map((server) => ({ ...server, ...common })),

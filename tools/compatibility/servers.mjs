@@ -1,12 +1,15 @@
 // The servers of each system, from a built checkout. cluster.mjs runs them in ../host.mjs.
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { until } from '@synod/kernel/testing';
 import { load } from './cluster.mjs';
 import { systems } from './systems.mjs';
+import { workerMethods } from './worker-methods.mjs';
 
-/** @typedef {{ checkout: string, config: string }} Build */
-/** @typedef {{ id: string, members: import('./cluster.mjs').Member[] }} Place */
+/** @typedef {{ checkout: string, config: string, isFirstPhase?: boolean | undefined }} Build */
+/** @typedef {{ id: string, members: import('./cluster.mjs').Member[], dataDirectory: string }} Place */
 
 /** @type {Record<string, (options: Place, build: Build) => Promise<object>>} */
 const starters = {
@@ -70,6 +73,25 @@ const starters = {
       removeServer: (id) => replica.removeServer(id),
     };
   },
+  async versions(options, { checkout, isFirstPhase }) {
+    const { startReplica } = await load(checkout, 'replica');
+    /** @type {object[]} */
+    const applied = [];
+    /** @param {number} version */
+    const codeOf = (version) => ({
+      version,
+      apply: (/** @type {unknown} */ command) => applied.push({ version, command }),
+      digest: () => JSON.stringify(applied),
+    });
+    const code = isFirstPhase ? codeOf(1) : { ...codeOf(2), earlierVersions: [codeOf(1)] };
+    const replica = await startReplica({ ...options, ...code, cluster: 'fixture', servers: options.members });
+    return {
+      stop: () => replica.stop(),
+      /** @param {unknown} command */
+      submit: (command) => replica.submit(command),
+      applied: () => replica.sync().then(() => applied),
+    };
+  },
   kv: (options, build) => startKv({ ...options, servers: options.members }, build),
   instances(options, build) {
     const { address, admin } = options.members.find(({ id }) => id === options.id) ?? assert.fail('not a member');
@@ -78,14 +100,16 @@ const starters = {
   },
 };
 
-/** @param {object} options @param {Build} build */
+/** @param {Place & Record<string, unknown>} options @param {Build} build */
 async function startKv(options, { checkout }) {
-  const { openKv, runOnce } = await load(checkout, 'kv');
+  const { defineJob, openKv, runOnce } = await load(checkout, 'kv');
   /** @type {import('@synod/kv').EmbeddedKv} */
   const kv = await openKv({ ...options, cluster: 'fixture', client: '127.0.0.1:0', snapshotEvery: 40 });
   const version = async (/** @type {string} */ key) => (await kv.get(key))?.version;
   return {
+    ...workerMethods(kv, defineJob),
     stop: () => kv.close(),
+    hasEnabledLevel: () => readFileSync(join(options.dataDirectory, 'server.log'), 'utf8').includes('level-enabled'),
     clientAddress: async () => kv.clientAddress,
     version,
     /** @param {string} prefix */
@@ -137,6 +161,6 @@ async function startKv(options, { checkout }) {
 }
 
 /** @param {Build & Place & { system: string }} server */
-export function start({ checkout, config, system, ...options }) {
-  return starters[systems[system]?.runsOn ?? system]?.(options, { checkout, config });
+export function start({ checkout, config, isFirstPhase, system, ...options }) {
+  return starters[systems[system]?.runsOn ?? system]?.(options, { checkout, config, isFirstPhase });
 }

@@ -254,6 +254,33 @@ export const systems = {
       return { runsAgain: await each(names, (name) => call('S3', 'runOnce', { name })) };
     },
   },
+  /** The key-value store, with the runs of `defineJob`, a run that is under way, and a lock that is held. */
+  workers: {
+    runsOn: 'kv',
+    files: leases.files,
+    async write({ call }, phase) {
+      // Only at level 5 do locks have commands of their own.
+      await until(() => call('S1', 'hasEnabledLevel'), 'the feature level is enabled');
+      for (const end of ['done', 'retried', 'failed']) {
+        await call('S1', 'runJob', { job: 'invoices', id: `${phase}-${end}` });
+      }
+      await call('S2', 'runOnce', { name: `${phase}-once` });
+      await call('S2', 'beginRun', { job: `${phase}-unfinished`, id: 'begun' });
+      await call('S3', 'holdLock', `held/${phase}`);
+    },
+    observe: async ({ call }) => ({
+      runs: await agreed((id) => call(id, 'runsOf', 'invoices')),
+      runsAgain: await each([...phases], (phase) => call('S3', 'runOnce', { name: `${phase}-once` })),
+    }),
+  },
+  /** A replica with a digest, whose version changes between the phases. Its log holds reports and the switch. */
+  versions: {
+    files: leases.files,
+    async write({ call }, phase) {
+      for (const id of ids) await call(id, 'submit', `${phase} at ${id}`);
+    },
+    observe: async ({ call }) => ({ applied: await agreed((id) => call(id, 'applied')) }),
+  },
 };
 
 /** `value` as JSON holds it: bytes in hex, big integers as text. @param {unknown} value */

@@ -1,0 +1,141 @@
+// Checks that a built checkout opens a fixture, finds all that its writer has read from it, and takes new writes.
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect } from '@jest/globals';
+import { ids, restore, startCluster, unpack } from './cluster.mjs';
+import { plain, systems } from './systems.mjs';
+
+/**
+ * What the writer of a fixture has noted about it.
+ *
+ * @param {string} fixture the path of a `.data.gz` or a `.backup`
+ * @returns {{ system: string, replacedAt?: string, joins?: boolean, contents: any }}
+ */
+export function descriptionOf(fixture) {
+  return JSON.parse(readFileSync(fixture.replace(/\.(data\.gz|backup)$/, '.json'), 'utf8'));
+}
+
+/**
+ * @param {string} checkout
+ * @param {string} fixture the path of a `.data.gz` or a `.backup`
+ */
+export async function expectOpensWhole(checkout, fixture) {
+  const { system, replacedAt, joins, contents } = descriptionOf(fixture);
+  const { files, observe } = systems[system] ?? assert.fail(`there is no system ${system}`);
+  const directory = mkdtempSync(join(tmpdir(), 'synod-stores-'));
+  let cluster;
+  try {
+    if (fixture.endsWith('.backup')) await restore({ checkout, directory, files }, fixture);
+    else unpack(readFileSync(fixture), join(directory, 'data'));
+    cluster = await startCluster({ checkout, directory, system, files, replacedAt, joins });
+    if (fixture.endsWith('ledger-restored.backup')) await observe(cluster); // submits the pending transfers again
+    // Answers may gain fields; lists must match in length.
+    const found = plain(await observe(cluster));
+    expect(found).toMatchObject(system === 'layout' ? atNewAddresses(contents, cluster) : contents);
+    // A deleted register has no value, which the match above would not notice.
+    for (const [key, { value }] of Object.entries(contents.registers ?? {})) {
+      expect(found.registers[key].value).toBe(value);
+    }
+    await continueWith[system](cluster, contents, fixture);
+  } finally {
+    await cluster?.kill();
+    rmSync(directory, { recursive: true });
+  }
+}
+
+/**
+ * For each system: new writes, which must follow on from the fixture's. `contents` is what `observe` has read, as JSON.
+ *
+ * @type {Record<string, (cluster: import('./cluster.mjs').Cluster, contents: any, fixture: string) => Promise<void>>}
+ */
+const continueWith = {
+  async ledger({ client: { ledger } }, { blocks }, fixture) {
+    const reused = { id: 'first-committed', from: 'carol', to: 'bob', amount: 12n };
+    await expect(ledger.transfer(reused)).rejects.toMatchObject({ code: 'id_conflict' });
+    await ledger.transfer({ id: 'new', from: 'carol', to: 'dave', amount: 1n });
+    expect((await ledger.attemptQueue('dave', ids)).executed).toEqual(['first-pending']);
+    const added = [];
+    for await (const block of ledger.blocks('S1', { from: blocks.length + 1, limit: 1 })) added.push(block);
+    expect(added[0].previous).toBe(blocks.at(-1).hash);
+    // A restore commits the local logs.
+    const local = fixture.includes('-restored') ? [] : ['S1 2 second-local', 'S2 2 second-local'];
+    expect(added[0].entries.map(({ owner, sequence, value }) => `${owner} ${sequence} ${value.id}`)).toEqual([
+      ...local,
+      'S3 3 new',
+    ]);
+    // A statement covers the blocks that the release wrote.
+    const stated = [];
+    for await (const { id } of ledger.statement('alice')) stated.push(id);
+    const written = blocks
+      .flatMap(({ entries }) => entries)
+      .filter(({ value }) => [value.from, value.to].includes('alice'));
+    expect(written).not.toEqual([]);
+    expect(stated.slice(0, written.length)).toEqual(written.map(({ value }) => value.id));
+  },
+  async registers({ client }, { registers }) {
+    for (const key of ['owned/first-deleted', 'owned/second-text', 'shared']) {
+      const { tag } = await client.register(key).write('new');
+      expect(tag[0]).toBeGreaterThan(registers[key].tag[0]);
+      expect(Buffer.from((await client.register(key).read()).value).toString()).toBe('new');
+    }
+    await expect(client.token('first-kept').create()).rejects.toMatchObject({ code: 'exists' });
+    const token = client.token('second-dropped');
+    await token.create();
+    await token.write({ name: 'new', domain: { low: 1n, mid: 2n, high: 3n } });
+    expect((await token.read()).token.name).toBe('new');
+  },
+  async replica({ call }, { applied }) {
+    expect(await call('S3', 'submit', 'new')).toBe(applied.length + 1);
+    expect(await call('S1', 'applied')).toMatchObject([...applied, { command: 'new' }]);
+  },
+  snapshots: (cluster, contents) => continueWith.replica(cluster, contents),
+  async kv({ call }, { store: [{ entries }] }) {
+    expect(await call('S3', 'put', 'last')).toBe(entries.find(({ key }) => key === 'last').version + 1);
+  },
+  async accounts({ client: { ledger } }, { balances }) {
+    await expect(ledger.openAccount({ id: 'first-opened', home: 'S3' })).rejects.toMatchObject({ code: 'exists' });
+    await ledger.openAccount({ id: 'new', home: 'S3' });
+    const amount = BigInt(balances['first-opened'].spendable);
+    const transfer = { id: 'all', from: 'first-opened', to: 'new', amount, memo: 'everything' };
+    expect(await ledger.transfer(transfer, { durability: 'committed' })).toMatchObject({ committed: true });
+    expect(await ledger.balance('first-opened')).toMatchObject({ spendable: 0n });
+  },
+  async layout({ client, synod, addressOf }, { registers }) {
+    const register = client.register('moved/first-before');
+    const { tag } = await register.write('new');
+    expect(tag[0]).toBeGreaterThan(registers['moved/first-before'].tag[0]);
+    expect(tag[1]).toBe('S3');
+    await synod('cluster', 'apply', 'third.yaml', '--connect', addressOf('S1'));
+    expect(Buffer.from((await register.read()).value).toString()).toBe('new');
+    expect((await register.write('newer')).tag[1]).toBe('S1');
+  },
+  versions: (cluster, contents) => continueWith.replica(cluster, contents),
+  leases: (cluster, contents) => continueWith.kv(cluster, contents),
+  instances: (cluster, contents) => continueWith.kv(cluster, contents),
+  async jobs({ call }) {
+    expect(await call('S1', 'runOnce', { name: 'new' })).toBe(true);
+    expect(await call('S2', 'runOnce', { name: 'new' })).toBe(false);
+  },
+  async workers({ call }) {
+    expect(await call('S1', 'runJob', { job: 'invoices', id: 'first-done' })).toBe(false);
+    expect(await call('S2', 'runJob', { job: 'invoices', id: 'new' })).toBe(true);
+    // The worker of this run was killed in its first attempt.
+    await call('S3', 'runJob', { job: 'second-unfinished', id: 'begun' });
+    const finished = { id: 'begun', state: 'done', attempts: [{ outcome: 'lost' }, { outcome: 'done' }] };
+    expect(await call('S3', 'runsOf', 'second-unfinished')).toMatchObject([finished]);
+    expect(await call('S1', 'contendersOf', 'held/second')).toEqual(['holder']);
+  },
+};
+
+/**
+ * A layout stores the addresses at which it was written. The servers now run on other ports, so a plan corrects each one.
+ *
+ * @param {{ plan: object }} contents
+ * @param {import('./cluster.mjs').Cluster} cluster
+ */
+function atNewAddresses(contents, { addressOf }) {
+  const addresses = ids.map((node) => ({ node, to: addressOf(node) }));
+  return { ...contents, plan: { ...contents.plan, addresses } };
+}

@@ -1,0 +1,72 @@
+// The methods with which the system `workers` runs jobs and holds locks in a key-value server's process.
+import { once } from 'node:events';
+
+/** @typedef {import('@synod/kv').JobContext} JobContext */
+
+/** Seconds that no fixture outlives. */
+const forever = 1_000_000_000;
+const jobOptions = { attempts: 2, pauseMs: 1, ttl: 2, keep: forever };
+
+/**
+ * The task of every job. The id of a run says whether it fails.
+ *
+ * @param {JobContext} context
+ */
+function task({ id, attempt }) {
+  if (id.endsWith('failed')) throw new Error(`${id} always fails`);
+  if (id.endsWith('retried') && attempt === 1) throw new Error(`${id} fails once`);
+}
+
+/**
+ * @param {import('@synod/kv').EmbeddedKv} kv
+ * @param {typeof import('@synod/kv').defineJob} defineJob of the same build as `kv`
+ */
+export function workerMethods(kv, defineJob) {
+  /** @type {Map<string, import('@synod/kv').Job<void>>} */
+  const jobs = new Map();
+
+  /** @param {string} name */
+  function jobOf(name) {
+    const job = jobs.get(name) ?? defineJob(kv, name, task, jobOptions);
+    jobs.set(name, job);
+    return job;
+  }
+
+  return {
+    /** Resolves to whether this call ran the task, or to the message of its failure. @param {{ job: string, id: string }} run */
+    async runJob({ job, id }) {
+      try {
+        const { ran } = await jobOf(job).run(id);
+        return ran;
+      } catch (error) {
+        return /** @type {Error} */ (error).message;
+      }
+    },
+    /** @param {string} job */
+    runsOf: (job) => jobOf(job).runs(),
+    /** Begins a run that lasts until the server ends. @param {{ job: string, id: string }} run */
+    beginRun: ({ job, id }) => untilBegun((endless) => defineJob(kv, job, endless, jobOptions).run(id)),
+    /** Takes a lock, and holds it until the server ends. @param {string} name */
+    holdLock: (name) => untilBegun((endless) => kv.lock(name, endless, { ttl: forever, value: 'holder' })),
+    /** @param {string} name */
+    async contendersOf(name) {
+      const contenders = await kv.list(`${name}/`);
+      return contenders.map(({ value }) => value);
+    },
+  };
+}
+
+/**
+ * Resolves once `start` has called a task that ends only at its signal.
+ *
+ * @param {(endless: (holding: { signal: AbortSignal }) => Promise<unknown>) => Promise<unknown>} start
+ * @returns {Promise<void>}
+ */
+function untilBegun(start) {
+  return new Promise((resolve, reject) => {
+    start(({ signal }) => {
+      resolve();
+      return once(signal, 'abort');
+    }).catch(reject);
+  });
+}
