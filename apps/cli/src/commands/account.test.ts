@@ -74,7 +74,7 @@ test('a statement of a period has its movements with their times, between two ba
   });
 });
 
-test('a payment that no block holds stands apart, and its period becomes final with a later block', async () => {
+test('a payment that no block holds stands above the closing balance, and its period becomes final with a later block', async () => {
   await synod('account', 'open', 'june', '--home', 'S2');
   await synod('transfer', 'S3', 'june', '9', '--durability', 'committed');
   await synod('account', 'balance', 'june', '--require-majority');
@@ -87,7 +87,9 @@ test('a payment that no block holds stands apart, and its period becomes final w
     uncommitted: { amount: 2, transfers: [{ id: 'rent', to: 'S3', amount: 2 }] },
     warnings: [{ code: 'SYNOD_STATEMENT_NOT_FINAL' }, { code: 'SYNOD_STATEMENT_UNCOMMITTED' }],
   });
-  expect((await synod(...period)).stdout).toMatch(/balance: 9\n\npaid, but in no block yet.*: 2\n.*\n +rent +S3 +2\n$/);
+  expect((await synod(...period)).stdout).toMatch(
+    /\n\npaid, but in no block yet.*: 2\n.*\n +rent +S3 +2\n\nclosing balance: 9\n$/,
+  );
   expect((await synod(...period, '--csv')).stdout).not.toContain('rent');
 
   await synod('transfer', 'june', 'S3', '2', '--id', 'rent', '--durability', 'committed');
@@ -98,7 +100,9 @@ test('a payment that no block holds stands apart, and its period becomes final w
     uncommitted: { amount: 1 },
     warnings: [],
   });
-  expect((await synod(...period)).stdout).toContain('final: this period will not change');
+  expect((await synod(...period)).stdout).toMatch(
+    /^opening balance: 0\n[^]* later +S3 +1\n\nfinal: this period will not change\nclosing balance: 9\n$/,
+  );
 });
 
 test('a statement that `--limit` cuts short is not final, and an empty period is pointed out', async () => {

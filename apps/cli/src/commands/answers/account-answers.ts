@@ -54,6 +54,7 @@ interface Statement extends Pick<StatementSummary, 'final' | 'uncommitted'> {
   readonly closingBalance: bigint | undefined;
 }
 
+/** Scripts take the opening balance from the first line and the closing balance from the last, so all else goes between them. */
 export function renderStatement(statement: Statement): string[] {
   const { account, movements, openingBalance, closingBalance, final } = statement;
   const rows = movements.map((movement) => [
@@ -68,9 +69,9 @@ export function renderStatement(statement: Statement): string[] {
   return [
     `opening balance: ${openingBalance}`,
     ...lines,
-    `closing balance: ${closingBalance}`,
-    ...(final ? ['final: this period will not change'] : []),
     ...renderUncommitted(statement),
+    ...(final ? ['final: this period will not change'] : []),
+    `closing balance: ${closingBalance}`,
   ];
 }
 
@@ -83,6 +84,7 @@ function renderUncommitted({ uncommitted }: Statement): string[] {
     `paid, but in no block yet and not in these balances: ${amount}`,
     ...renderPayments(transfers),
     ...(unlisted > 0n ? [`  and ${unlisted} in later transfers`] : []),
+    '',
   ];
 }
 
