@@ -143,6 +143,14 @@ export const mutants = [
     killedBy: { file: majorityReads, test: 'gathers nothing after it' },
   },
   {
+    name: 'a wait for logs although an accepted block must be proposed again',
+    rule: 'a majority answers in time, also if the last proposer has fallen silent',
+    file: '../paxos/src/proposer/gathering.ts',
+    find: 'if (!attempt.needsLogs) return true;',
+    replace: 'if (attempt.onlyFinishes) return true;',
+    killedBy: { file: 'src/paused-proposer.test.ts', test: 'pauses after its Accept' },
+  },
+  {
     name: 'a block that takes the later of two clocks',
     rule: 'one fast clock cannot raise the time',
     file: '../paxos/src/proposer/block-time.ts',

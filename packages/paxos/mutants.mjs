@@ -38,6 +38,22 @@ export const mutants = [
     killedBy: { file: consensus, test: 'a quorum of all servers, whoever is connected' },
   },
   {
+    name: 'a block that is proposed again before a quorum has promised',
+    rule: 'only a quorum shows the accepted block of the highest ballot',
+    file: 'src/proposer/gathering.ts',
+    find: 'if (!attempt.heard.reached) return false;',
+    replace: 'if (!attempt.heard.reached) return !attempt.needsLogs;',
+    killedBy: { file: consensus, test: 'waits for a quorum, and for no further log' },
+  },
+  {
+    name: 'named servers that are given up for a block that is proposed again',
+    rule: 'a slow machine must not change what is decided',
+    file: 'src/proposer/round-requests.ts',
+    find: '    if (!attempt.needsLogs) return;\n',
+    replace: '',
+    killedBy: { file: consensus, test: 'still gives the votes 10 s' },
+  },
+  {
     name: 'ballots compared without the server',
     rule: 'known mistake: ballots compared without the server id',
     file: 'src/ballot.ts',

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { NodeId } from '@synod/kernel';
-import { makeBlock } from './block.js';
+import { makeBlock, type Block } from './block.js';
 import { paxosKeys } from './encoding/records.js';
 import { LoneServer } from '../test/lone-server.js';
 import { genesis, textCodec } from '../test/text-codec.js';
@@ -219,6 +219,65 @@ describe('whom a round waits for', () => {
     server.accepted('S2');
     server.accepted('S3');
     expect(nextRound()).toBe(0);
+  });
+});
+
+describe('a round that must propose an accepted block again', () => {
+  const entries = [{ owner: 'S5', sequence: 1, value: 'e' }];
+  const block = makeBlock({ height: 1, previous: genesis, ballot: { round: 1, server: 'S5' }, entries }, textCodec);
+
+  /** S5 has proposed the block and fallen silent, but its link is still up. S1 leads the next round. */
+  function succeeding(gather?: readonly NodeId[]): LoneServer {
+    const server = new LoneServer(five);
+    for (const peer of five.slice(1)) server.link(peer);
+    server.append('a');
+    server.deliver('S5', { type: 'prepare', ballot: block.ballot, height: 1 });
+    server.want(gather);
+    while (!server.consensus.leading) server.wait(100);
+    return server;
+  }
+
+  const proposed = (server: LoneServer): Block<string> | undefined => server.take('accept')[0]?.message.block;
+
+  test('waits for a quorum, and for no further log', () => {
+    const server = succeeding();
+    server.promiseWithAccepted('S2', block);
+    expect(proposed(server)).toBeUndefined();
+    server.promise('S3');
+    expect(proposed(server)).toEqual(block);
+  });
+
+  test('stops waiting for logs when a promise after the quorum carries the block', () => {
+    const server = succeeding();
+    server.promise('S2');
+    server.promise('S3');
+    server.wait(100);
+    expect(proposed(server)).toBeUndefined();
+    server.promiseWithAccepted('S4', block);
+    expect(proposed(server)).toEqual(block);
+  });
+
+  test('leaves the logs of named servers to the next round, which waits for each', () => {
+    const server = succeeding(five);
+    server.promiseWithAccepted('S2', block);
+    server.promise('S3');
+    expect(proposed(server)).toEqual(block);
+    server.accepted('S2');
+    server.accepted('S3');
+    expect(server.applied).toEqual([block]);
+
+    server.want(five);
+    for (const peer of ['S2', 'S3', 'S4']) server.promise(peer);
+    server.wait(9000);
+    expect(proposed(server)).toBeUndefined();
+  });
+
+  test('still gives the votes 10 s if servers are named', () => {
+    const server = succeeding(five);
+    server.promiseWithAccepted('S2', block);
+    server.promise('S3');
+    server.wait(8000);
+    expect(server.ends).toEqual([]);
   });
 });
 

@@ -113,6 +113,14 @@ export class LoneServer {
     });
   }
 
+  /** A promise of the round this server leads, from a peer that has accepted `block` under the block's own ballot. */
+  promiseWithAccepted(from: NodeId, block: Block<string>): void {
+    const { ballot } = this.consensus.leading!;
+    const accepted = { ballot: block.ballot, block };
+    const rest = { log: [], more: false, wants: false, asked: 0 };
+    this.deliver(from, { type: 'promise', ballot, height: block.height, accepted, ...rest });
+  }
+
   accepted(from: NodeId): void {
     const { ballot } = this.consensus.leading!;
     this.deliver(from, { type: 'accepted', ballot, height: this.consensus.height + 1, asked: 0, more: false });

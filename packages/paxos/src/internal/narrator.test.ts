@@ -123,7 +123,7 @@ test('a proposer that finds an accepted block is said to take it over', () => {
   expect(deliver('prepare', 'S2', 'S3')).toContain('sent the block that it had accepted under (1, S1)');
   expect(contents('promise', 'S3', 'S2')).toContain('accepted under ballot (1, S1):');
   deliver('promise', 'S3', 'S2');
-  expect(gather('S2', ['S1', 'S2'])).toMatch(/^S2 proposed the block of ballot \(1, S1\) unchanged, because/);
+  expect(gather('S2', ['S2'])).toMatch(/^S2 proposed the block of ballot \(1, S1\) unchanged, because/);
 });
 
 test('nothing is claimed about the count of a round that began before the narration', () => {

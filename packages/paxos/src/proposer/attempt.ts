@@ -65,6 +65,15 @@ export class Attempt<T> {
     return [...this.promises.keys()];
   }
 
+  /**
+   * Whether the logs of further promises could still enter its block. They cannot if it only finishes a block, or once a
+   * promise carries an accepted one: the value rule then forbids a fresh block, whatever the other servers answer.
+   */
+  get needsLogs(): boolean {
+    if (this.onlyFinishes) return false;
+    return [...this.promises.values()].every((promise) => promise.accepted === undefined);
+  }
+
   /** Some log held more than it could send. */
   get more(): boolean {
     return [...this.promises.values()].some((promise) => promise.more);

@@ -38,7 +38,7 @@ export class Gathering {
   /** Whether all the promises that are worth waiting for have arrived. */
   isComplete(attempt: Attempt<unknown>, now: Time): boolean {
     if (!attempt.heard.reached) return false;
-    if (attempt.onlyFinishes) return true; // it needs no logs
+    if (!attempt.needsLogs) return true;
     if (this.#requests.awaited(attempt, this.responsive(now)).length > 0) {
       this.limit(attempt, now);
       return false;

@@ -111,6 +111,8 @@ export class RoundRequests {
   gathered(attempt: Attempt<unknown>, now: Time): void {
     this.#since = now;
     if (!attempt.gather) return;
+    // A block that is proposed again passes nobody over: the round after it gathers the logs of the named servers.
+    if (!attempt.needsLogs) return;
     this.#passedOver = attempt.missing(attempt.gather).length > 0;
     if (this.#passedOver) attempt.gather = undefined;
     else this.#namedSince = now;
