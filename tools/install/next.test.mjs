@@ -53,16 +53,28 @@ describe.each(['--turbopack', '--webpack'])('a standalone build with %s', (bundl
     expect(await second.json('/job?id=1')).toEqual({ ran: false });
     await first.stop();
     expect(await second.json('/job?id=2')).toEqual({ ran: true });
+    expect(first.output() + second.output()).not.toContain('SYNOD_WEAK_LOCK');
   });
 
-  test.each(['fs-native-extensions', 'classic-level'])('names %s if its binary is missing', async (addon) => {
+  /** Serves a copy of the build that lacks the binaries of an addon. */
+  function serveWithout(/** @type {string} */ addon) {
     const broken = join(newFolder(), 'release');
     cpSync(release, broken, { recursive: true, verbatimSymlinks: true });
     const binaries = readdirSync(broken, { recursive: true }).filter((path) => path.endsWith(`${addon}/prebuilds`));
     for (const path of binaries) rmSync(join(broken, path), { recursive: true });
-    const server = await serve(broken, ['server.js'], { DATA: newFolder() });
+    return serve(broken, ['server.js'], { DATA: newFolder() });
+  }
+
+  test('names classic-level if its binary is missing', async () => {
+    const server = await serveWithout('classic-level');
     expect((await server.get('/job?id=1')).status).toBe(500);
-    await until(() => server.output().includes(`the native addon ${addon} is missing`));
+    await until(() => server.output().includes('the native addon classic-level is missing'));
+  });
+
+  test('names fs-native-extensions if its binary is missing, and on Linux runs the job without it', async () => {
+    const server = await serveWithout('fs-native-extensions');
+    expect((await server.get('/job?id=1')).status).toBe(process.platform === 'linux' ? 200 : 500);
+    await until(() => server.output().includes('the native addon fs-native-extensions is'));
   });
 });
 

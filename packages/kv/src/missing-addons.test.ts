@@ -16,11 +16,10 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dataDirectory, { recursive: true }));
 
-test.each([
-  ['classic-level', false],
-  ['fs-native-extensions', true],
-])('without %s, the error names it and the deployment', async (addon, shared) => {
-  const message = expect.stringMatching(`^the native addon ${addon} is missing.*No native build.*Deploy the whole`);
+test.each([false, true])('without LevelDB, the error names it and the deployment (shared: %s)', async (shared) => {
+  const message = expect.stringMatching(
+    '^the native addon classic-level is missing.*No native build.*Deploy the whole',
+  );
   await expect(openKv({ dataDirectory, shared })).rejects.toMatchObject({ code: 'config', message });
 });
 

@@ -3,40 +3,73 @@
 // Loads the native addons when they are first needed, so that a store in memory works without them.
 import { SynodError } from '@synod/kernel';
 import type { ClassicLevel } from 'classic-level';
+import { firstLineOf } from './errors.js';
+import { GlibcBinary, hasAlpineMarker, isMusl, withoutGlibcBinaries } from './musl.js';
 
 /** An addon is not in the deployment, or has no binary for this platform. */
 export class MissingAddon extends SynodError {
-  constructor(name: string, cause: unknown) {
-    const [reason] = String((cause as Partial<Error> | undefined)?.message ?? cause)
-      .trim()
-      .split('\n');
-    const problem = `the native addon ${name} is missing, or cannot be loaded on ${process.platform}-${process.arch}`;
-    const advice =
-      `Deploy the whole folder node_modules/${name} with the program, and keep it out of bundles. ` +
-      "In Next.js, set `serverExternalPackages: ['synod']`";
+  /** Why it cannot be loaded, in one line. */
+  readonly reason: string;
+
+  constructor(name: string, cause: unknown, advice: string = howToDeploy(name)) {
+    const reason = firstLineOf(cause);
+    const platform = `${process.platform}-${process.arch}${isMusl() ? ' with musl, as on Alpine' : ''}`;
+    const problem = `the native addon ${name} is missing, or cannot be loaded on ${platform}`;
     super('config', `${problem} (${reason}). ${advice}`, { cause });
+    this.reason = reason;
   }
 }
+
+function howToDeploy(name: string): string {
+  return (
+    `Deploy the whole folder node_modules/${name} with the program, and keep it out of bundles. ` +
+    "In Next.js, set `serverExternalPackages: ['synod']`"
+  );
+}
+
+function howToGetLevelForMusl(): string {
+  if (process.arch === 'x64') return 'Set LIBC=musl in the environment, so that it takes its binary for musl';
+  return (
+    'It has a binary for musl only on x64. Use an image with glibc, such as node:22-slim, ' +
+    'or compile it with `npm_config_build_from_source=true npm rebuild classic-level`'
+  );
+}
+
+let level: Promise<typeof ClassicLevel> | undefined;
 
 /** Rejects with `MissingAddon`. */
 export async function loadLevel(): Promise<typeof ClassicLevel> {
   try {
-    return (await import('classic-level')).ClassicLevel;
+    level ??= importLevel();
+    return await level;
   } catch (cause) {
-    throw new MissingAddon('classic-level', cause);
+    level = undefined;
+    throw new MissingAddon('classic-level', cause, cause instanceof GlibcBinary ? howToGetLevelForMusl() : undefined);
   }
 }
 
-interface FileLocks {
+async function importLevel(): Promise<typeof ClassicLevel> {
+  const load = async (): Promise<typeof ClassicLevel> => (await import('classic-level')).ClassicLevel;
+  // Only on Alpine for x64 does its loader find the binary for musl. Elsewhere it falls back to the one for glibc.
+  const mayChooseWrongly = isMusl() && !(process.arch === 'x64' && hasAlpineMarker());
+  return mayChooseWrongly ? withoutGlibcBinaries('classic-level', load) : load();
+}
+
+export interface FileLocks {
   tryLock(descriptor: number): boolean;
   unlock(descriptor: number): void;
 }
 
 /** Rejects with `MissingAddon`. LevelDB has binaries for platforms that this addon lacks. Its 1.6.0 crashes Node 20. */
 export async function loadFileLocks(): Promise<FileLocks> {
+  const name = 'fs-native-extensions';
+  // Deno lacks functions of libuv that the addon calls, and such a call ends the process.
+  if (process.versions.deno) throw new MissingAddon(name, 'Deno cannot run it', 'Use Node or Bun, or Deno on Linux');
+  if (isMusl())
+    throw new MissingAddon(name, 'it has no binary for musl', 'Mount /proc, so that LevelDB can lock instead');
   try {
     return (await import('fs-native-extensions')).default;
   } catch (cause) {
-    throw new MissingAddon('fs-native-extensions', cause);
+    throw new MissingAddon(name, cause);
   }
 }

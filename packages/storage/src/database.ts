@@ -4,7 +4,7 @@ import { loadLevel } from './addons.js';
 import { locked, openError } from './errors.js';
 import { checkFiles, removeUnfinished } from './files/check-files.js';
 import { Damage, damagedStore } from './files/damage.js';
-import { lockDirectory } from './lock.js';
+import { lockStore, type Unlock } from './lock.js';
 import { keysToMend, mend } from './mending.js';
 import { Table, type Database } from './table.js';
 
@@ -39,18 +39,30 @@ export async function openDatabase(directory: string, create: boolean, sequentia
     });
     await database.open();
     await closingOnError(database, () => mend(new Table(database), misplaced));
-    return database.once('closed', unlock);
+    return unlockingOnClose(database, unlock);
   } catch (error) {
-    unlock();
+    await unlock();
     if (error instanceof Damage) throw damagedStore(directory, error);
     throw error instanceof SynodError ? error : openError(directory, error);
   }
 }
 
+/** Makes `close` wait for the release of the lock too, so that the store can be opened again at once. */
+function unlockingOnClose(database: Database, unlock: Unlock): Database {
+  const close = database.close.bind(database);
+  let unlocked: Promise<void> | undefined;
+  database.close = async (): Promise<void> => {
+    await close();
+    unlocked ??= unlock();
+    await unlocked;
+  };
+  return database;
+}
+
 /** Comes before LevelDB's lock: a second open in one process makes LevelDB drop the lock of the first. */
-async function lock(directory: string): Promise<() => void> {
+async function lock(directory: string): Promise<Unlock> {
   const unlock = await mkdir(directory, { recursive: true })
-    .then(() => lockDirectory(directory))
+    .then(() => lockStore(directory))
     .catch((error: unknown) => {
       throw openError(directory, error);
     });

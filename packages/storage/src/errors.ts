@@ -32,8 +32,14 @@ export function readError(what: string, error: unknown): SynodError {
 }
 
 /** abstract-level wraps what LevelDB says in errors of its own. */
-function rootOf(error: unknown): NodeJS.ErrnoException {
+export function rootOf(error: unknown): NodeJS.ErrnoException {
   let root = error as NodeJS.ErrnoException;
   while (root.cause) root = root.cause as NodeJS.ErrnoException;
   return root;
+}
+
+/** The first line of what was thrown. */
+export function firstLineOf(error: unknown): string {
+  const message = String((error as Partial<Error> | undefined)?.message ?? error);
+  return message.trim().split('\n')[0]!;
 }

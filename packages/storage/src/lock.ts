@@ -1,66 +1,98 @@
+// The lock of a directory is a lock on its file `LOCK.synod`, which the system releases when the process dies. There are
+// two ways to take it, and they exclude each other, so processes with and without the addon can use one directory.
+//
+// - The addon fs-native-extensions takes a lock that belongs to a single open file: an OFD lock on Linux, `flock` on
+//   macOS, `LockFileEx` on Windows. Nothing else that the process does can drop it.
+// - On Linux without that addon, LevelDB takes a lock that belongs to the process (process-lock.ts).
 import { closeSync, existsSync, openSync } from 'node:fs';
 import { join } from 'node:path';
-import { loadFileLocks, MissingAddon } from './addons.js';
+import { loadFileLocks, MissingAddon, type FileLocks } from './addons.js';
+import { LOCK_FILE, LocksUnavailable, type Unlock } from './lock-file.js';
+import { hasProcessLocks, isProcessLockHeld, takeProcessLock } from './process-lock.js';
 
-/** An empty file beside LevelDB's `LOCK`. It stays when the lock is released. */
-export const LOCK_FILE = 'LOCK.synod';
+export { LOCK_FILE, LocksUnavailable, type Unlock };
 
 /** How some platforms report a lock that someone else holds. */
 const held = new Set<string | undefined>(['EBUSY', 'EACCES']);
 
+let hasWarnedOfProcessLock = false;
+
 /**
- * Locks the directory of a store. Returns the function that releases the lock, or undefined if someone else holds it.
- * Throws what `node:fs` throws.
+ * Locks a directory. Resolves to the function that releases the lock, or to undefined if someone else holds it, in this
+ * process or in another. Child processes do not inherit the lock.
  *
- * LevelDB's own lock belongs to the process: closing any descriptor of its file drops it, and within a process only path
- * strings are compared. This one belongs to a single open file (an OFD lock on Linux, `flock` on macOS, `LockFileEx` on
- * Windows). The system releases it when the process dies, and child processes do not inherit it.
- *
- * Where the addon or the file system has no such lock, it warns and leaves the store to LevelDB's. A caller that
- * cannot accept that passes `refuse`, which gets the reason and throws. For such a caller, a missing addon is a
- * `SynodError` `config`.
+ * Rejects with `LocksUnavailable` if the file system has no locks, with `MissingAddon` if the platform needs an addon
+ * that cannot be loaded, or with what `node:fs` throws.
  */
-export async function lockDirectory(
-  directory: string,
-  refuse?: (reason: string) => never,
-): Promise<(() => void) | undefined> {
-  const descriptor = openSync(join(directory, LOCK_FILE), 'a');
-  try {
-    // Deno lacks functions of libuv that the addon calls, and such a call ends the process.
-    if (process.versions.deno) throw new Error('Deno cannot run fs-native-extensions');
-    const locks = await loadFileLocks();
-    if (locks.tryLock(descriptor)) {
-      return () => {
-        try {
-          locks.unlock(descriptor); // a child between fork and exec shares the open file, and would keep the lock
-        } finally {
-          closeSync(descriptor);
-        }
-      };
-    }
-  } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException;
-    if (!held.has(code)) {
-      if (refuse) {
-        closeSync(descriptor);
-        if (error instanceof MissingAddon) throw error;
-        refuse(message.split('\n')[0]!);
-      }
-      const risk = 'do not copy its files or open it twice in this process';
-      process.emitWarning(`the store in ${directory} has only LevelDB's lock (${message.split('\n')[0]}): ${risk}`, {
-        code: 'SYNOD_WEAK_LOCK',
-      });
-      return () => closeSync(descriptor);
-    }
+export async function lockDirectory(directory: string): Promise<Unlock | undefined> {
+  const addon = await addonOrItsError();
+  if (!(addon instanceof MissingAddon)) return lockWithAddon(addon, directory);
+  if (!hasProcessLocks()) throw addon;
+  const unlock = await takeProcessLock(directory);
+  if (unlock && !hasWarnedOfProcessLock) {
+    hasWarnedOfProcessLock = true;
+    const risk =
+      'This process loses the lock of a data directory if it reads the lock files, so do not let it copy one';
+    warnOfWeakLock(`the native addon fs-native-extensions is not available (${addon.reason}). ${risk}`);
   }
-  closeSync(descriptor);
-  return undefined;
+  return unlock;
 }
 
-/** Whether a running process has the store of a directory open. Changes nothing; false if the lock cannot be tested. */
+/**
+ * Like `lockDirectory`, for the directory of a LevelDB. Where that lock cannot be had, it warns and leaves the store to
+ * LevelDB's own, which a second open in the same process drops.
+ */
+export async function lockStore(directory: string): Promise<Unlock | undefined> {
+  try {
+    return await lockDirectory(directory);
+  } catch (error) {
+    if (!(error instanceof LocksUnavailable || error instanceof MissingAddon)) throw error;
+    // The file marks the directory as a store, and `StoreWatch` expects it to be open.
+    const descriptor = openSync(join(directory, LOCK_FILE), 'a');
+    const risk = 'do not copy its files or open it twice in this process';
+    warnOfWeakLock(`the store in ${directory} has only LevelDB's lock (${error.reason}): ${risk}`);
+    return async () => closeSync(descriptor);
+  }
+}
+
+/** Whether a running process has the store of a directory open. Changes no file; false if the lock cannot be tested. */
 export async function isLocked(directory: string): Promise<boolean> {
   if (!existsSync(join(directory, LOCK_FILE))) return false;
-  const unlock = await lockDirectory(directory).catch(() => () => {});
-  unlock?.();
-  return unlock === undefined;
+  try {
+    const addon = await addonOrItsError();
+    if (addon instanceof MissingAddon) return hasProcessLocks() && (await isProcessLockHeld(directory));
+    const unlock = lockWithAddon(addon, directory);
+    await unlock?.();
+    return unlock === undefined;
+  } catch {
+    return false;
+  }
+}
+
+function addonOrItsError(): Promise<FileLocks | MissingAddon> {
+  return loadFileLocks().catch((error: MissingAddon) => error);
+}
+
+function lockWithAddon(addon: FileLocks, directory: string): Unlock | undefined {
+  const descriptor = openSync(join(directory, LOCK_FILE), 'a');
+  let isTaken = false;
+  try {
+    isTaken = addon.tryLock(descriptor);
+  } catch (error) {
+    if (!held.has((error as NodeJS.ErrnoException).code)) throw new LocksUnavailable(error);
+  } finally {
+    if (!isTaken) closeSync(descriptor);
+  }
+  if (!isTaken) return undefined;
+  return async () => {
+    try {
+      addon.unlock(descriptor); // a child between fork and exec shares the open file, and would keep the lock
+    } finally {
+      closeSync(descriptor);
+    }
+  };
+}
+
+function warnOfWeakLock(message: string): void {
+  process.emitWarning(message, { code: 'SYNOD_WEAK_LOCK' });
 }

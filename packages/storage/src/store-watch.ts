@@ -22,8 +22,8 @@ export interface StoreWatchOptions {
 
 interface HeldFile {
   readonly name: string;
-  /** While the file is open, no new file can get its inode number. */
-  readonly handle: FileHandle;
+  /** While the file is open, no new file can get its inode number. The lock file is kept open by the lock. */
+  readonly handle?: FileHandle;
   readonly dev: bigint;
   readonly ino: bigint;
 }
@@ -53,7 +53,7 @@ export class StoreWatch {
     const watch = new StoreWatch(options);
     try {
       for (const name of journalNames) await watch.#hold(name);
-      if (options.holdsLock) await watch.#hold(LOCK_FILE);
+      if (options.holdsLock) await watch.#noteLockFile();
     } catch (error) {
       await watch.close();
       throw error;
@@ -76,7 +76,7 @@ export class StoreWatch {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#stopPolls();
-    await Promise.all(this.#files.splice(0).map(({ handle }) => handle.close()));
+    await Promise.all(this.#files.splice(0).map(async ({ handle }) => handle?.close()));
   }
 
   async #hold(name: string): Promise<void> {
@@ -88,6 +88,12 @@ export class StoreWatch {
       await handle.close();
       throw error;
     }
+  }
+
+  /** It must not be opened here: closing a second descriptor drops a lock that belongs to the process. */
+  async #noteLockFile(): Promise<void> {
+    const { dev, ino } = await stat(join(this.#directory, LOCK_FILE), { bigint: true });
+    this.#files.push({ name: LOCK_FILE, dev, ino });
   }
 
   async #update(): Promise<void> {

@@ -1,16 +1,25 @@
 import { SynodError } from '@synod/kernel';
-import type { SharedDirectory } from '@synod/server/internal/shared-directory';
+import type { SharedDirectory, Unlock } from '@synod/server/internal/shared-directory';
 import { after, realClock, sleep } from '../clock.js';
 import { logRefusals } from '../server/refusal-log.js';
 import type { StartedNode } from '../server/start-node.js';
 import type { OwnStore } from './own-store.js';
 
-/** How often a process tries the lock. */
+/** How often a process tries the lock while nobody serves the store. */
 const pollMs = 50;
 /** A process whose server has failed waits this long before it tries again, so that the others come first. */
 const afterFailureMs = 2_000;
 /** An open warns when nobody has served the store for this long. */
 const warnAfterMs = 10_000;
+
+/**
+ * How an attempt to own the store has ended.
+ *
+ * - `owned`: this process runs the store now.
+ * - `served`: another process answers on the socket.
+ * - `locked`: another process has the lock, but does not answer. It may be starting, stopping or busy.
+ */
+type Attempt = 'owned' | 'served' | 'locked';
 
 export interface OwnershipOptions {
   readonly directory: SharedDirectory;
@@ -24,7 +33,7 @@ export interface OwnershipOptions {
 export class Ownership {
   readonly #options: OwnershipOptions;
   /** Undefined while this process does not own the store. */
-  #owned: { readonly server: StartedNode; readonly unlock: () => void } | undefined;
+  #owned: { readonly server: StartedNode; readonly unlock: Unlock } | undefined;
   /** The last attempt to take over, or the last clean-up after a failure. It never rejects. */
   #change: Promise<void> = Promise.resolve();
   #cancelAttempt = (): void => {};
@@ -47,8 +56,10 @@ export class Ownership {
       `another process has locked the store in ${directory.dataDirectory}, but does not serve it. It may be starting or ` +
       'stopping. If it runs on another host, give each host a directory. If its socket was deleted, restart it';
     const startedAt = realClock.now();
-    while (!(await this.#tryToOwn())) {
-      if (await directory.isServed()) return this.#standBy(pollMs);
+    for (;;) {
+      const attempt = await this.#tryToOwn();
+      if (attempt === 'owned') return;
+      if (attempt === 'served') return this.#standBy(pollMs);
       const waitedMs = realClock.now() - startedAt;
       // The limit of a request may be shorter than a normal start.
       if (waitedMs >= Math.max(timeoutMs, warnAfterMs)) throw new SynodError('deadline', problem);
@@ -65,12 +76,17 @@ export class Ownership {
     await this.#resign();
   }
 
-  /** Resolves to false if another process has the lock. */
-  async #tryToOwn(): Promise<boolean> {
-    const unlock = await this.#options.directory.lock();
-    if (!unlock) return false;
-    const server = await this.#options.start().catch((error: unknown) => {
-      unlock();
+  /**
+   * Only the lock makes an owner, but a store that is served is left alone without asking for it. That is cheaper, and it
+   * protects an owner without the addon for locks that has dropped its lock by copying the directory.
+   */
+  async #tryToOwn(): Promise<Attempt> {
+    const { directory } = this.#options;
+    if (await directory.isServed()) return 'served';
+    const unlock = await directory.lock();
+    if (!unlock) return 'locked';
+    const server = await this.#options.start().catch(async (error: unknown) => {
+      await unlock();
       throw error;
     });
     this.#owned = { server, unlock };
@@ -81,7 +97,7 @@ export class Ownership {
     void replica.ended.then((error) => {
       if (!this.#isClosed) this.#change = this.#serverEnded(error);
     });
-    return true;
+    return 'owned';
   }
 
   async #resign(): Promise<void> {
@@ -91,12 +107,16 @@ export class Ownership {
     await owned?.server.stop().finally(owned.unlock);
   }
 
+  /** Waits for `ms`, then for as long as it stays connected to an owner, and then tries to take over. */
   #standBy(ms: number): void {
     if (this.#isClosed) return;
     const attempt = (): void => {
       this.#change = this.#takeOver();
     };
-    this.#cancelAttempt = after(realClock, ms, attempt, { background: true });
+    const awaitDisconnect = (): void => {
+      this.#cancelAttempt = this.#options.directory.onDisconnect(attempt);
+    };
+    this.#cancelAttempt = after(realClock, ms, awaitDisconnect, { background: true });
   }
 
   async #takeOver(): Promise<void> {
@@ -105,7 +125,8 @@ export class Ownership {
     try {
       await ownStore.check();
       if (ownStore.problem !== undefined) throw new SynodError('storage_failed', ownStore.problem);
-      if (!(await this.#tryToOwn())) this.#standBy(pollMs);
+      const attempt = await this.#tryToOwn();
+      if (attempt !== 'owned') this.#standBy(pollMs);
     } catch (error) {
       this.#warn(`cannot take over the store in ${dataDirectory}, and keeps trying: ${(error as Error).message}`);
       this.#standBy(afterFailureMs);

@@ -102,7 +102,7 @@ test('a stale socket is removed only by the holder of the lock, and an open fold
   const opening = open();
   await until(() => probes.mock.calls.length > 1);
   expect([statSync(holder.socket).isFile(), readdirSync(dataDirectory)]).toEqual([true, ['shared']]);
-  unlock();
+  await unlock();
   expect(await (await opening).put('k', 'v')).toBe(2);
   expect(statSync(join(dataDirectory, 'shared')).mode & 0o777).toBe(0o700);
   await holder.close();

@@ -2,18 +2,19 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { access, chmod, constants, lstat, mkdir, mkdtemp, open, realpath, rename, rm, symlink } from 'node:fs/promises';
+import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { SynodError } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { isLocked } from '@synod/storage';
-import { lockDirectory } from '@synod/storage/internal/lock';
+import { lockDirectory, LocksUnavailable, type Unlock } from '@synod/storage/internal/lock';
 import { StoreWatch, type Displacement } from '@synod/storage/internal/store-watch';
 import { DataDirectoryError, storeIn } from '../data-directory.js';
 import { ensureWritable } from '../writable.js';
 
-export type { Displacement, StoreWatch };
+export type { Displacement, StoreWatch, Unlock };
 
 const folderName = 'shared';
 const socketName = 'socket';
@@ -100,20 +101,13 @@ export class SharedDirectory {
     }
   }
 
-  /**
-   * Takes the lock, and removes the socket of a process that has died. Returns the function that releases the lock, or
-   * undefined if another process has it. A socket that does not answer proves nothing: its process may only be busy.
-   */
-  async lock(): Promise<(() => void) | undefined> {
-    const unlock = await lockDirectory(this.#folder, (reason) => {
-      throw refusal(`${this.#folder} cannot be locked reliably (${reason})`);
-    });
-    if (!unlock) return undefined;
+  /** Resolves to the function that releases the lock, or to undefined if someone else has it. */
+  async lock(): Promise<Unlock | undefined> {
     try {
-      await rm(join(this.#folder, socketName), { force: true });
-      return unlock;
+      return await lockDirectory(this.#folder);
     } catch (error) {
-      unlock();
+      if (error instanceof LocksUnavailable)
+        throw refusal(`${this.#folder} cannot be locked reliably (${error.reason})`);
       throw error;
     }
   }
@@ -143,14 +137,34 @@ export class SharedDirectory {
     });
   }
 
+  /**
+   * Keeps an idle connection to the socket, and calls `listener` when that cannot be made or has ended. The server may then
+   * have stopped, or only have closed the connection. Returns what cancels the wait, which does not keep the process alive.
+   */
+  onDisconnect(listener: () => void): () => void {
+    const connection = connect({ path: this.socket }).unref();
+    // A server that stops can dismiss an HTTP/2 session, while it would wait for a silent connection. It also waits for the
+    // first call of a client that sends no settings.
+    const options = { createConnection: () => connection, settings: { enablePush: false } };
+    const session = connectHttp2('http://localhost', options);
+    session.on('error', () => {}); // `close` follows
+    connection.on('close', listener);
+    return () => {
+      connection.off('close', listener);
+      session.destroy();
+      connection.destroy();
+    };
+  }
+
   close(): Promise<void> {
     return this.#short.close();
   }
 }
 
 /**
- * Has `listen` bind a temporary name, and moves that to `socket`. Node removes the name that it has bound when it stops
- * listening, and if the data directory was replaced, `socket` belongs to another server by then.
+ * Has `listen` bind a temporary name, and moves that to `socket`, over the socket of a process that has died. The caller must
+ * have the store open. Node removes the name that it has bound when it stops listening, and if the data directory was
+ * replaced, `socket` belongs to another server by then.
  */
 export async function listenOnSocket<Port extends { close(): Promise<void> }>(
   socket: string,
@@ -169,7 +183,7 @@ export async function listenOnSocket<Port extends { close(): Promise<void> }>(
     };
     return {
       async close() {
-        await removeOwn().catch(() => {}); // the next holder of the lock removes what is left
+        await removeOwn().catch(() => {}); // the next owner replaces what is left
         await port.close();
       },
     };

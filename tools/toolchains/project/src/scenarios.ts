@@ -44,9 +44,8 @@ export const scenarios = {
     await reopened.close();
   },
 
-  async 'a shared store runs a job once and outlasts its owner, except on Deno, which refuses it'() {
+  async 'a shared store runs a job once and outlasts its owner'() {
     const options = { dataDirectory: mkdtempSync('data-'), shared: true } as const;
-    if ('Deno' in globalThis) return assert.rejects(openKv(options), /cannot be locked reliably/);
     const owner = await openKv(options);
     const other = await openKv(options);
     assert.equal((await runOnce(owner, 'job', () => 1)).ran, true);

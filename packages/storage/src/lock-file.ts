@@ -1,0 +1,20 @@
+// What the two ways to lock a directory have in common (lock.ts).
+import { firstLineOf } from './errors.js';
+
+/** An empty file beside LevelDB's `LOCK`. It stays when the lock is released. */
+export const LOCK_FILE = 'LOCK.synod';
+
+/** Releases a lock. It must be called only once. */
+export type Unlock = () => Promise<void>;
+
+/** The file system of a directory cannot lock its file. */
+export class LocksUnavailable extends Error {
+  /** What the system has said, in one line. */
+  readonly reason: string;
+
+  constructor(cause: unknown) {
+    const reason = firstLineOf(cause);
+    super(`the file system has no locks (${reason})`, { cause });
+    this.reason = reason;
+  }
+}
