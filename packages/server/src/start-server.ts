@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import type { ClusterServer } from '@synod/cluster';
 import { historyRecord, NodeLoop, SynodError, systemClock, type Storage } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
@@ -88,6 +89,8 @@ async function open<P extends ServedProtocol>(
     throw withNameAdvice(error, application.dynamic?.instances !== undefined);
   });
   const storage = opened.keep(await opening);
+  // This must come before the log is opened.
+  if (storage.fresh && isSingleNode(options, assembly)) warnIfStoreWasDeleted(options, events);
   const rotation = { maxBytes: options.logMaxBytes, files: options.logFiles };
   const log = opened.keep(
     openLog({ file: logIn(dataDirectory), level: logLevel, console, sync: diskIo === 'auto', ...rotation }),
@@ -145,6 +148,29 @@ async function failWhenDisplaced(server: RunningServer, dataDirectory: string): 
   } catch (error) {
     fail(`cannot be watched: ${(error as Error).message}`);
   }
+}
+
+/** Whether no other server is known or expected that could fill an empty store. */
+function isSingleNode<P extends ServedProtocol>(options: ServerOptions, { application }: Assembly<P>): boolean {
+  const { join = [], instances } = application.dynamic ?? {};
+  const findsPeers = join.length > 0 || instances !== undefined;
+  return isAlone(options) || (options.cluster.servers.length === 1 && !findsPeers);
+}
+
+/**
+ * For a store that has just been created. The log is made only after the store, by the process that holds it, so a log that
+ * is there already was written beside an earlier store. Other files prove nothing: workers that race for a new directory make
+ * the folder `shared` first, and a program may keep its own files there.
+ */
+function warnIfStoreWasDeleted({ dataDirectory, logger, console }: ServerOptions, events: EventLog): void {
+  if (!existsSync(logIn(dataDirectory))) return;
+  const message =
+    `the store in ${storeIn(dataDirectory)} starts empty, although server.log shows that there was one before. Its data is ` +
+    'gone, so finished jobs can run again and tokens can repeat. If that is not intended, stop all its processes, and put ' +
+    'the old folder back or restore a backup';
+  events.add('warn', 'store-starts-empty', message);
+  const showsLog = Boolean(logger) || Boolean(console);
+  if (!showsLog) process.emitWarning(message, { code: 'SYNOD_STORE_STARTS_EMPTY' });
 }
 
 /** Warns once, because the server may have acted on the old values before they were mended. */
