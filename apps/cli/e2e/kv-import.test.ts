@@ -95,7 +95,7 @@ testWithEtcd(
         code: 3,
         stderr: expect.stringContaining('give --from-user, and put its password in SYNOD_FROM_PASSWORD'),
       });
-      expect((await runMain('kv', 'get', 'k0', '--connect', from)).stderr).toMatch(/requires a user and a password\n$/);
+      expect((await runMain('kv', 'get', 'k0', '--connect', from)).stderr).toContain('requires a user and a password');
       expect(await importWith('wrong')).toMatchObject({
         code: 3,
         stderr: expect.stringContaining('invalid user ID or password'),

@@ -18,7 +18,7 @@ export async function main(args: readonly string[]): Promise<ExitCode> {
       // A broken pipe is not an error here, as in `synod --help | head -1`.
       writeOut: (text) => void writeOut(text).catch(() => {}),
       writeErr,
-      outputError: (text, write) => write(text.replace(/^error: /, 'synod: ')),
+      outputError: (text, write) => write(`synod: ${usageProblem(text)}`),
     })
     .showHelpAfterError('(run synod --help for usage)')
     .addHelpText('after', exitCodeHelp);
@@ -69,8 +69,13 @@ function ownVersion(): string {
 /** Maps Commander's exit to ours. It has already printed the error, the help or the version. */
 async function refuseUsage({ exitCode, message }: CommanderError, json: boolean): Promise<ExitCode> {
   if (exitCode === 0) return exitCodes.done;
-  if (json) await writeFailure(new SynodError('invalid_argument', message.replace(/^error: /, '')));
+  if (json) await writeFailure(new SynodError('invalid_argument', usageProblem(message)));
   return exitCodes.usage;
+}
+
+/** An error of Commander, without its prefix. It quotes an unknown flag whole, also etcdctl's `--password=SECRET`. */
+function usageProblem(text: string): string {
+  return text.replace(/^error: /, '').replace(/^(unknown option '--?[\w-]*(?:password|user))=.*'/s, "$1'");
 }
 
 /** Looks at the raw arguments, so that it also works when they fail to parse. */

@@ -5,6 +5,7 @@ import { importStore, type Imported, type OnProgress } from '@synod/kv/internal/
 import { tlsOptionsOf, useTls } from '@synod/transport/internal/client-tls';
 import { counted } from '@synod/server/internal/backup';
 import type { ExitCode } from '../exit-codes.js';
+import { credentialsOf, sourceUser } from './etcd-user.js';
 import { addJobCommands } from './kv-jobs.js';
 import { addKeyCommands } from './kv-keys.js';
 import { addLockCommands } from './kv-locks.js';
@@ -48,13 +49,10 @@ export function addKv(program: Command, end: (code: ExitCode) => void): void {
 }
 
 function sourceIn({ from, fromCa: ca, fromCert: cert, fromKey: key, fromUser: user }: ImportChoices): RemoteOptions {
-  const password = process.env['SYNOD_FROM_PASSWORD'];
   const wrong = (message: string): SynodError => new SynodError('invalid_argument', message);
   if ((cert === undefined) !== (key === undefined)) throw wrong('give both --from-cert and --from-key');
   if (ca === undefined && (cert !== undefined || from.includes('https://'))) throw wrong('TLS needs --from-ca');
-  if (user === '') throw wrong('--from-user needs a name');
-  if (user !== undefined && !password) throw wrong('--from-user needs the password in SYNOD_FROM_PASSWORD');
-  const credentials = user === undefined ? {} : { user, password };
+  const credentials = credentialsOf(user, sourceUser);
   return { endpoints: endpointsIn('--from', from), tls: tlsOptionsOf({ ca, cert, key }), ...credentials };
 }
 
