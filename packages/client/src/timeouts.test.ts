@@ -4,6 +4,7 @@ import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globa
 import { SynodError } from '@synod/kernel';
 import { until } from '@synod/kernel/testing';
 import { Relay } from '@synod/transport/testing';
+import { Deadline } from './calls/deadline.js';
 import { connect, type SynodClient } from './index.js';
 import { clusters } from '../test/cluster.js';
 
@@ -101,9 +102,19 @@ test('a server that stands still while others are looked for costs a while, and 
   await relay.close();
 });
 
-test('a time longer than a timer can wait is a long time', async () => {
-  const { client } = await cluster(1);
-  expect(await client().ledger.balance('S1', { timeoutMs: 2 ** 32 })).toMatchObject({ account: 'S1' });
+test.each([2 ** 31 - 1, 2 ** 31, 2 ** 32, 1e15, Number.MAX_SAFE_INTEGER, Infinity])(
+  'calls with a timeout of %d ms, which is at or beyond the limit of a timer, are answered',
+  async (timeoutMs) => {
+    const { client } = await cluster(2);
+    const { ledger } = client({ timeoutMs });
+    expect(await ledger.balance('S1', { timeoutMs })).toMatchObject({ account: 'S1' });
+    expect(await ledger.transfer({ from: 'S2', to: 'S1', amount: 1n })).toMatchObject({ status: 'local' });
+  },
+);
+
+test('a deadline of 30 days is not shortened', () => {
+  const timeoutMs = 30 * 86_400_000;
+  expect(new Deadline({ timeoutMs }, 1, 0).end).toBe(timeoutMs);
 });
 
 test('a time that makes no sense rejects, like all that goes wrong', async () => {

@@ -1,4 +1,4 @@
-import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
+import { quorumSize, SynodError, systemClock, type NodeId } from '@synod/kernel';
 import { paxosKeys } from '@synod/paxos';
 import type { BackupPage, ServerConnection, StoreDescription } from '@synod/transport/client';
 import { areOfOtherHistories } from '@synod/transport/internal/other-history';
@@ -110,19 +110,19 @@ class Copier {
 
   async *#pages(calls: ServerConnection): AsyncGenerator<BackupPage> {
     const silence = new AbortController();
-    const wait = (): NodeJS.Timeout => setTimeout(() => silence.abort(), this.#timeoutMs);
-    let timer = wait();
+    const wait = (): (() => void) => systemClock.at(systemClock.now() + this.#timeoutMs, () => silence.abort());
+    let cancelTimer = wait();
     try {
       const fromKey = this.#height > 0 ? paxosKeys.block(this.#height + 1) : '';
       for await (const page of calls.admin.backup(fromKey, { signal: silence.signal })) {
-        clearTimeout(timer);
+        cancelTimer();
         yield page;
-        timer = wait();
+        cancelTimer = wait();
       }
     } catch (error) {
       throw silence.signal.aborted ? new SynodError('deadline', 'the server fell silent') : error;
     } finally {
-      clearTimeout(timer);
+      cancelTimer();
     }
   }
 

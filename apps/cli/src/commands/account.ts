@@ -122,7 +122,7 @@ function withLedger<C extends Choices, Args extends unknown[]>(
     .addOption(new Option('--config <file>', 'cluster.yaml').conflicts('connect'))
     .addOption(
       new Option('--timeout <seconds>', 'how long to wait for a response')
-        .argParser(milliseconds({ least: 0.001, most: 86_400 }))
+        .argParser(milliseconds({ least: 0.001 }))
         .default(10_000, '10'),
     )
     .option('--json', 'print the result or the error as one JSON object', false)

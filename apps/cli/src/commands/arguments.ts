@@ -44,11 +44,18 @@ export function uint64(flag: string): (text: string) => bigint {
   return (text) => parseUint64(text, flag);
 }
 
+interface SecondsRange {
+  readonly least: number;
+  /** Default: no limit. */
+  readonly most?: number;
+}
+
 /** Returns a parser that converts seconds to whole milliseconds. */
-export function milliseconds({ least, most }: { readonly least: number; readonly most: number }) {
-  return (text: string): number => {
-    const seconds = /^\d{1,10}(\.\d{1,10})?$/.test(text) ? Number(text) : NaN;
+export function milliseconds({ least, most = Infinity }: SecondsRange): (text: string) => number {
+  const range = most === Infinity ? `of at least ${least}` : `from ${least} to ${most}`;
+  return (text) => {
+    const seconds = /^\d+(\.\d{1,10})?$/.test(text) ? Number(text) : NaN;
     if (seconds >= least && seconds <= most) return Math.round(seconds * 1000);
-    throw new InvalidArgumentError(`Expected a number of seconds from ${least} to ${most}.`);
+    throw new InvalidArgumentError(`Expected a number of seconds ${range}.`);
   };
 }

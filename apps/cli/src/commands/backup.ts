@@ -40,7 +40,7 @@ export function addBackup(program: Command, end: (code: ExitCode) => void): void
     .requiredOption('--out <file>', 'file, pipe or device to write to, once the backup is complete')
     .addOption(
       new Option('--timeout <seconds>', 'how long a server may be silent')
-        .argParser(milliseconds({ least: 0.1, most: 3_600 }))
+        .argParser(milliseconds({ least: 0.1 }))
         .default(10_000, '10'),
     );
   withJson(backup).action((choices: BackupChoices) => {

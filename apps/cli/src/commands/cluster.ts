@@ -43,7 +43,6 @@ interface ApplyChoices extends ClusterChoices {
   readonly allowMissing: boolean;
 }
 
-const maxTimeout = 3_600;
 const defaultTimeoutMs = 30_000;
 const listTimeoutMs = 3_000;
 
@@ -104,7 +103,7 @@ function withOptions(command: Command, timeout = 'how long to keep retrying', ti
   return command
     .addOption(
       new Option('--timeout <seconds>', timeout)
-        .argParser(milliseconds({ least: 1, most: maxTimeout }))
+        .argParser(milliseconds({ least: 1 }))
         .default(timeoutMs, String(timeoutMs / 1000)),
     )
     .option('--json', 'print the result or the error as one JSON object', false)

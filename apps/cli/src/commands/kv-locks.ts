@@ -41,7 +41,7 @@ export function addLockCommands(group: Command, end: (code: ExitCode) => void): 
     .option(
       '--wait <seconds>',
       'give up if the lock is not free by then (default: no limit)',
-      milliseconds({ least: 0, most: 2_000_000 }),
+      milliseconds({ least: 0 }),
     )
     .option('--value <text>', 'who the holder is (default: host name and process id)')
     .addHelpText('after', "\nOnce the command runs, the exit code is the command's, or 4 if the lock was lost.")

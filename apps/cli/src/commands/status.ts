@@ -34,7 +34,7 @@ export function addStatus(program: Command, end: (code: ExitCode) => void): void
     .addOption(dataOption())
     .addOption(
       new Option('--timeout <seconds>', 'how long to wait for a server')
-        .argParser(milliseconds({ least: 0.1, most: 3_600 }))
+        .argParser(milliseconds({ least: 0.1 }))
         .default(3_000, '3'),
     )
     .option('--json', 'print the result or the error as one JSON object', false)

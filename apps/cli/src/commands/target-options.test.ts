@@ -79,7 +79,7 @@ describe('where to go is said in one way, or refused', () => {
     [['--config', 'none.yaml'], /^synod: none\.yaml: /],
     [
       [...at, '--timeout', '0'],
-      /--timeout <seconds>' argument '0' is invalid. Expected a number of seconds from 0.001 to 86400/,
+      /--timeout <seconds>' argument '0' is invalid. Expected a number of seconds of at least 0.001/,
     ],
     [[...at, '--timeout', '-1'], /'-1' is invalid/],
     [[...at, '--timeout', '1s'], /'1s' is invalid/],

@@ -24,8 +24,6 @@ export interface ClusterChoices {
 /** The flags of a command that can address either one server or a cluster. */
 export interface TargetChoices extends RequestChoices, ClusterChoices {}
 
-/** The longest time a request may take: a day. */
-const maxTimeout = 86_400;
 const defaultTimeout = 10;
 
 /** Adds the flags of a command that addresses exactly one server. */
@@ -41,7 +39,7 @@ export function withRequest(command: Command): Command {
   return command
     .addOption(
       new Option('--timeout <seconds>', 'how long to wait for a response')
-        .argParser(milliseconds({ least: 0.001, most: maxTimeout }))
+        .argParser(milliseconds({ least: 0.001 }))
         .default(defaultTimeout * 1000, String(defaultTimeout)),
     )
     .option('--json', 'print the result or the error as one JSON object', false)

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { RegisterValue } from '@synod/client';
-import { SynodError } from '@synod/kernel';
+import { SynodError, systemClock } from '@synod/kernel';
 import { renderValue, valueAnswer } from './answers/register-answers.js';
 import type { ExitCode } from '../exit-codes.js';
 import { untilInterrupted } from '../signals.js';
@@ -31,12 +31,12 @@ export function addWatch(program: Command, end: (code: ExitCode) => void): void 
 async function watch(key: string, { count, json, ...choices }: WatchChoices, interrupted: AbortSignal): Promise<void> {
   const target = await targetIn({ json, ...choices });
   const late = new AbortController();
-  const timer = setTimeout(() => late.abort(), target.timeoutMs);
+  const cancelTimer = systemClock.at(systemClock.now() + target.timeoutMs, () => late.abort());
   const signal = AbortSignal.any([interrupted, late.signal]);
   const print = async (values: AsyncIterable<RegisterValue>): Promise<void> => {
     let printed = 0;
     for await (const value of values) {
-      clearTimeout(timer);
+      cancelTimer();
       await writeFound(valueAnswer(key, value), { json, render: renderValue });
       if (++printed === count) return;
     }
@@ -57,6 +57,6 @@ async function watch(key: string, { count, json, ...choices }: WatchChoices, int
   } catch (error) {
     if (!interrupted.aborted) throw error;
   } finally {
-    clearTimeout(timer);
+    cancelTimer();
   }
 }

@@ -3,8 +3,8 @@ import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '../options.js';
 import { pause } from './pause.js';
 
-/** 24 days. A Node timer takes 2^31 - 1 ms, and gRPC no more of them when it has rounded up to seconds. */
-const maxTimeoutMs = 24 * 24 * 3_600_000;
+/** Stands for `Infinity` and all that is as good, because the timer wheel counts in whole numbers. */
+const maxTimeoutMs = Number.MAX_SAFE_INTEGER;
 
 /** A change is not sent again with less time than this left, or less than a quarter of a short timeout. */
 const lastTryMs = 250;

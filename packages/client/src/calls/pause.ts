@@ -1,11 +1,19 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError } from '@synod/kernel';
 
+/** A timer of Node that is set for longer runs at once. */
+const longestTimerMs = 2 ** 31 - 1;
+
 /** Rejects with `cancelled` when one of the signals is aborted. */
 export async function pause(ms: number, given: AbortSignal | undefined, closed: AbortSignal): Promise<void> {
   const signal = given ? AbortSignal.any([given, closed]) : closed;
   try {
-    await sleep(ms, undefined, { signal });
+    let leftMs = ms;
+    while (leftMs > longestTimerMs) {
+      await sleep(longestTimerMs, undefined, { signal });
+      leftMs -= longestTimerMs;
+    }
+    await sleep(leftMs, undefined, { signal });
   } catch {
     const who = closed.aborted ? 'the client was closed' : 'cancelled by the caller';
     throw new SynodError('cancelled', `${who} before anything was sent`);

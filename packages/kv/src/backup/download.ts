@@ -14,8 +14,6 @@ import { unsizedKey } from './unsized.js';
 
 /** The pause after all servers have failed. */
 const pauseMs = 100;
-/** Node's timers fire at once beyond this. */
-const longestTimerMs = 2 ** 31 - 1;
 
 export interface DownloadOptions {
   /** They are tried in this order. */
@@ -60,7 +58,7 @@ async function* partsFrom(address: string, { tls, timeoutMs, signal }: DownloadO
     isSilent = true;
     connection.close();
   };
-  const watchSilence = (): (() => void) => after(realClock, Math.min(timeoutMs, longestTimerMs - 1), giveUp);
+  const watchSilence = (): (() => void) => after(realClock, timeoutMs, giveUp);
   let stopWatching = watchSilence();
   let isFirst = true;
   try {

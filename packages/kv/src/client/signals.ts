@@ -66,7 +66,7 @@ export async function waitWithin(
   { signal, timeoutMs }: CallOptions,
 ): Promise<CallOptions> {
   const began = clock.now();
-  const isLimited = typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs < 2 ** 31;
+  const isLimited = typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs < Infinity;
   let [cancelTimer, unfollow] = [(): void => {}, (): void => {}];
   await new Promise<void>((resolve, reject) => {
     const cancel = (cause: unknown): void => reject(nothingDone('cancelled', 'cancelled', { cause }));

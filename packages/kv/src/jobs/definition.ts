@@ -4,8 +4,8 @@ import type { JobContext, JobOptions } from './api.js';
 import { checkIsObject, checkName, checkRunOptions, defaultKeep, maxKeep } from './checks.js';
 import { keysOfJob, type JobKeys } from './keys.js';
 
-/** A timer of Node that is set for longer runs at once. */
-const maxTimerMs = 2 ** 31 - 2;
+/** About 25 days. */
+const maxPauseMs = 2 ** 31 - 2;
 const checkNames = optionCheck('defineJob', 'ttl', 'keep', 'attempts', 'pauseMs', 'limitMs', 'overlap');
 
 export type JobTask<T> = (context: JobContext) => T | PromiseLike<T>;
@@ -33,10 +33,9 @@ export function definitionOf<T>(name: string, task: JobTask<T>, options: JobOpti
   const { ttl, keep = defaultKeep, attempts = 3, pauseMs = 1_000, limitMs, overlap = 'wait' } = options;
   // A worker has no caller to whom the store's refusal could go.
   if (ttl !== undefined && ttl > maxKeep) throw invalid('ttl', `be at most ${maxKeep} seconds`, ttl);
-  if (!isDuration(pauseMs)) throw invalid('pauseMs', `be 0 to ${maxTimerMs} milliseconds`, pauseMs);
-  const isLimit = limitMs === undefined || limitMs === Infinity || (isDuration(limitMs) && limitMs > 0);
-  if (!isLimit)
-    throw invalid('limitMs', `be a positive number of milliseconds up to ${maxTimerMs}, or Infinity`, limitMs);
+  if (!isPause(pauseMs)) throw invalid('pauseMs', `be 0 to ${maxPauseMs} milliseconds`, pauseMs);
+  const isLimit = limitMs === undefined || (typeof limitMs === 'number' && limitMs > 0);
+  if (!isLimit) throw invalid('limitMs', 'be a positive number of milliseconds, or Infinity', limitMs);
   if (overlap !== 'wait' && overlap !== 'skip') throw invalid('overlap', 'be wait or skip', overlap);
   return { name, keys: keysOfJob(name), task, ttl, keep, attempts, pauseMs, limitMs, overlap };
 }
@@ -46,6 +45,6 @@ export function subjectOf(job: string, id: string): string {
   return `the run ${id} of the job ${job}`;
 }
 
-function isDuration(ms: unknown): boolean {
-  return typeof ms === 'number' && ms >= 0 && ms <= maxTimerMs;
+function isPause(ms: unknown): boolean {
+  return typeof ms === 'number' && ms >= 0 && ms <= maxPauseMs;
 }

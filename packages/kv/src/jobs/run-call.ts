@@ -124,8 +124,7 @@ export class RunCall<T> {
       wake();
     };
     const unfollow = follow({ abort: wake }, draining, cleanups.stopped, this.#options.signal);
-    // A timer of Node that is set for longer would run at once.
-    const cancelTimer = this.#leftMs < 2 ** 31 ? after(clock, this.#leftMs, expire) : undefined;
+    const cancelTimer = this.#leftMs < Infinity ? after(clock, this.#leftMs, expire) : undefined;
     const endWait = waits.begin('the wait for', this.#keys[0]);
     try {
       while (!this.#ended) {

@@ -17,6 +17,7 @@ import { http2StreamOf } from '../stream/layers.js';
 import { holderOf, whyNotServer } from '../tls/certificate.js';
 import { TlsCredentials, whyNotServerAt } from '../tls/tls-credentials.js';
 import { sourceOf, type TlsSource } from '../tls/tls-source.js';
+import { deadlineIn, enforceLongTimeout } from './deadlines.js';
 import { GiveUp } from './give-up.js';
 import { resolveAgain, resolveEveryMs } from './resolve-again.js';
 import { clusterKey, serverKey, writeMeant } from './meant.js';
@@ -123,11 +124,13 @@ export class Connection {
         { deadline },
         (error, response) => {
           forget();
+          cancelTimer();
           this.#ended(error);
           if (error) reject(fromServiceError(error, { readOnly, cancelled: giveUp.wished }));
           else resolve(response!);
         },
       );
+      const cancelTimer = enforceLongTimeout(call, timeoutMs);
       if (onBegin) call.once('metadata', onBegin);
       const forget = giveUp.on(() => call.cancel());
     });
@@ -167,6 +170,7 @@ export class Connection {
       { deadline },
     );
     const forget = giveUp.on(() => call.cancel());
+    const cancelTimer = enforceLongTimeout(call, timeoutMs);
     // Cancelling the call emits an error, which would be unhandled once the loop below has ended.
     call.on('error', () => undefined);
     try {
@@ -176,6 +180,7 @@ export class Connection {
       throw fromServiceError(error as ServiceError, { readOnly: true, cancelled: giveUp.wished });
     } finally {
       forget();
+      cancelTimer();
       call.cancel();
     }
   }
@@ -280,9 +285,4 @@ export class Connection {
       });
     });
   }
-}
-
-/** A timeout beyond the range of Node's timers, 24 days, means no deadline. */
-function deadlineIn(timeoutMs: number): number {
-  return timeoutMs > 0x7fff_ffff ? Infinity : Date.now() + timeoutMs;
 }

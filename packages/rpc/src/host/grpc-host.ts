@@ -26,6 +26,7 @@ import { channelOptions, defaultLimits, type GrpcLimits } from './limits.js';
 import { addReflection } from './reflection.js';
 import type { Report } from './throttled-log.js';
 import { readable } from './unreadable.js';
+import { acceptLongDeadlines } from './long-deadlines.js';
 import { acceptUrlAuthority } from './url-authority.js';
 
 export interface GrpcHostOptions {
@@ -145,6 +146,8 @@ export class GrpcHost {
       for (const listener of listenersOf(host.#server))
         acceptUrlAuthority(listener, gateway?.attach(listener, host.#barrier));
     }
+    // This comes after the gateway, which takes the first handler of streams for that of grpc-js.
+    for (const listener of listenersOf(host.#server)) acceptLongDeadlines(listener);
     host.#secure(options, most);
     host.#connections = new Connections(host.#server, most, () => host.#guard.connections, host.#onOverload);
     return host;

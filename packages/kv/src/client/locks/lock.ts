@@ -89,7 +89,7 @@ class Acquisition {
       this.#over.abort(() => 'the wait is over');
       this.#contender?.stopWaiting();
     };
-    const hasTimer = this.#timeoutMs > 0 && this.#timeoutMs < 2 ** 31;
+    const hasTimer = this.#timeoutMs > 0 && this.#timeoutMs < Infinity;
     const cancelTimer = hasTimer ? after(clock, this.#timeoutMs, abort) : undefined;
     const unfollow = follow({ abort }, draining, this.#options.signal);
     try {

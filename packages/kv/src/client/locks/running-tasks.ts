@@ -25,8 +25,7 @@ export class RunningTasks {
     if (this.#count === 0) return;
     const idle = new AbortController();
     this.#onIdle = () => idle.abort();
-    // A timer of Node that is set for longer would run at once.
-    if (ms < 2 ** 31) await sleepUnless(this.#clock, ms, idle.signal, signal);
+    if (ms < Infinity) await sleepUnless(this.#clock, ms, idle.signal, signal);
     else await new Promise((resolve) => follow({ abort: resolve }, idle.signal, signal));
   }
 }

@@ -60,7 +60,7 @@ export class RemoteCall<M extends Method> {
   start(): void {
     const { options, timeoutMs } = this.#call;
     // Its attempts go on, so such a call must end by itself.
-    if (options.onLate && timeoutMs < 2 ** 31) {
+    if (options.onLate && timeoutMs < Infinity) {
       const expire = (): void =>
         this.#giveUp(this.#failure ?? new SynodError('deadline', 'no server answered in time'));
       this.#undo.push(after(this.#clock, timeoutMs, expire));
