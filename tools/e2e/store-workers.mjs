@@ -18,7 +18,7 @@ export const withoutAddon = {
   execArgv: ['--require', join(repository, 'tools/e2e/like-alpine.cjs')],
 };
 
-export class StoreWorker {
+class StoreWorker {
   /** How often it has become the owner, in any of its threads. */
   takeovers = 0;
   /** @type {string[]} the warnings and errors in its log */

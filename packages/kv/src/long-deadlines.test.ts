@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { request } from 'node:http';
+import { request, type IncomingMessage } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -66,7 +66,7 @@ test('a request to the JSON gateway is answered with a timeout of 1,000 hours', 
   const sent = request(`http://${server.clientAddress}/v3/kv/put`, { method: 'POST', agent: false });
   sent.setHeader('grpc-timeout', '1000H');
   sent.end(JSON.stringify({ key: 'aw==', value: 'dg==' }));
-  const [response] = await once(sent, 'response');
+  const [response] = (await once(sent, 'response')) as [IncomingMessage];
   response.resume();
   expect(response.statusCode).toBe(200);
 });

@@ -103,8 +103,13 @@ export class Ownership {
   async #resign(): Promise<void> {
     const owned = this.#owned;
     this.#owned = undefined;
-    // The lock goes last, so that the next owner finds the store, the ports and the socket free.
-    await owned?.server.stop().finally(owned.unlock);
+    if (!owned) return;
+    try {
+      await owned.server.stop();
+    } finally {
+      // The lock goes last, so that the next owner finds the store, the ports and the socket free.
+      await owned.unlock();
+    }
   }
 
   /** Waits for `ms`, then for as long as it stays connected to an owner, and then tries to take over. */

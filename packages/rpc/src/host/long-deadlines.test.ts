@@ -21,7 +21,7 @@ const method = {
 /** A server that never answers. `arrived` resolves to the time that it gives the first call. */
 async function startServer() {
   jest.spyOn(Date, 'now').mockReturnValue(now);
-  let arrive = (_timeoutMs: number): void => {};
+  let arrive: (timeoutMs: number) => void;
   const arrived = new Promise<number>((resolve) => (arrive = resolve));
   const wait = (call: ServerUnaryCall<Buffer, Buffer>) => arrive(Number(call.getDeadline()) - now);
   const services = [{ name: 'test.Wait', definition: { wait: method }, implementation: { wait } }];
