@@ -1,5 +1,5 @@
 import type { Clock } from '@synod/kernel';
-import { EventType, includes, pb, spanOf, type Event, type KeyValue } from '../protocol.js';
+import { EventType, includes, pb, spanOf, type Event } from '../protocol.js';
 import { sizeOf, toKeyValue, type Change } from '../store/revisions.js';
 import type { Subscriber, WatchIndex } from './watch-index.js';
 
@@ -70,6 +70,14 @@ interface Watcher extends Subscriber {
   reported: number;
   /** Its history was compacted. As in etcd, its id stays taken until the client cancels it. */
   isCompacted: boolean;
+}
+
+/** The changes of one response. */
+interface Part {
+  readonly changes: Change[];
+  /** What each has replaced. It is empty unless the watcher has asked for that. */
+  readonly previous: (Change | undefined)[];
+  bytes: number;
 }
 
 /**
@@ -242,7 +250,7 @@ export class WatchStream {
     }
     const { log } = store;
     const [start, end] = [store.placeOf(watcher.next), store.placeOf(revision + 1)];
-    const parts = [{ changes: [] as [Change, Change | undefined][], bytes: 0 }];
+    const parts: Part[] = [{ changes: [], previous: [], bytes: 0 }];
     const enoughBytes = this.#isHeapPressed ? limits.pressedResponseBytes : limits.responseBytes;
     let [at, total] = [start, 0];
     for (; at < end; at++) {
@@ -253,9 +261,10 @@ export class WatchStream {
       const { prevKv, fragment } = watcher.request;
       const hasPrevious = change.create !== change.mod && change.mod > store.compacted;
       const previous = prevKv && hasPrevious ? store.get(change.key, change.mod - 1) : undefined;
-      if (fragment && parts.at(-1)!.bytes >= limits.responseBytes) parts.push({ changes: [], bytes: 0 });
+      if (fragment && parts.at(-1)!.bytes >= limits.responseBytes) parts.push({ changes: [], previous: [], bytes: 0 });
       const [part, bytes] = [parts.at(-1)!, sizeOf(change) + sizeOf(previous)];
-      part.changes.push([change, previous]);
+      part.changes.push(change);
+      if (prevKv) part.previous.push(previous);
       part.bytes += bytes;
       total += bytes;
     }
@@ -271,9 +280,12 @@ export class WatchStream {
     if (total === 0) return at - start;
     watcher.isIdle = false;
     const count = parts.reduce((sum, { changes }) => sum + changes.length, 0);
-    const eventOf = count > limits.eagerEvents ? toLazyEvent : (this.#sink.toEvent ?? toEvent);
+    const eventOf = this.#sink.toEvent ?? toEvent;
     for (const part of parts) {
-      const events = part.changes.map(([change, previous]) => eventOf(change, previous));
+      const events =
+        count > limits.eagerEvents
+          ? lazyEventsOf(part)
+          : part.changes.map((change, place) => eventOf(change, part.previous[place]));
       this.#send(reached, { watchId: watcher.id, events, fragment: part !== parts.at(-1) }, part.bytes);
     }
     return at - start;
@@ -322,31 +334,17 @@ export function toEvent(change: Change, previous: Change | undefined): Event {
   return { type: typeOf(change), kv: toKeyValue(change), prevKv: previous && toKeyValue(previous) };
 }
 
-/** An event that takes a tenth of the memory, because it copies its key and value only when they are read. */
-class LazyEvent implements Event {
-  readonly #change: Change;
-  readonly #previous: Change | undefined;
-
-  constructor(change: Change, previous: Change | undefined) {
-    this.#change = change;
-    this.#previous = previous;
-  }
-
-  get type(): Event['type'] {
-    return typeOf(this.#change);
-  }
-
-  get kv(): KeyValue {
-    return toKeyValue(this.#change);
-  }
-
-  get prevKv(): KeyValue | undefined {
-    return this.#previous && toKeyValue(this.#previous);
-  }
-}
-
-function toLazyEvent(change: Change, previous: Change | undefined): Event {
-  return new LazyEvent(change, previous);
+/**
+ * An array that makes each event when it is read, and keeps none. A watcher must get a revision whole, and the delete of a full
+ * store would otherwise take more of the heap for a few watchers than the store does.
+ */
+function lazyEventsOf({ changes, previous }: Part): Event[] {
+  const get = (target: Change[], property: string | symbol): unknown => {
+    const place = typeof property === 'string' ? Number(property) : NaN;
+    const change = Number.isInteger(place) ? target[place] : undefined;
+    return change ? toEvent(change, previous[place]) : Reflect.get(target, property);
+  };
+  return new Proxy(changes, { get }) as unknown as Event[];
 }
 
 function typeOf({ version }: Change): Event['type'] {

@@ -48,8 +48,17 @@ const noResponse = pb.WatchResponse.create();
 
 function encodeEvents(response: pb.WatchResponse): Buffer {
   const parts = [watch.responseSerialize({ ...response, events: [] })];
-  for (const event of response.events as Encoded<Event>[]) {
-    parts.push((event[encoded] ??= watch.responseSerialize({ ...noResponse, events: [event] })));
+  const events: Encoded<Event>[] = response.events;
+  if (events.length <= keysPerSlice) {
+    for (const event of events) {
+      event[encoded] ??= watch.responseSerialize({ ...noResponse, events: [event] });
+      parts.push(event[encoded]);
+    }
+  } else {
+    // A buffer for each event of a large revision would take more of the heap than the store's keys do.
+    for (let at = 0; at < events.length; at += keysPerSlice) {
+      parts.push(watch.responseSerialize({ ...noResponse, events: events.slice(at, at + keysPerSlice) }));
+    }
   }
   return Buffer.concat(parts);
 }
