@@ -111,8 +111,11 @@ test.concurrent('it runs past several snapshots on Bun', async () => {
   await expectToServeQuietly([join(binOf(scratch), 'bun')], someDays);
 });
 
-test.concurrent('it runs past several snapshots on Deno, with the warning of a weak lock', async () => {
-  const { directory, printed } = await serve([join(binOf(scratch), 'deno'), 'run', '-A'], someDays);
+test.concurrent.each([
+  ['on Deno', [join(binOf(scratch), 'deno'), 'run', '-A']],
+  ['without the addon for locks', [process.execPath, '--require', join(repository, 'tools/e2e/like-alpine.cjs')]],
+])('it runs past several snapshots %s, with the warning of a weak lock', async (_, runtime) => {
+  const { directory, printed } = await serve(runtime, someDays);
   expect(new Set(printed.match(/SYNOD_\w+/g))).toEqual(new Set(['SYNOD_WEAK_LOCK']));
   await expectToHaveServed(directory, someDays);
 });

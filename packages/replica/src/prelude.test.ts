@@ -24,7 +24,7 @@ test('V8 reads every prelude, as the releases up to 0.5.0 do', () => {
   const property = fc.property(results, version, (map, tag) => {
     const deserializer = new DefaultDeserializer(writePrelude({ results: map, version: tag, library: undefined }));
     deserializer.readHeader();
-    expect([...deserializer.readValue()]).toEqual([...map]);
+    expect([...(deserializer.readValue() as Map<string, Primitive>)]).toEqual([...map]);
     expect([deserializer.readValue(), deserializer.readValue()]).toEqual([tag, undefined]);
   });
   fc.assert(property, seeded);

@@ -6,11 +6,11 @@ const bunHeader = Buffer.of(14, 0, 0, 0);
 const node = { serialize: (value: unknown) => v8.serialize(value).fill(15, 1, 2), deserialize: v8.deserialize };
 const newerNode = {
   serialize: (value: unknown) => v8.serialize(value).fill(16, 1, 2),
-  deserialize: (bytes: Uint8Array) => v8.deserialize(Buffer.from(bytes).fill(15, 1, 2)),
+  deserialize: (bytes: Uint8Array): unknown => v8.deserialize(Buffer.from(bytes).fill(15, 1, 2)),
 };
 const bun = {
   serialize: (value: unknown) => Buffer.concat([bunHeader, v8.serialize(value)]),
-  deserialize(bytes: Uint8Array) {
+  deserialize(bytes: Uint8Array): unknown {
     if (bytes[0] !== bunHeader[0]) throw new TypeError('Unable to deserialize data.');
     return v8.deserialize(bytes.subarray(bunHeader.length));
   },
@@ -20,7 +20,7 @@ jest.unstable_mockModule('node:v8', () => ({
   getHeapStatistics: v8.getHeapStatistics,
   setFlagsFromString: v8.setFlagsFromString,
   serialize: (value: unknown) => runtime.serialize(value),
-  deserialize: (bytes: Uint8Array) => runtime.deserialize(bytes),
+  deserialize: (bytes: Uint8Array): unknown => runtime.deserialize(bytes),
 }));
 const { WordCluster } = await import('../test/words.js');
 const { structuredCodec } = await import('./commands.js');
