@@ -167,7 +167,8 @@ export type RunOnceResult<T> = { readonly ran: true; readonly value: T } | { rea
 export interface CloseOptions {
   /**
    * Lets the running tasks of `lock`, `elect`, `runOnce` and `defineJob` finish for up to so many milliseconds, or `Infinity`. Their
-   * locks are renewed, and they can use the store. Every wait for a lock is cancelled at once. Default 0.
+   * locks are renewed, and they can use the store. Waits of `elect` are cancelled at once, and those of `lock` and `runOnce` as
+   * soon as no task of a job or of `runOnce` from before the call runs. Default 0.
    */
   readonly graceMs?: number | undefined;
 }

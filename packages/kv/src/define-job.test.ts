@@ -149,7 +149,8 @@ describe('a run that has reached the store is finished without a further call', 
     await store.advance(5_000);
     expect(await summary(successor)).toEqual(['monday done: lost done']);
     await store.advance(5_000);
-    expect([await observer.list(''), await observer.leases()]).toEqual([[], []]);
+    const left = await observer.list('');
+    expect([left.map(({ key }) => key), await observer.leases()]).toEqual([['run-once/last/invoices'], []]);
   });
 
   test('after an outage of the store before and after its task, which is not repeated', async () => {

@@ -3,8 +3,8 @@ import type { Job, JobContext, JobOptions } from './jobs/api.js';
 import { jobsOf } from './jobs/client-jobs.js';
 
 /**
- * Makes this process a worker of a job, until the client closes. Once `run(id)` of any process has reached the store, that run
- * ends as `done` or `failed` as long as some process defines the job: through a deploy, a crash and a full stop.
+ * Makes this process a worker of a job, until the client closes. Once `run(id)` of any process has reached the store, the
+ * processes that define the job take that run up: through a deploy, a crash and a full stop.
  *
  * Runs of one job do not overlap, and wait in order. A task can start several times for one run, so make its effects safe to repeat.
  *

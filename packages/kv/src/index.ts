@@ -35,6 +35,7 @@ export type {
 } from './api.js';
 export { defineJob } from './define-job.js';
 export type { Job, JobAttempt, JobContext, JobOptions, JobRun, JobRunsOptions } from './jobs/api.js';
+export { listRuns } from './list-runs.js';
 export { openKv } from './open-kv.js';
 export type {
   AloneOptions,

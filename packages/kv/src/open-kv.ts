@@ -97,7 +97,13 @@ async function open(given: TlsMayBeOff<RemoteOptions> | ServerOptions): Promise<
     ...node.backend(() => end()),
     writeBackup: (file, callOptions) => writeOwnBackup(node, file, callOptions),
   };
-  const kv = new KvClient(backend, timeoutMs, realClock, undefined, embeddedReporter(replica, options.logger));
+  const kv = new KvClient(
+    backend,
+    timeoutMs,
+    realClock,
+    undefined,
+    embeddedReporter(replica, options.logger, node.clientUrl),
+  );
   let left: Promise<void> | undefined;
   const leave = async (): Promise<void> => {
     // The client closes first, because only a member can release its locks.

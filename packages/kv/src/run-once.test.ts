@@ -141,17 +141,17 @@ test('a task that returns after its signal has fired is not recorded', async () 
   expect(await runOnce(other, 'job', work)).toEqual(ran);
 });
 
-test('a close with a grace period cancels waiters at once, renews the lock, and lets the task be recorded', async () => {
+test('a close with a grace period renews the lock, cancels waiters when the task ends, and lets the task be recorded', async () => {
   const { a, b, clock } = await startCluster();
   const runner = begin(a);
   await runner.begun;
   const waiter = begin(a);
   await clock.advance(0);
   const closed = Promise.all([a.close({ graceMs: Infinity }), a.close()]);
-  expect(await waiter.result).toMatchObject({ code: 'cancelled' });
-  await expect(a.lock('new', work)).rejects.toMatchObject({ code: 'cancelled' });
   await clock.advance(6_000);
   runner.finish();
+  expect(await waiter.result).toMatchObject({ code: 'cancelled' });
+  await expect(a.lock('new', work)).rejects.toMatchObject({ code: 'cancelled' });
   await closed;
   expect([await runner.result, await clock.advanceUntil(runOnce(b, 'job', work))]).toEqual([ran, skipped]);
 });

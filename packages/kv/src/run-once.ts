@@ -5,7 +5,7 @@ import { jobsOf } from './jobs/client-jobs.js';
  * Runs a task for one of all the callers that give the same name. That caller holds a lock meanwhile, and then records
  * the completion. The others wait for the record, and resolve without running the task. The call outlasts outages.
  *
- * If the runner dies, throws or loses its lock, the next caller runs the task. So a task can start twice, and is
+ * If the runner dies, throws or loses its lock, the next caller runs the task. So a task can start several times, and is
  * recorded once. It is complete only if it returns before its signal fires, or if it has lost its lock without ever reading
  * `signal`, `guard` or `token`. Nothing runs the task if no caller is left: for that, see {@link defineJob}.
  *

@@ -2,7 +2,8 @@ import type { KvClock } from '../clock.js';
 import type { Backend } from '../protocol.js';
 import type { Cleanups } from './cleanups.js';
 import type { OwnValues } from './leases/own-value.js';
-import type { WarningKind } from './reporter.js';
+import type { Thrown, WarningKind } from './reporter.js';
+import type { RunningAttempts } from './locks/running-attempts.js';
 import type { RunningTasks } from './locks/running-tasks.js';
 import type { SpareLeases } from './leases/spare-leases.js';
 import type { LockQueues } from './locks/waiters.js';
@@ -18,9 +19,12 @@ export interface ClientContext {
   readonly spareLeases: SpareLeases;
   readonly ownValues: OwnValues;
   readonly tasks: RunningTasks;
+  readonly attempts: RunningAttempts;
   /** Never throws. */
-  readonly warn: (kind: WarningKind, message: string) => void;
-  /** Fires when `close` is called. No task begins afterwards. */
+  readonly warn: (kind: WarningKind, message: string, thrown?: Thrown) => void;
+  /** `synod kv jobs` with these arguments for this store, in backticks. Undefined if that command cannot reach the store. */
+  readonly jobsCommand: (...args: string[]) => string | undefined;
+  /** Fires when `close` is called. No election and no run of a job begins afterwards; for locks, see `attempts`. */
   readonly draining: AbortSignal;
   /** Fires when the client closes, which is after the grace period of its tasks. */
   readonly closing: AbortSignal;

@@ -17,7 +17,7 @@ import { elect, lock } from './locks/lock.js';
 import { OwnValues } from './leases/own-value.js';
 import { holdersOf, keysBelow, leaders } from './locks/queue.js';
 import { register } from './leases/registration.js';
-import type { Reporter } from './reporter.js';
+import { jobsCommandOf, type Reporter } from './reporter.js';
 import {
   invalid,
   keysOf,
@@ -30,6 +30,7 @@ import {
   type Keys,
 } from './requests.js';
 import { StoredEntry, txnOf, wholeNumber } from './requests.js';
+import { RunningAttempts } from './locks/running-attempts.js';
 import { RunningTasks } from './locks/running-tasks.js';
 import { eventsOf, scan, stateAndChanges, watchOf } from './scans.js';
 import { follow, waitWithin } from './signals.js';
@@ -117,16 +118,19 @@ export class KvClient implements api.FullKv {
     const waits = new OutageWarner(backend, clock, reporter);
     this.#watches = new Watches(this.#closing.signal, this.#order, waits);
     const draining = this.#draining.signal;
+    const attempts = new RunningAttempts(draining, this.#closing.signal);
     this.#context = {
       backend: this.#backend,
       clock,
       cleanups,
       waits,
-      queues: new LockQueues(this.#backend, clock, draining),
+      queues: new LockQueues(this.#backend, clock, attempts.locksEnd),
       spareLeases: new SpareLeases({ backend: this.#backend, clock, cleanups, draining }),
       ownValues: new OwnValues(),
       tasks: new RunningTasks(clock),
-      warn: (kind, message) => reporter?.warn(message, kind),
+      attempts,
+      warn: (kind, message, thrown) => reporter?.warn(message, kind, thrown),
+      jobsCommand: (...args) => jobsCommandOf(reporter, args),
       draining,
       closing: this.#closing.signal,
     };
@@ -270,6 +274,7 @@ export class KvClient implements api.FullKv {
 
   async lease(options: api.LeaseOptions = {}): Promise<api.Lease> {
     check.lease(options);
+    this.#refuseIfClosed();
     const lease = new RenewedLease(this.#context, options.ttl);
     const freeRoom = takeRoomForLease();
     const revoke = (): void => void lease.revoke().catch(() => {});
@@ -300,6 +305,7 @@ export class KvClient implements api.FullKv {
 
   async register(key: api.Key, value: api.Value, options: api.LeaseOptions = {}): Promise<api.Registration> {
     check.register(options);
+    this.#refuseIfClosed();
     return register(this.#context, key, value, options);
   }
 
@@ -405,6 +411,13 @@ export class KvClient implements api.FullKv {
     await this.#backend.close();
     // The callers of the last tasks get their results first, because a program may exit as soon as this resolves.
     if (graceMs > 0) await nextTurn(this.#context.clock);
+  }
+
+  /** A task that has made the call must not count as done. */
+  #refuseIfClosed(): void {
+    const { attempts, closing } = this.#context;
+    if (closing.aborted) attempts.callFailed(closing.reason);
+    closing.throwIfAborted();
   }
 
   #transact(request: pb.TxnRequest, options: CallOptions): Promise<pb.TxnResponse> {

@@ -2,8 +2,9 @@
 import { inspect } from 'node:util';
 import type { JobAttempt, JobRun } from './api.js';
 
-/** A record keeps the latest attempts, and the start of each error. */
-const limits = { attempts: 10, errorLength: 300 };
+/** A record keeps so many of the latest attempts, and the start of each error. */
+export const keptAttempts = 10;
+const keptErrorLength = 300;
 
 /** The process that makes an attempt. */
 export type Runner = Pick<JobAttempt, 'host' | 'pid'>;
@@ -30,6 +31,8 @@ export interface RunRecord {
   readonly order?: number;
   /** Only for a job: how the run has ended, and when. */
   readonly end?: { readonly state: EndState; readonly at: number };
+  /** Only in the last outcome of a job, whose key does not have it. */
+  readonly id?: string | undefined;
 }
 
 export type EndState = Extract<JobRun['state'], 'done' | 'failed' | 'skipped'>;
@@ -40,6 +43,12 @@ export interface Ending {
   readonly outcome: Exclude<JobAttempt['outcome'], 'running' | 'stuck'>;
   readonly endedAt: number;
   readonly error?: string | undefined;
+}
+
+/** `error` is recorded unless the attempt is done. */
+export function endingOf(token: number, outcome: Ending['outcome'], endedAt: number, error?: unknown): Ending {
+  const ending = { token, outcome, endedAt };
+  return outcome === 'done' ? ending : { ...ending, error: firstLineOf(error) };
 }
 
 export function newRecord(queuedAt: number): RunRecord {
@@ -71,7 +80,7 @@ export function openAttemptOf({ attempts }: RunRecord): StoredAttempt | undefine
 export function withStart(record: RunRecord, token: number, { host, pid }: Runner, startedAt: number): RunRecord {
   const number = (record.attempts.at(-1)?.number ?? 0) + 1;
   const attempt: StoredAttempt = { number, host, pid, startedAt, outcome: 'running', token };
-  return { ...record, attempts: [...record.attempts, attempt].slice(-limits.attempts) };
+  return { ...record, attempts: [...record.attempts, attempt].slice(-keptAttempts) };
 }
 
 /** What a runner may say about its attempt before the end. */
@@ -117,7 +126,7 @@ export function outcomeWithoutRunner({ isStopping }: StoredAttempt): Ending['out
 export function firstLineOf(error: unknown): string {
   const text = textOf(error).trim();
   const [line = ''] = text.split(/[\r\n]/, 1);
-  return line.length > limits.errorLength ? `${line.slice(0, limits.errorLength)}…` : line;
+  return line.length > keptErrorLength ? `${line.slice(0, keptErrorLength)}…` : line;
 }
 
 /** For example `attempt 2 (web-1, process 4711) has failed: no such table`. */

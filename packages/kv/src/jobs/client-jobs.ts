@@ -1,12 +1,13 @@
 import type { Holding, Kv, RunOnceOptions, RunOnceResult } from '../api.js';
 import { invalid, optionCheck, wholeNumber } from '../client/requests.js';
-import type { Job, JobOptions } from './api.js';
-import { checkIsObject } from './checks.js';
+import type { Job, JobOptions, JobRun, JobRunsOptions } from './api.js';
+import { checkIsObject, checkName } from './checks.js';
 import { definitionOf, type JobTask } from './definition.js';
 import { runsOf } from './history.js';
 import { JobWorker } from './job-worker.js';
 import { OnceCall } from './once-call.js';
 import { RecordStore, type ClientParts } from './record-store.js';
+import { TickOrder } from './tick-order.js';
 
 /**
  * The hidden property under which a client has its `ClientJobs`. A bundler may put several copies of Synod into one program, and
@@ -23,11 +24,13 @@ export function jobsOf(kv: Kv): ClientJobs {
   return jobs;
 }
 
-/** `runOnce` and `defineJob` on one client. */
+/** `runOnce`, `defineJob` and `listRuns` on one client. */
 export class ClientJobs {
   readonly #kv: Kv;
   readonly #parts: ClientParts;
   readonly #holder: string | undefined;
+  /** The jobs that are defined on this client, by name. */
+  readonly #orders = new Map<string, TickOrder>();
   #store: RecordStore | undefined;
 
   /** For `holder` see `RecordStore`. */
@@ -46,18 +49,26 @@ export class ClientJobs {
   }
 
   defineJob<T>(name: string, task: JobTask<T>, options: JobOptions): Job<T> {
-    const worker = new JobWorker(this.#records, definitionOf(name, task, options));
+    const definition = definitionOf(name, task, options);
+    const isDefined = this.#orders.has(name);
+    const order = this.#orders.get(name) ?? new TickOrder();
+    const worker = new JobWorker(this.#records, definition, order);
+    this.#orders.set(name, order);
+    if (isDefined) worker.warnings.definedTwice();
     return {
       name,
       run: (id, callOptions = {}) => worker.run(id, callOptions),
-      runs: async (runsOptions = {}) => {
-        checkIsObject(runsOptions);
-        checkRunsOptions(runsOptions);
-        const { limit = defaultLimit, signal, timeoutMs } = runsOptions;
-        if (limit !== Infinity) wholeNumber('limit', limit, 1);
-        return runsOf(this.#kv, name, limit, { signal, timeoutMs });
-      },
+      runs: (runsOptions = {}) => this.listRuns(name, runsOptions),
     };
+  }
+
+  async listRuns(name: string, options: JobRunsOptions): Promise<JobRun[]> {
+    checkName('name', name);
+    checkIsObject(options);
+    checkRunsOptions(options);
+    const { limit = defaultLimit, signal, timeoutMs } = options;
+    if (limit !== Infinity) wholeNumber('limit', limit, 1);
+    return runsOf(this.#kv, name, limit, { signal, timeoutMs });
   }
 
   get #records(): RecordStore {

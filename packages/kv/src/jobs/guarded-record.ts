@@ -1,15 +1,11 @@
 import type { CallOptions } from '@synod/replica';
 import type { Condition } from '../api.js';
-import { sleepUnless } from '../client/signals.js';
 import { isTtlLease, type KeyValue } from '../protocol.js';
-import { newRecord, openAttemptOf, parseRecord, withCompletion, type Ending, type RunRecord } from './attempts.js';
+import { newRecord, parseRecord, withCompletion, type Ending, type RunRecord } from './attempts.js';
 import type { RecordStore } from './record-store.js';
 
 /** The note of a completion is tried once. Without it, the task may only start more often. */
 const completionMs = 2_000;
-
-/** The time that a runner which has lost its lock gets to note its completion. */
-const lateRunnerMs = 1_000;
 
 /** The record of one run, written only while some conditions hold, such as the guard of its lock. */
 export class GuardedRecord {
@@ -82,16 +78,6 @@ export class GuardedRecord {
     } catch {
       // See `completionMs`.
     }
-  }
-
-  /**
-   * Pauses if the record has an open attempt, and resolves to whether it has. Its runner may be alive and complete: an outage
-   * can end its lock just before its last write arrives. The caller then reads the record again.
-   */
-  async awaitLateRunner(mostMs: number, ...signals: readonly AbortSignal[]): Promise<boolean> {
-    if (!openAttemptOf(this.record) || mostMs === 0) return false;
-    await sleepUnless(this.#store.context.clock, Math.min(lateRunnerMs, mostMs), ...signals);
-    return true;
   }
 
   /** Takes the key from an answer. Each version has a lease of its own, which has no further use once the key has left it. */

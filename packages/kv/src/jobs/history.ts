@@ -7,7 +7,7 @@ import { openAttemptOf, outcomeWithoutRunner, parseRecord, type RunRecord, type 
 import { subjectOf } from './definition.js';
 import { jobInKey, jobPrefixes, keysOfJob, oncePrefixes } from './keys.js';
 
-export { describeAttempt } from './attempts.js';
+export { describeAttempt, keptAttempts } from './attempts.js';
 
 /** A run, and the revision at which it was first queued. */
 interface Ordered {
@@ -17,23 +17,47 @@ interface Ordered {
 
 /** The newest runs of a job, newest first. */
 export async function runsOf(kv: Kv, job: string, limit: number, options: CallOptions = {}): Promise<JobRun[]> {
-  const keys = keysOfJob(job);
-  // The lock is read at the same revision, because it tells a running attempt from a lost one.
-  const gets = [keys.open, `${keys.lock}/`].map((get) => ({ get, prefix: true }));
-  const { results } = await kv.transaction({ then: gets }, options);
-  const [openEntries = [], contenders = []] = results;
-  const open = openEntries.map((entry) => orderedOf(entry, keys.open, contenders));
-  const ended = await newestEnded(kv, keys.ended, limit, options);
+  const open = await openRunsInOrder(kv, job, options);
+  const ended = await newestEnded(kv, keysOfJob(job).ended, limit, options);
   // A run that has ended between the two reads is in both.
   const byId = new Map([...open, ...ended].map((each) => [each.run.id, each]));
   const newest = newestFirst([...byId.values()]).slice(0, limit);
   return newest.map(({ run }) => run);
 }
 
-/** The names of all jobs that have a run in the store, in order. */
+/** The runs of a job that have not ended, in the order in which workers take them. */
+export async function openRunsOf(kv: Kv, job: string): Promise<JobRun[]> {
+  const open = await openRunsInOrder(kv, job, {});
+  return open.map(({ run }) => run);
+}
+
+async function openRunsInOrder(kv: Kv, job: string, options: CallOptions): Promise<Ordered[]> {
+  const keys = keysOfJob(job);
+  // The lock is read at the same revision, because it tells a running attempt from a lost one.
+  const gets = [keys.open, `${keys.lock}/`].map((get) => ({ get, prefix: true }));
+  const { results } = await kv.transaction({ then: gets }, options);
+  const [entries = [], contenders = []] = results;
+  const queue = entries.toSorted((a, b) => a.createRevision - b.createRevision);
+  return queue.map((entry) => orderedOf(entry, keys.open, contenders));
+}
+
+/** The newest run of a job that is done or has failed. It outlasts `keep`. Workers of 0.5.0 do not record it. */
+export async function lastOutcomeOf(kv: Kv, job: string): Promise<JobRun | undefined> {
+  const entry = await kv.get(keysOfJob(job).last);
+  const record = entry && parseRecord(entry.value);
+  return record?.end && record.id !== undefined ? runOf(record.id, record, []) : undefined;
+}
+
+/** Whether some worker holds the lock of a job, as it also does between two attempts, or waits for it. */
+export async function hasActiveWorker(kv: Kv, job: string): Promise<boolean> {
+  const contenders = await kv.list(`${keysOfJob(job).lock}/`, { keysOnly: true, limit: 1 });
+  return contenders.length > 0;
+}
+
+/** The names of all jobs that have a run or a last outcome in the store, in order. */
 export async function jobNames(kv: Kv): Promise<string[]> {
   const names = new Set<string>();
-  for (const prefix of [jobPrefixes.open, jobPrefixes.ended]) {
+  for (const prefix of [jobPrefixes.open, jobPrefixes.ended, jobPrefixes.last]) {
     for (const { key } of await kv.list(prefix, { keysOnly: true })) names.add(jobInKey(key, prefix));
   }
   return [...names].sort();
@@ -56,21 +80,29 @@ export async function onceRunsOf(kv: Kv, prefix: string, limit: number): Promise
   return Promise.all(names.map((name) => onceRunOf(kv, name)));
 }
 
-/** Queues a run that has ended again, with all its attempts. Throws `SynodError` `unknown_key` or `refused`. */
+/**
+ * Queues a run that has ended again, with all its attempts. After its `keep`, that works only for the job's last outcome.
+ * Throws `SynodError` `unknown_key` or `refused`.
+ */
 export async function retryRun(kv: Kv, job: string, id: string): Promise<void> {
   const keys = keysOfJob(job);
   const open = keys.open + id;
   const ended = keys.ended + id;
   for (;;) {
-    const { results } = await kv.transaction({ then: [{ get: open }, { get: ended }] });
-    const [openEntry, entry] = results.map(([found]) => found);
+    const { results } = await kv.transaction({ then: [{ get: open }, { get: ended }, { get: keys.last }] });
+    const [openEntry, endedEntry, lastEntry] = results.map(([found]) => found);
     if (openEntry) throw new SynodError('refused', `${subjectOf(job, id)} has not ended, so it needs no retry`);
+    const isLast = lastEntry !== undefined && parseRecord(lastEntry.value).id === id;
+    const entry = endedEntry ?? (isLast ? lastEntry : undefined);
     if (!entry) throw new SynodError('unknown_key', `the store does not know ${subjectOf(job, id)}`);
-    const value = { order: entry.createRevision, ...parseRecord(entry.value), failures: 0, end: undefined };
-    const { succeeded } = await kv.transaction({
-      if: [{ key: ended, modRevision: entry.modRevision }],
-      then: [{ delete: ended }, { put: open, value }],
-    });
+    const record = parseRecord(entry.value);
+    const value = { order: entry.createRevision, ...record, failures: 0, end: undefined, id: undefined };
+    const isUnchanged = [
+      { key: open, modRevision: 0 },
+      { key: ended, modRevision: endedEntry?.modRevision ?? 0 },
+      { key: entry.key, modRevision: entry.modRevision },
+    ];
+    const { succeeded } = await kv.transaction({ if: isUnchanged, then: [{ delete: ended }, { put: open, value }] });
     if (succeeded) return;
   }
 }

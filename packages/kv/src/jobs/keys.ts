@@ -1,12 +1,20 @@
 // Where runs are stored. All releases must agree on these keys (docs/internals/stored-formats.md).
 
+/** All keys of `runOnce` and of jobs begin with this. */
+export const runPrefix = 'run-once/';
+
 /** Records lie apart from locks, because a lock looks through all keys below its name. Each is followed by the name. */
 export const oncePrefixes = { record: 'run-once/done/', lock: 'run-once/lock/', attempts: 'run-once/attempts/' };
 
 /** Each is followed by the job's escaped name. A run's key moves from `open` to `ended`, so that no tick reads past runs. */
-export const jobPrefixes = { open: 'run-once/open/', ended: 'run-once/ended/', lock: 'run-once/job-lock/' };
+export const jobPrefixes = {
+  open: 'run-once/open/',
+  ended: 'run-once/ended/',
+  lock: 'run-once/job-lock/',
+  last: 'run-once/last/',
+};
 
-/** The name of a job's lock, and the prefixes that the ids of its runs follow. */
+/** The name of a job's lock, the key of its last outcome, and the prefixes that the ids of its runs follow. */
 export type JobKeys = Readonly<typeof jobPrefixes>;
 
 /** The name is escaped, so that the keys of the job `a` do not include those of `a/b`. */
@@ -16,10 +24,11 @@ export function keysOfJob(name: string): JobKeys {
     open: `${jobPrefixes.open}${escaped}/`,
     ended: `${jobPrefixes.ended}${escaped}/`,
     lock: `${jobPrefixes.lock}${escaped}`,
+    last: `${jobPrefixes.last}${escaped}`,
   };
 }
 
-/** The job of a run's key, which begins with this prefix. */
+/** The job of a key, which begins with this prefix. */
 export function jobInKey(key: string, prefix: string): string {
   const [escaped = ''] = key.slice(prefix.length).split('/', 1);
   return escaped.replaceAll('%2F', '/').replaceAll('%25', '%');

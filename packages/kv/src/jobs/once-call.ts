@@ -1,5 +1,7 @@
-// One call of `runOnce`: it looks for the record of completion, takes the lock, looks again, records its attempt, runs the
-// task, and records the completion.
+// One call of `runOnce`. It makes attempts until the record of completion exists, and is the `Run` of those attempts.
+//
+// A name has two keys. The record of completion only says that the task is done, and is all that release 0.4.0 knows. The record
+// of attempts is the same as a job's. Nothing takes the run up after this call has ended, so a failure goes to the caller.
 import { SynodError } from '@synod/kernel';
 import { restate, withoutNothingDone } from '@synod/kernel/internal/error-fields';
 import type { CallOptions } from '@synod/replica';
@@ -11,13 +13,14 @@ import { optionCheck } from '../client/requests.js';
 import { follow } from '../client/signals.js';
 import { every } from '../clock.js';
 import type { KeyValue } from '../protocol.js';
-import { Attempt, type Result } from './attempt.js';
-import { attemptOf, describeAttempt, openAttemptOf, withEnding, withoutRunner, withStart } from './attempts.js';
-import type { Ending, RunRecord } from './attempts.js';
+import { Attempt, type Hold, type Run, type TaskEnd } from './attempt.js';
+import { attemptOf, describeAttempt, endingOf, openAttemptOf, withEnding, withoutRunner } from './attempts.js';
+import { withStart, type Ending, type RunRecord } from './attempts.js';
 import { checkIsObject, checkName, checkRunOptions, defaultKeep, maxKeep } from './checks.js';
 import { GuardedRecord } from './guarded-record.js';
 import { oncePrefixes } from './keys.js';
 import type { RecordStore } from './record-store.js';
+import { TimeLimit } from './time-limit.js';
 
 /** A task that loses every lock must not be repeated for ever. */
 const maxStarts = 2;
@@ -26,33 +29,29 @@ const failureMs = 2_000;
 const longestRenewalMs = 3_600_000;
 const checkNames = optionCheck('runOnce', 'ttl', 'keep', 'attempts', 'signal', 'timeoutMs');
 
-/** A run of the task that has done all its work. The token in `ending` tells it from every other run. */
+/** An attempt of this call that is done. The token in `ending` tells it from every other. */
 interface Completion<T> {
   readonly value: T;
   readonly ending: Ending;
 }
 
-/** One time that the call holds the lock. */
-interface Turn {
-  readonly contender: Contender;
-  readonly held: Holding;
-  readonly attempts: GuardedRecord;
-}
-
-export class OnceCall<T> {
+export class OnceCall<T> implements Run<T> {
+  readonly subject: string;
   readonly #store: RecordStore;
   readonly #name: string;
   readonly #key: string;
   readonly #task: Task<T>;
   readonly #options: RunOnceOptions;
-  /** Fires when the caller's signal does, or the client begins to close. */
+  /** It limits the wait before the task, and then again the wait for its record. */
+  readonly #limit: TimeLimit;
+  /** Fires when the caller's signal does, or when the closing client gives no more locks. */
   readonly #cancelled = new AbortController();
-  #deadline = Infinity;
   /** The revision at which the call began. */
   #arrivedAt: number | undefined;
   #starts = 0;
   #completion: Completion<T> | undefined;
-  #record: KeyValue | undefined;
+  /** The record of completion, whoever has written it. */
+  #done: KeyValue | undefined;
 
   constructor(store: RecordStore, name: string, task: Task<T>, options: RunOnceOptions) {
     // Everything is checked first, so that a mistake shows neither only after the task nor only for the runner.
@@ -61,154 +60,139 @@ export class OnceCall<T> {
     checkNames(options);
     checkWait(task, options);
     checkRunOptions(options);
+    this.subject = `the task ${name}`;
     this.#store = store;
     this.#name = name;
     this.#key = oncePrefixes.record + name;
     this.#task = task;
     this.#options = options;
+    this.#limit = new TimeLimit(store.context.clock, options.timeoutMs);
   }
 
   async run(): Promise<RunOnceResult<T>> {
-    const unfollow = follow(this.#cancelled, this.#store.context.draining, this.#options.signal);
-    this.#startTimeLimit();
+    const { attempts } = this.#store.context;
+    const unfollow = follow(this.#cancelled, attempts.locksEnd, this.#options.signal);
     try {
-      await this.#readRecord();
-      while (!this.#record) await this.#takeTurn();
+      await this.#readDone();
+      while (!this.#done) await this.#makeAttempt();
     } catch (error) {
+      attempts.callFailed(error);
       throw this.#completion ? this.#unconfirmed(error) : error;
     } finally {
       unfollow();
     }
     const completion = this.#completion;
-    const isOwn = completion !== undefined && recordOf(completion.ending.token) === this.#record.value.toString();
+    const isOwn = completion !== undefined && doneValueOf(completion.ending.token) === this.#done.value.toString();
     return isOwn ? { ran: true, value: completion.value } : { ran: false };
   }
 
-  /** Holds the lock once. If there is no record afterwards, the lock was lost. */
-  async #takeTurn(): Promise<void> {
-    const { ttl, signal, timeoutMs } = this.#options;
+  /** If there is no record of completion afterwards, the lock was lost. */
+  async #makeAttempt(): Promise<void> {
+    const attempt = new Attempt(this.#store, this, {
+      blindTaskIsDoneAfter: 'lostLock',
+      closed: this.#store.context.attempts.locksEnd,
+      callerSignal: this.#options.signal,
+    });
+    const lost = await attempt.make();
+    // Once the task is done, the loss of its lock is no failure: the next attempt only writes the record.
+    if (!lost || this.#done || this.#completion) return;
+    const mayStartAgain = this.#starts < maxStarts && this.#limit.leftMs > 0;
+    if (!mayStartAgain) throw lost;
+  }
+
+  get unrecorded(): Ending | undefined {
+    return this.#done ? undefined : this.#completion?.ending;
+  }
+
+  async acquire(): Promise<Contender | undefined> {
+    const { ttl, signal } = this.#options;
     const { context, holder } = this.#store;
     // With 0, the requests of a lock would have the client's limit instead of this call's.
-    const waitMs = timeoutMs === 0 ? 0 : Math.max(1, this.#leftMs);
-    const options = { ttl, signal, timeoutMs: waitMs, value: holder };
-    const contender = await acquire(context, oncePrefixes.lock + this.#name, this.#task, options).catch(
-      async (error: Error) => {
-        // The holder may be another waiter, or a runner that has died after it wrote the record.
-        if ('busy' in error) await this.#readRecord();
-        if (!this.#record) throw error;
-      },
-    );
-    if (!contender) return;
-    const outcome = await contender.run((held) => this.#whileHolding(contender, held));
-    if (this.#record) return;
-    // Once the task is complete, the loss of its lock is no failure.
-    if (this.#completion)
-      return this.#attemptsUnder({ key: this.#key, createRevision: 0 }).noteCompletion(this.#completion.ending);
-    const mayStartAgain = this.#starts < maxStarts && this.#leftMs > 0;
-    if ('lost' in outcome && !mayStartAgain) throw outcome.lost;
+    const timeoutMs = this.#limit.isImmediate ? 0 : Math.max(1, this.#limit.leftMs);
+    const options = { ttl, signal, timeoutMs, value: holder };
+    try {
+      return await acquire(context, oncePrefixes.lock + this.#name, options, context.attempts.locksEnd);
+    } catch (error) {
+      // The holder may be another waiter, or a runner that has died after it wrote the record.
+      if ('busy' in (error as Error)) await this.#readDone();
+      if (!this.#done) throw error;
+      return undefined;
+    }
   }
 
-  async #whileHolding(contender: Contender, held: Holding): Promise<void> {
-    const attempts = this.#attemptsUnder(held.guard);
-    const readAttempts = (): Promise<void> => this.#beforeTask((limits) => attempts.read(limits));
-    await Promise.all([this.#readRecord(), readAttempts()]);
-    if (this.#record) return;
-    const followsAnother = contender.wasBlocked && !this.#completion;
-    // Half of the time that is left remains for the start.
-    const hasPaused = followsAnother && (await attempts.awaitLateRunner(this.#leftMs / 2, this.#cancelled.signal));
-    if (hasPaused) await readAttempts();
-    const turn = { contender, held, attempts };
-    const isComplete = this.#completion !== undefined || attempts.record.completedBy !== undefined;
-    const mayStart = !isComplete && (await this.#recordStart(turn));
-    // A task that was complete under an earlier lock only lacks its record. That may have been noted just now.
-    const completedBy = this.#completion?.ending.token ?? attempts.record.completedBy;
-    if (completedBy !== undefined) return this.#writeRecord(turn, completedBy);
-    if (!mayStart) return;
-    this.#completion = await this.#runTask(turn);
-    this.#startTimeLimit();
-    await this.#writeRecord(turn, held.token);
-  }
-
-  #attemptsUnder(guard: Condition): GuardedRecord {
+  recordUnder(guard: Condition): GuardedRecord {
     const keepOf = (record: RunRecord): number => (openAttemptOf(record) ? this.#keepWhileOpen : this.#keep);
     return new GuardedRecord(this.#store, oncePrefixes.attempts + this.#name, [guard], keepOf);
   }
 
-  /** Resolves to whether the task may start. Rejects if the callers that wait together have used up their attempts. */
-  async #recordStart(turn: Turn): Promise<boolean> {
-    const { held, attempts } = turn;
+  async read({ record }: Hold): Promise<boolean> {
+    await Promise.all([this.#readDone(), this.#beforeTask((limits) => record.read(limits))]);
+    return !this.#done;
+  }
+
+  patience(): { ms: number; signal: AbortSignal } {
+    return { ms: this.#limit.leftMs, signal: this.#cancelled.signal };
+  }
+
+  /** A task that was done under an earlier lock only lacks its record. Any other attempt is ended with the next start. */
+  async settle(hold: Hold): Promise<boolean> {
+    const completedBy = this.#completion?.ending.token ?? hold.record.record.completedBy;
+    if (completedBy === undefined) return true;
+    await this.#writeDone(hold, completedBy);
+    return false;
+  }
+
+  /** Rejects if the callers that wait together have used up their attempts. */
+  async recordStart(hold: Hold): Promise<boolean> {
+    const { held, record } = hold;
     const { runner } = this.#store;
     this.#throwIfCancelled();
     held.signal.throwIfAborted();
-    const round = this.#startsOfRound(turn);
+    const round = this.#startsOfRound(hold);
     const isExhausted = round >= (this.#options.attempts ?? Infinity);
-    const change = (record: RunRecord): RunRecord => {
-      if (attemptOf(record, held.token) || record.completedBy !== undefined) return record;
-      const settled = withoutRunner(record, this.#store.now);
+    const change = (before: RunRecord): RunRecord => {
+      if (attemptOf(before, held.token) || before.completedBy !== undefined) return before;
+      const settled = withoutRunner(before, this.#store.now);
       if (!isExhausted) return withStart({ ...settled, round: round + 1 }, held.token, runner, this.#store.now);
-      return settled === record ? record : { ...settled, round };
+      return settled === before ? before : { ...settled, round };
     };
-    const isRecorded = await this.#beforeTask((limits) => attempts.update(change, limits)).catch((error: unknown) => {
+    const isRecorded = await this.#beforeTask((limits) => record.update(change, limits)).catch((error: unknown) => {
       // Whatever has become of the write, the task has not started.
       throw error instanceof SynodError ? restate(error, error.code, { definite: true, cause: error }) : error;
     });
-    if (attempts.record.completedBy !== undefined) return false;
-    if (isRecorded && isExhausted) throw this.#exhausted(round, attempts.record);
+    // A late runner may have noted its completion just now.
+    const isNeeded = await this.settle(hold);
+    if (!isNeeded) return false;
+    if (isRecorded && isExhausted) throw this.#exhausted(round, record.record);
+    if (isRecorded) this.#starts++;
     return isRecorded;
   }
 
   /** How many starts were made by the callers that have waited together with this one. */
-  #startsOfRound({ contender, attempts }: Turn): number {
-    const { stored, record } = attempts;
+  #startsOfRound({ contender, record: { stored, record } }: Hold): number {
     const isWrittenSinceArrival = stored !== undefined && stored.modRevision > this.#arrivedAt!;
     if (isWrittenSinceArrival) return record.round ?? 0;
-    // Its runner may have died before this call began, as before a mended deployment. So its predecessors do not count.
+    // Its runner may have died before this call began, as before the deploy of a fix. So its predecessors do not count.
     const hasWaitedForRunner = contender.wasBlocked && openAttemptOf(record) !== undefined;
     return hasWaitedForRunner ? 1 : 0;
   }
 
-  async #runTask(turn: Turn): Promise<Completion<T>> {
-    const { contender, held, attempts } = turn;
-    const attempt = new Attempt<T>({ ...turn, store: this.#store, record: attempts, subject: this.#subject });
-    this.#starts++;
-    const stopRenewals = this.#renewWhileRunning(attempts);
-    const result = await attempt.run(this.#task);
-    stopRenewals();
-    // A task may obey the caller's own signal without reading the one that it is given.
-    const hasOnlyLostLock = contender.isLost && !this.#options.signal?.aborted;
-    const mayHaveStoppedEarly = attempt.wasSignalled && !(attempt.isBlind && hasOnlyLostLock);
-    const isComplete = result.hasReturned && !mayHaveStoppedEarly;
-    attempt.warnOfLoss(isComplete);
-    if (isComplete) return { value: result.value, ending: attempt.ending('done') };
-    const error = this.#errorOf(result, held);
-    // Without the lock it can write nothing, and the next holder records the loss.
-    if (!contender.isLost) await this.#recordFailure(attempts, attempt, error);
-    throw error;
-  }
-
-  #errorOf(result: Result<T>, held: Holding): unknown {
-    if (!result.hasReturned) return result.error;
-    const message = `${this.#subject} was told to stop before it returned, so it is not recorded and may run again`;
-    return new SynodError('cancelled', message, { definite: false, cause: held.signal.reason });
-  }
-
-  async #recordFailure(attempts: GuardedRecord, attempt: Attempt<T>, error: unknown): Promise<void> {
-    const { closing, warn } = this.#store.context;
-    const ending = attempt.ending(this.#cancelled.signal.aborted ? 'interrupted' : 'failed', error);
-    if (closing.aborted) {
-      const advice =
-        'It runs again only if a process calls runOnce for it; with defineJob, the next worker would take it up';
-      warn('job-interrupted', `${this.#subject} was interrupted, because the client has closed. ${advice}`);
+  async callTask({ record }: Hold, observed: Holding): Promise<T> {
+    const stopRenewals = this.#renewWhileRunning(record);
+    // The task is no method of this call.
+    const task = this.#task;
+    try {
+      return await task(observed);
+    } finally {
+      stopRenewals();
     }
-    // If this fails, the attempt reads as lost.
-    await attempts.update((record) => withEnding(record, ending), { timeoutMs: failureMs }).catch(() => {});
   }
 
   /** The record of a task that runs for longer than `keep` must not expire meanwhile. Returns the function that stops this. */
-  #renewWhileRunning(attempts: GuardedRecord): () => void {
+  #renewWhileRunning(record: GuardedRecord): () => void {
     const { backend, clock } = this.#store.context;
     const renew = (): void => {
-      const ID = attempts.stored?.lease;
+      const ID = record.stored?.lease;
       // The next renewal makes up for one that fails.
       if (ID) backend.call('leaseKeepAlive', { ID }, { isIdempotent: true }).catch(() => {});
     };
@@ -216,18 +200,46 @@ export class OnceCall<T> {
     return every(clock, everyMs, renew, { background: true });
   }
 
-  async #readRecord(): Promise<void> {
+  /** Rejects with the caller's error unless the attempt is done. */
+  async recordEnd(hold: Hold, { outcome, result, stop }: TaskEnd<T>): Promise<void> {
+    const { contender, held } = hold;
+    if (outcome === 'done' && result.hasReturned) {
+      this.#completion = { value: result.value, ending: endingOf(held.token, outcome, this.#store.now) };
+      this.#limit.restart();
+      return this.#writeDone(hold, held.token);
+    }
+    const error = result.hasReturned ? this.#stoppedEarly(stop?.reason) : result.error;
+    // Without the lock it may be unable to write, and the next holder records the loss.
+    if (!contender.isLost) await this.#recordFailure(hold, endingOf(held.token, outcome, this.#store.now, error));
+    throw error;
+  }
+
+  async #recordFailure({ record }: Hold, ending: Ending): Promise<void> {
+    const { closing, warn } = this.#store.context;
+    if (closing.aborted) {
+      const advice =
+        'It runs again only if a process calls runOnce for it; with defineJob, the next worker would take it up';
+      warn('job-interrupted', `${this.subject} was interrupted, because the client has closed. ${advice}`);
+    }
+    // If this fails, the attempt reads as lost.
+    await record.update((before) => withEnding(before, ending), { timeoutMs: failureMs }).catch(() => {});
+  }
+
+  noteCompletion(ending: Ending): Promise<void> {
+    return this.recordUnder({ key: this.#key, createRevision: 0 }).noteCompletion(ending);
+  }
+
+  async #readDone(): Promise<void> {
     const { kv, revision } = await this.#beforeTask((limits) => this.#store.read(this.#key, limits));
-    this.#record = kv;
+    this.#done = kv;
     this.#arrivedAt ??= revision;
   }
 
   /** It goes on after the holder's own deadline, because a store that was down has kept the lock. The guard decides. */
-  async #writeRecord({ held, attempts }: Turn, completedBy: number): Promise<void> {
+  async #writeDone({ held, record }: Hold, completedBy: number): Promise<void> {
     const key = this.#key;
-    const record = recordOf(completedBy);
-    const withOwn = this.#completion ? withEnding(attempts.record, this.#completion.ending) : attempts.record;
-    // Somebody may delete the record, and the task must then run again.
+    const withOwn = this.#completion ? withEnding(record.record, this.#completion.ending) : record.record;
+    // Somebody may delete the record of completion, and the task must then run again.
     const ended = { ...withoutRunner(withOwn, this.#store.now), completedBy: undefined };
     const write = (limits: CallOptions): Promise<(KeyValue | undefined)[]> => {
       // A client that closes does not wait for the store for longer than its lock lasts.
@@ -236,18 +248,18 @@ export class OnceCall<T> {
         {
           conditions: [held.guard, { key, createRevision: 0 }],
           writes: (lease) => [
-            { put: key, value: record, lease },
-            { put: attempts.key, value: ended, lease },
+            { put: key, value: doneValueOf(completedBy), lease },
+            { put: record.key, value: ended, lease },
           ],
           keep: this.#keep,
-          reads: [key, attempts.key],
+          reads: [key, record.key],
         },
         limits,
       );
     };
-    const [stored, storedAttempts] = await this.#throughOutages(this.#options.signal, write);
-    this.#record = stored;
-    attempts.saw(storedAttempts);
+    const [done, stored] = await this.#throughOutages(this.#options.signal, write);
+    this.#done = done;
+    record.saw(stored);
   }
 
   #beforeTask<R>(request: (limits: CallOptions) => Promise<R>): Promise<R> {
@@ -258,13 +270,8 @@ export class OnceCall<T> {
   }
 
   #throughOutages<R>(signal: AbortSignal | undefined, request: (limits: CallOptions) => Promise<R>): Promise<R> {
-    const isImmediate = this.#options.timeoutMs === 0;
-    const patience = { kind: 'runOnce for', key: this.#key, signal, leftMs: () => this.#leftMs, isImmediate };
+    const patience = this.#limit.patienceFor({ kind: 'runOnce for', key: this.#key, signal });
     return this.#store.throughOutages(patience, request);
-  }
-
-  get #subject(): string {
-    return `the task ${this.#name}`;
   }
 
   get #keep(): number {
@@ -277,36 +284,33 @@ export class OnceCall<T> {
     return Math.max(this.#keep, twoTtls);
   }
 
-  #startTimeLimit(): void {
-    this.#deadline = this.#store.context.clock.now() + (this.#options.timeoutMs ?? Infinity);
-  }
-
-  get #leftMs(): number {
-    return Math.max(0, Math.ceil(this.#deadline - this.#store.context.clock.now()));
-  }
-
   #throwIfCancelled(): void {
     const { signal } = this.#options;
-    this.#store.context.draining.throwIfAborted();
+    this.#store.context.attempts.locksEnd.throwIfAborted();
     if (signal?.aborted)
       throw new SynodError('cancelled', `the wait for ${this.#name} was cancelled`, { cause: signal.reason });
+  }
+
+  #stoppedEarly(cause: unknown): SynodError {
+    const message = `${this.subject} was told to stop before it returned, so it is not recorded and may run again`;
+    return new SynodError('cancelled', message, { definite: false, cause });
   }
 
   #exhausted(starts: number, { attempts }: RunRecord): SynodError {
     const last = attempts.at(-1);
     const failure = last ? `; ${describeAttempt(last)}` : '';
-    return new SynodError('refused', `${this.#subject} has used up its attempts (${starts})${failure}`);
+    return new SynodError('refused', `${this.subject} has used up its attempts (${starts})${failure}`);
   }
 
   #unconfirmed(cause: unknown): unknown {
     if (!(cause instanceof SynodError)) return cause;
     const reason = withoutNothingDone(cause);
-    const message = `${this.#subject} has run, but its record is not confirmed, so it may run again: ${reason}`;
+    const message = `${this.subject} has run, but its record is not confirmed, so it may run again: ${reason}`;
     return new SynodError(cause.code, message, { definite: false, cause });
   }
 }
 
 /** The value of the record of completion. Release 0.4.0 writes the same. */
-function recordOf(token: number): string {
+function doneValueOf(token: number): string {
   return JSON.stringify({ token });
 }

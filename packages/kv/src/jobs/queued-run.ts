@@ -1,23 +1,19 @@
+// The oldest open run of a job, as one worker makes attempts for it. It is the `Run` of those attempts.
+//
+// A run has one key, which moves from the open runs to the ended ones when an attempt is done or the last one has failed. The
+// same write keeps a copy as the job's last outcome, which outlasts `keep`.
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Condition, Holding, Operation } from '../api.js';
 import type { Contender } from '../client/locks/contender.js';
 import { acquire } from '../client/locks/lock.js';
 import { sleepUnless } from '../client/signals.js';
-import { after } from '../clock.js';
-import { Attempt, type Result } from './attempt.js';
-import {
-  attemptOf,
-  describeAttempt,
-  openAttemptOf,
-  parseRecord,
-  withEnding,
-  withoutRunner,
-  withStart,
-} from './attempts.js';
+import { Attempt, type AttemptOptions, type Hold, type Result, type Run, type TaskEnd } from './attempt.js';
+import { attemptOf, endingOf, openAttemptOf, parseRecord, withEnding, withoutRunner, withStart } from './attempts.js';
 import type { Ending, EndState, RunRecord } from './attempts.js';
 import { subjectOf, type Definition } from './definition.js';
 import { GuardedRecord } from './guarded-record.js';
+import type { JobWarnings } from './job-warnings.js';
 import type { OpenRun } from './open-runs.js';
 import type { RecordStore } from './record-store.js';
 
@@ -32,163 +28,187 @@ export interface OwnAttempt<T> {
   readonly result: Result<T>;
 }
 
-/** What the turns of one run tell the callers that wait for it. */
-export interface TurnListener<T> {
+/** What the attempts for one run tell the callers that wait for it. */
+export interface RunListener<T> {
   attempted(id: string, own: OwnAttempt<T>): void;
   ended(id: string, record: RunRecord): void;
 }
 
-export interface TurnParts<T> {
+export interface RunParts<T> {
   readonly store: RecordStore;
   readonly job: Definition<T>;
-  readonly listener: TurnListener<T>;
+  readonly listener: RunListener<T>;
+  readonly warnings: JobWarnings;
 }
 
-/** What a turn has under its lock. */
-interface Hold {
-  readonly contender: Contender;
-  readonly held: Holding;
-  readonly guards: readonly Condition[];
-  readonly record: GuardedRecord;
-}
-
-/**
- * One time that a worker holds the lock of a job, for the oldest open run. It settles the attempt before, pauses, and makes at
- * most one attempt. All that it decides is in the record, so the next turn may be any worker's.
- */
-export class JobTurn<T> {
-  readonly run: OpenRun;
-  /** The end of this process's last attempt, until the store has it. */
+export class QueuedRun<T> implements Run<T> {
+  readonly open: OpenRun;
+  readonly subject: string;
   unrecorded: Ending | undefined;
   /** The run is known to have left its place. */
-  isRunOver = false;
-  /** From the start of the task to the end of the turn. */
+  isOver = false;
+  /** From the start of the task to the end of its attempt. */
   isAttempting = false;
   readonly #store: RecordStore;
   readonly #job: Definition<T>;
-  readonly #listener: TurnListener<T>;
-  readonly #subject: string;
-  /** Ends the wait for the lock, and later fires the task's signal. */
-  readonly #controller = new AbortController();
+  readonly #listener: RunListener<T>;
+  readonly #warnings: JobWarnings;
+  /** That of the latest attempt. It ends the wait for the lock, and later fires the task's signal. */
+  #controller = new AbortController();
 
-  constructor({ store, job, listener }: TurnParts<T>, run: OpenRun, unrecorded: Ending | undefined) {
-    this.run = run;
-    this.unrecorded = unrecorded;
+  constructor({ store, job, listener, warnings }: RunParts<T>, open: OpenRun) {
+    this.open = open;
+    this.subject = subjectOf(job.name, open.id);
     this.#store = store;
     this.#job = job;
     this.#listener = listener;
-    this.#subject = subjectOf(job.name, run.id);
+    this.#warnings = warnings;
+  }
+
+  /** If the lock is lost, the next attempt goes on from the record. */
+  async makeAttempt(): Promise<void> {
+    this.#controller = new AbortController();
+    const attempt = new Attempt(this.#store, this, {
+      blindTaskIsDoneAfter: 'anySignal',
+      closed: this.#store.context.draining,
+      limit: this.#limit(),
+    });
+    try {
+      await attempt.make();
+    } finally {
+      this.isAttempting = false;
+    }
   }
 
   /** Another worker has ended the run, or somebody has deleted it. */
   giveUp(): void {
-    if (this.isRunOver) return;
-    this.isRunOver = true;
-    this.#controller.abort(new SynodError('cancelled', `${this.#subject} is no longer queued`));
+    if (this.isOver) return;
+    this.isOver = true;
+    this.#controller.abort(new SynodError('cancelled', `${this.subject} is no longer queued`));
   }
 
-  async take(): Promise<void> {
-    const { keys, task, ttl } = this.#job;
-    const options = { ttl, signal: this.#controller.signal, timeoutMs: Infinity, value: this.#store.holder };
-    const contender = await acquire(this.#store.context, keys.lock, task, options);
-    // If the lock is lost, the next turn goes on from the record.
-    await contender.run((held) => this.#whileHolding(contender, held));
-    if (this.unrecorded?.outcome !== 'done') return;
-    await this.#recordUnder([this.#hasPlace]).noteCompletion(this.unrecorded);
-    await this.#correctFailure(this.unrecorded);
-  }
-
-  /** The others may have given the run up while its last attempt went on without the lock. A retry would repeat its work. */
-  async #correctFailure(ending: Ending): Promise<void> {
-    const store = this.#store;
-    const key = this.#job.keys.ended + this.run.id;
-    await store.throughOutages({ kind: 'the record', key }, async (limits) => {
-      const { kv } = await store.read(key, limits);
-      const failed = kv && parseRecord(kv.value.toString());
-      if (failed?.end?.state !== 'failed' || !attemptOf(failed, ending.token)) return;
-      const value: RunRecord = { ...withEnding(failed, ending), end: { state: 'done', at: store.now } };
-      const conditions = [{ key, modRevision: Number(kv!.modRevision) }];
-      const writes = (): Operation[] => [{ put: key, value, lease: kv!.lease }];
-      await store.commit({ conditions, writes, keep: Infinity, reads: [key] }, limits);
-    });
-  }
-
-  get #hasPlace(): Condition {
-    return { key: this.#job.keys.open + this.run.id, createRevision: this.run.place };
-  }
-
-  #recordUnder(guards: readonly Condition[]): GuardedRecord {
-    return new GuardedRecord(this.#store, this.#job.keys.open + this.run.id, guards, () => Infinity);
-  }
-
-  async #whileHolding(contender: Contender, held: Holding): Promise<void> {
-    const guards = [held.guard, this.#hasPlace];
-    const record = this.#recordUnder(guards);
-    const hold = { contender, held, guards, record };
-    const read = (): Promise<void> => this.#request(hold, (limits) => record.read(limits));
-    await read();
-    const followsAnother = contender.wasBlocked && !this.unrecorded;
-    const hasPaused = followsAnother && (await record.awaitLateRunner(Infinity, this.#store.context.draining));
-    if (hasPaused) await read();
-    if (Number(record.stored?.createRevision) !== this.run.place) {
-      this.isRunOver = true;
-      return;
+  #limit(): AttemptOptions['limit'] {
+    const { limitMs } = this.#job;
+    if (limitMs === Infinity) return undefined;
+    if (limitMs === undefined) {
+      return { ms: stuckAfterMs, isStuck: true, onExceeded: () => this.#warnings.ranForAnHour(this.open.id) };
     }
-    const isOpen = await this.#settle(hold);
-    if (!isOpen) return;
-    await this.#pause(hold);
-    const isRecorded = await this.#recordStart(hold);
-    if (!isRecorded) return;
-    this.unrecorded = undefined;
-    this.isAttempting = true;
-    const own = await this.#attempt(hold);
-    this.unrecorded = own.ending;
-    this.#listener.attempted(this.run.id, own);
-    await this.#settle(hold);
+    const onExceeded = (): void => {
+      this.#controller.abort(new SynodError('deadline', `the attempt has exceeded its limitMs of ${limitMs}`));
+    };
+    return { ms: limitMs, isStuck: false, onExceeded };
   }
 
-  /** Records the end of the last attempt, and that of the run if it follows. Resolves to whether this turn may go on. */
-  async #settle(hold: Hold): Promise<boolean> {
-    const ending = this.unrecorded;
+  acquire(): Promise<Contender> {
+    const { context, holder } = this.#store;
+    const options = { ttl: this.#job.ttl, signal: this.#controller.signal, timeoutMs: Infinity, value: holder };
+    return acquire(context, this.#job.keys.lock, options, context.draining);
+  }
+
+  recordUnder(guard: Condition): GuardedRecord {
+    return new GuardedRecord(this.#store, this.#key, [guard, this.#hasPlace], () => Infinity);
+  }
+
+  async read(hold: Hold): Promise<boolean> {
+    await this.#request(hold, (limits) => hold.record.read(limits));
+    const hasPlace = Number(hold.record.stored?.createRevision) === this.open.place;
+    if (!hasPlace) this.isOver = true;
+    return hasPlace;
+  }
+
+  patience(): { ms: number; signal: AbortSignal } {
+    return { ms: Infinity, signal: this.#store.context.draining };
+  }
+
+  /** Records the end of the last attempt, and that of the run if it follows. */
+  async settle(hold: Hold): Promise<boolean> {
+    const own = this.unrecorded;
     const change = (record: RunRecord): RunRecord =>
-      withoutRunner(ending ? withEnding(record, ending) : record, this.#store.now);
+      withoutRunner(own ? withEnding(record, own) : record, this.#store.now);
     const before = hold.record.record;
     const settled = change(before);
-    let state: EndState | undefined;
-    if (ending?.outcome === 'done' || settled.completedBy !== undefined) state = 'done';
-    else if (settled.failures >= this.#job.attempts) state = 'failed';
+    const state = this.#endStateOf(settled);
     const isRecorded = state
       ? await this.#end(hold, settled, state)
       : await this.#request(hold, (limits) => hold.record.update(change, limits));
     if (!isRecorded) return false;
     this.unrecorded = undefined;
-    const willBeRepeated = state === undefined && !this.isRunOver && settled.failures > before.failures;
-    const hasFailed = state === 'failed' || willBeRepeated;
-    if (hasFailed) this.#warnOfFailure(settled, state === 'failed');
+    if (state === 'done') return false;
+    // A failure of this process's task was reported when it happened, together with its error.
+    const isReported = own?.outcome === 'failed' && own.token === settled.attempts.at(-1)?.token;
+    const hasEndedAttempt = settled !== before && !this.isOver;
+    const isNews = !isReported && (hasEndedAttempt || state === 'failed');
+    if (isNews) this.#warnings.attemptEnded(this.open.id, settled);
     return state === undefined;
+  }
+
+  /** Undefined if the run needs another attempt. */
+  #endStateOf(settled: RunRecord): EndState | undefined {
+    if (this.unrecorded?.outcome === 'done' || settled.completedBy !== undefined) return 'done';
+    return settled.failures >= this.#job.attempts ? 'failed' : undefined;
   }
 
   /** Moves the record among the ended runs, where its `keep` begins. Resolves to whether the run is there. */
   async #end(hold: Hold, settled: RunRecord, state: EndState): Promise<boolean> {
-    const { id, place } = this.run;
+    const { held, record } = hold;
+    const { id, place } = this.open;
     const key = this.#job.keys.ended + id;
     const value = { order: place, ...settled, completedBy: undefined, end: { state, at: this.#store.now } };
+    // Runs end in the order in which they were queued, except for one that was retried.
+    const isNewest = value.order === place || (await this.#request(hold, (limits) => this.#isNewest(value, limits)));
+    const asLast = isNewest ? [this.#putAsLast(value)] : [];
+    const conditions = [held.guard, this.#hasPlace];
     // A completion that has been noted meanwhile must keep the run from failing.
-    const isUnchanged = { key: hold.record.key, modRevision: Number(hold.record.stored?.modRevision ?? 0) };
+    if (state === 'failed') conditions.push({ key: record.key, modRevision: Number(record.stored?.modRevision ?? 0) });
     const commit = {
-      conditions: state === 'failed' ? [...hold.guards, isUnchanged] : hold.guards,
-      writes: (lease: bigint | undefined): Operation[] => [{ delete: hold.record.key }, { put: key, value, lease }],
+      conditions,
+      writes: (lease: bigint | undefined): Operation[] => [
+        { delete: record.key },
+        { put: key, value, lease },
+        ...asLast,
+      ],
       keep: this.#job.keep,
       reads: [key],
     };
     const [stored] = await this.#request(hold, (limits) => this.#store.commit(commit, limits));
     if (!stored) return false;
-    this.isRunOver = true;
+    this.isOver = true;
     const ended = parseRecord(stored.value.toString());
-    // Another worker may have ended it in another way. Its callers then read the outcome when this turn is over.
+    // Another worker may have ended it in another way. Its callers then read the outcome when this attempt is over.
     const isAsMeant = ended.end?.state === state;
     if (isAsMeant) this.#listener.ended(id, ended);
     return isAsMeant;
+  }
+
+  /** Whether the job's last outcome is not that of a run which was queued after this one. */
+  async #isNewest({ order = 0 }: RunRecord, limits: CallOptions): Promise<boolean> {
+    const { kv } = await this.#store.read(this.#job.keys.last, limits);
+    const lastOrder = kv && parseRecord(kv.value.toString()).order;
+    return order >= (lastOrder ?? 0);
+  }
+
+  #putAsLast(record: RunRecord): Operation {
+    return { put: this.#job.keys.last, value: { ...record, id: this.open.id } };
+  }
+
+  async recordStart(hold: Hold): Promise<boolean> {
+    const { contender, held, record } = hold;
+    const { context, runner } = this.#store;
+    await this.#pause(hold);
+    if (context.draining.aborted || held.signal.aborted) return false;
+    const change = (before: RunRecord): RunRecord => {
+      // A completion may have been noted during the pause.
+      const isNeeded = before.completedBy === undefined && !attemptOf(before, held.token);
+      return isNeeded ? withStart(before, held.token, runner, this.#store.now) : before;
+    };
+    // Unless the task starts, the attempt that this may record is no fault of the task.
+    this.unrecorded = { token: held.token, outcome: 'interrupted', endedAt: this.#store.now };
+    await this.#request(hold, (limits) => record.update(change, limits));
+    const isRecorded = openAttemptOf(record.record)?.token === held.token;
+    if (!isRecorded || contender.isLost) return false;
+    this.unrecorded = undefined;
+    this.isAttempting = true;
+    return true;
   }
 
   /** The lock is held meanwhile, so that no worker begins sooner. */
@@ -205,68 +225,65 @@ export class JobTurn<T> {
     if (passedMs < wholeMs) await sleepUnless(clock, wholeMs - passedMs, held.signal, draining);
   }
 
-  async #recordStart(hold: Hold): Promise<boolean> {
-    const { held, record } = hold;
-    const { context, runner } = this.#store;
-    if (context.draining.aborted || held.signal.aborted) return false;
-    const change = (before: RunRecord): RunRecord => {
-      // A completion may have been noted during the pause.
-      const isNeeded = before.completedBy === undefined && !attemptOf(before, held.token);
-      return isNeeded ? withStart(before, held.token, runner, this.#store.now) : before;
-    };
-    // Unless the task starts, the attempt that this may record is no fault of the task.
-    this.unrecorded = { token: held.token, outcome: 'interrupted', endedAt: this.#store.now };
-    await this.#request(hold, (limits) => record.update(change, limits));
-    const isRecorded = openAttemptOf(record.record)?.token === held.token;
-    return isRecorded && !hold.contender.isLost;
-  }
-
-  async #attempt({ contender, held, record }: Hold): Promise<OwnAttempt<T>> {
-    const attempt = new Attempt<T>({ store: this.#store, record, contender, held, subject: this.#subject });
-    const details = { id: this.run.id, attempt: attemptOf(record.record, held.token)!.number };
+  callTask({ held, record }: Hold, observed: Holding): T | PromiseLike<T> {
     const { task } = this.#job;
-    const cancelLimit = this.#startLimit(attempt);
-    const result = await attempt.run((observed) => task(Object.assign(observed, details)));
-    cancelLimit();
-    const isComplete = result.hasReturned && (!attempt.wasSignalled || attempt.isBlind);
-    attempt.warnOfLoss(isComplete);
-    if (isComplete) return { ending: attempt.ending('done'), result };
-    // A task that obeys its signal throws an error that does not say why, or just returns.
-    const isObedient = attempt.wasSignalled && (result.hasReturned || isAbortError(result.error));
-    const error: unknown = isObedient ? held.signal.reason : (result as { error: unknown }).error;
-    let outcome: Ending['outcome'] = 'failed';
-    // A process that stops also closes what the task works with, so no error then is held against the task.
-    if (attempt.isInterrupted) outcome = 'interrupted';
-    else if (contender.isLost) outcome = 'lost';
-    return { ending: attempt.ending(outcome, error), result: { hasReturned: false, error } };
+    const details = { id: this.open.id, attempt: attemptOf(record.record, held.token)!.number };
+    return task(Object.assign(observed, details));
   }
 
-  /** Returns the function that cancels it. */
-  #startLimit(attempt: Attempt<T>): () => void {
-    const { clock, warn } = this.#store.context;
-    const { limitMs } = this.#job;
-    if (limitMs === Infinity) return () => {};
-    const exceed = (): void => {
-      attempt.overrun();
-      this.#controller.abort(new SynodError('deadline', `the attempt has exceeded its limitMs of ${limitMs}`));
-    };
-    if (limitMs !== undefined) return after(clock, limitMs, exceed, { background: true });
-    const report = (): void => {
-      const advice = `If it hangs, restart the process ${this.#store.runner.pid}. If it may take so long, give the job a \`limitMs\``;
-      warn('task-stuck', `${this.#subject} has run for an hour, and later runs wait for it. ${advice}`);
-      attempt.noteStuck();
-    };
-    return after(clock, stuckAfterMs, report, { background: true });
+  async recordEnd(hold: Hold, end: TaskEnd<T>): Promise<void> {
+    const { id } = this.open;
+    const result = resultForCaller(end);
+    const error = result.hasReturned ? undefined : result.error;
+    const ending = endingOf(hold.held.token, end.outcome, this.#store.now, error);
+    this.unrecorded = ending;
+    this.#listener.attempted(id, { ending, result });
+    // The error is reported before it is recorded, because the store may be out of reach for as long as this process lives.
+    const thrown = end.result.hasReturned ? undefined : end.result;
+    const isOwnError = thrown !== undefined && !hasObeyed(end);
+    if (end.outcome === 'failed' && !this.isOver) {
+      this.#warnings.attemptEnded(id, withEnding(hold.record.record, ending), thrown);
+    } else if (isOwnError && !hold.contender.isLost) {
+      this.#warnings.threwAfterStop(id, thrown);
+    }
+    await this.settle(hold);
   }
 
-  #warnOfFailure({ attempts }: RunRecord, isFinal: boolean): void {
-    const { name } = this.#job;
-    const last = attempts.at(-1);
-    const caution = last?.outcome === 'lost' ? 'Unless that process is still at work, ' : '';
-    const next = isFinal
-      ? `It has no attempt left. ${caution}\`synod kv jobs retry ${name} ${this.run.id}\` queues it again`
-      : 'It will be tried again';
-    this.#store.context.warn('job-failed', `${this.#subject}: ${last ? describeAttempt(last) : 'failed'}. ${next}`);
+  async noteCompletion(ending: Ending): Promise<void> {
+    await new GuardedRecord(this.#store, this.#key, [this.#hasPlace], () => Infinity).noteCompletion(ending);
+    await this.#correctFailure(ending);
+  }
+
+  /** The others may have given the run up while its last attempt went on without the lock. A retry would repeat its work. */
+  async #correctFailure(ending: Ending): Promise<void> {
+    const store = this.#store;
+    const { keys } = this.#job;
+    const key = keys.ended + this.open.id;
+    await store.throughOutages({ kind: 'the record', key }, async (limits) => {
+      for (;;) {
+        const [ended, last] = await store.readAll([key, keys.last], limits);
+        const failed = ended && parseRecord(ended.value.toString());
+        if (failed?.end?.state !== 'failed' || !attemptOf(failed, ending.token)) return;
+        const value: RunRecord = { ...withEnding(failed, ending), end: { state: 'done', at: store.now } };
+        const isLast = last !== undefined && parseRecord(last.value.toString()).order === failed.order;
+        const conditions = [{ key, modRevision: Number(ended!.modRevision) }];
+        const writes: Operation[] = [{ put: key, value, lease: ended!.lease }];
+        if (isLast) {
+          // The next run may end meanwhile, and must stay the last one.
+          conditions.push({ key: keys.last, modRevision: Number(last.modRevision) });
+          writes.push(this.#putAsLast(value));
+        }
+        await store.commit({ conditions, writes: () => writes, keep: Infinity, reads: [key] }, limits);
+      }
+    });
+  }
+
+  get #key(): string {
+    return this.#job.keys.open + this.open.id;
+  }
+
+  get #hasPlace(): Condition {
+    return { key: this.#key, createRevision: this.open.place };
   }
 
   /** It goes on after the holder's own deadline, because a store that was down has kept the lock. The guard decides. */
@@ -280,6 +297,14 @@ export class JobTurn<T> {
   }
 }
 
-function isAbortError(error: unknown): boolean {
-  return (error as Partial<Error> | undefined)?.name === 'AbortError';
+/** A task that obeys its signal just returns, or throws an error that does not say why. The caller gets the reason. */
+function resultForCaller<T>(end: TaskEnd<T>): Result<T> {
+  const isStopped = end.outcome !== 'done' && hasObeyed(end);
+  return isStopped ? { hasReturned: false, error: end.stop?.reason } : end.result;
+}
+
+function hasObeyed({ result, stop }: TaskEnd<unknown>): boolean {
+  if (!stop) return false;
+  if (result.hasReturned || result.error === stop.reason) return true;
+  return (result.error as Partial<Error> | undefined)?.name === 'AbortError';
 }

@@ -4,19 +4,29 @@ import type { CallOptions } from '@synod/replica';
 import type { Condition, Operation, RunOnceResult } from '../api.js';
 import { checkWait } from '../client/locks/lock.js';
 import { optionCheck } from '../client/requests.js';
-import { follow } from '../client/signals.js';
+import { follow, waitWithin } from '../client/signals.js';
 import { after } from '../clock.js';
 import type { KeyValue } from '../protocol.js';
 import { describeAttempt, newRecord, parseRecord, type RunRecord } from './attempts.js';
 import { checkIsObject, checkName } from './checks.js';
 import { subjectOf, type Definition } from './definition.js';
-import type { OwnAttempt } from './job-turn.js';
+import type { OwnAttempt } from './queued-run.js';
 import type { RecordStore } from './record-store.js';
+import type { TickOrder, TickPlace } from './tick-order.js';
+import { TimeLimit } from './time-limit.js';
 
 const checkNames = optionCheck('run', 'signal', 'timeoutMs');
 
 /** The two keys of a run. It has at most one of them. */
 type Found = readonly (KeyValue | undefined)[];
+
+interface CallParts<T> {
+  readonly store: RecordStore;
+  readonly job: Definition<T>;
+  readonly order: TickOrder;
+  /** Whether this process is making an attempt for the run. */
+  readonly isAttemptedHere: () => boolean;
+}
 
 /** One call of `Job.run`: it queues the run, and waits for its end. The job's worker makes the attempts. */
 export class RunCall<T> {
@@ -28,7 +38,8 @@ export class RunCall<T> {
   readonly #options: CallOptions;
   readonly #keys: readonly [open: string, ended: string];
   readonly #isAttemptedHere: () => boolean;
-  #deadline: number;
+  readonly #order: TickOrder;
+  readonly #limit: TimeLimit;
   #ended: RunRecord | undefined;
   /** The run may have ended since it was last read. */
   #isOutdated = false;
@@ -36,13 +47,7 @@ export class RunCall<T> {
   #isFailureInDoubt = false;
   #wake = (): void => {};
 
-  constructor(
-    store: RecordStore,
-    job: Definition<T>,
-    id: string,
-    options: CallOptions,
-    isAttemptedHere: () => boolean,
-  ) {
+  constructor({ store, job, order, isAttemptedHere }: CallParts<T>, id: string, options: CallOptions) {
     checkName('id', id);
     checkIsObject(options);
     checkNames(options);
@@ -53,7 +58,8 @@ export class RunCall<T> {
     this.#options = options;
     this.#keys = [job.keys.open + id, job.keys.ended + id];
     this.#isAttemptedHere = isAttemptedHere;
-    this.#deadline = store.context.clock.now() + (options.timeoutMs ?? Infinity);
+    this.#order = order;
+    this.#limit = new TimeLimit(store.context.clock, options.timeoutMs);
   }
 
   async run(): Promise<RunOnceResult<T>> {
@@ -87,44 +93,63 @@ export class RunCall<T> {
     closing.throwIfAborted();
     if (signal?.aborted) throw new SynodError('cancelled', `${this.#subject} was cancelled`, { cause: signal.reason });
     const release = cleanups.hold();
+    const place = this.#order.take(this.#keys[0]);
     try {
-      return await this.#throughOutages(signal, (limits) => this.#putUnlessKnown(limits));
+      return await this.#throughOutages(signal, (limits) => this.#putInOrder(place, limits));
     } catch (cause) {
       if (!(cause instanceof SynodError)) throw cause;
       const message = `${this.#subject} may not have reached the store: ${withoutNothingDone(cause)}`;
       throw new SynodError(cause.code, message, { definite: false, cause });
     } finally {
+      place.leave();
       release();
     }
   }
 
-  async #putUnlessKnown(limits: CallOptions): Promise<Found> {
-    const { keys, overlap, keep } = this.#job;
-    const reads = this.#keys;
-    const [open, ended] = reads;
-    const isUnknown: Condition[] = reads.map((key) => ({ key, createRevision: 0 }));
-    const isNoneOpen: Condition = { key: keys.open, prefix: true, createRevision: 0 };
-    const record = newRecord(this.#store.now);
-    const conditions = overlap === 'skip' ? [...isUnknown, isNoneOpen] : isUnknown;
-    const queued = { conditions, writes: () => [{ put: open, value: record }], keep: Infinity, reads };
-    const found = await this.#store.commit(queued, limits);
-    if (found.some((kv) => kv !== undefined)) return found;
+  /** One try, which does not overtake an earlier call of this client. */
+  async #putInOrder({ turn, previousKey }: TickPlace, limits: CallOptions): Promise<Found> {
+    if (turn) {
+      // On a healthy store the earlier write arrives first, so many calls need not wait for each other's commits.
+      const isPreviousQueued: Condition = { key: previousKey, op: '>', createRevision: 0 };
+      const found = await this.#putUnlessKnown([isPreviousQueued], limits);
+      if (isKnown(found)) return found;
+      await waitWithin(this.#store.context.clock, turn, limits);
+    }
+    const found = await this.#putUnlessKnown([], limits);
     // Only an earlier run can have kept it out.
+    return isKnown(found) ? found : this.#putAsSkipped(limits);
+  }
+
+  #putUnlessKnown(further: readonly Condition[], limits: CallOptions): Promise<Found> {
+    const { keys, overlap } = this.#job;
+    const [open] = this.#keys;
+    const conditions = [...this.#isUnknown, ...further];
+    if (overlap === 'skip') conditions.push({ key: keys.open, prefix: true, createRevision: 0 });
+    const writes = (): Operation[] => [{ put: open, value: newRecord(this.#store.now) }];
+    return this.#store.commit({ conditions, writes, keep: Infinity, reads: this.#keys }, limits);
+  }
+
+  #putAsSkipped(limits: CallOptions): Promise<Found> {
+    const [, ended] = this.#keys;
+    const record = newRecord(this.#store.now);
     const value: RunRecord = { ...record, end: { state: 'skipped', at: record.queuedAt } };
     const writes = (lease: bigint | undefined): Operation[] => [{ put: ended, value, lease }];
-    return this.#store.commit({ conditions: isUnknown, writes, keep, reads }, limits);
+    return this.#store.commit({ conditions: this.#isUnknown, writes, keep: this.#job.keep, reads: this.#keys }, limits);
+  }
+
+  get #isUnknown(): Condition[] {
+    return this.#keys.map((key) => ({ key, createRevision: 0 }));
   }
 
   async #wait(): Promise<void> {
     const { clock, draining, cleanups, waits } = this.#store.context;
     const wake = (): void => this.#wake();
     const expire = (): void => {
-      // A timer may run a little early.
-      this.#deadline = -Infinity;
+      this.#limit.expire();
       wake();
     };
     const unfollow = follow({ abort: wake }, draining, cleanups.stopped, this.#options.signal);
-    const cancelTimer = this.#leftMs < Infinity ? after(clock, this.#leftMs, expire) : undefined;
+    const cancelTimer = this.#limit.leftMs < Infinity ? after(clock, this.#limit.leftMs, expire) : undefined;
     const endWait = waits.begin('the wait for', this.#keys[0]);
     try {
       while (!this.#ended) {
@@ -148,7 +173,7 @@ export class RunCall<T> {
       this.#take(found);
     } catch (error) {
       // The caller's loop gives the reason for these two.
-      const isOver = over.signal.aborted || this.#leftMs === 0;
+      const isOver = over.signal.aborted || this.#limit.leftMs === 0;
       if (!isOver && !this.#ended) throw error;
     } finally {
       unfollow();
@@ -177,7 +202,7 @@ export class RunCall<T> {
       throw over(reason.code, `has ended, because ${reason.message}`, reason);
     }
     if (signal?.aborted) throw over('cancelled', 'was cancelled', signal.reason);
-    if (this.#leftMs === 0) throw over('deadline', `has exceeded ${timeoutMs} ms`);
+    if (this.#limit.leftMs === 0) throw over('deadline', `has exceeded ${timeoutMs} ms`);
   }
 
   #resultOf({ end, attempts }: RunRecord): RunOnceResult<T> {
@@ -194,16 +219,15 @@ export class RunCall<T> {
   }
 
   #throughOutages<R>(signal: AbortSignal | undefined, request: (limits: CallOptions) => Promise<R>): Promise<R> {
-    const isImmediate = this.#options.timeoutMs === 0;
-    const patience = { kind: 'the run', key: this.#keys[0], signal, leftMs: () => this.#leftMs, isImmediate };
+    const patience = this.#limit.patienceFor({ kind: 'the run', key: this.#keys[0], signal });
     return this.#store.throughOutages(patience, request);
   }
 
   get #subject(): string {
     return subjectOf(this.#job.name, this.id);
   }
+}
 
-  get #leftMs(): number {
-    return Math.max(0, Math.ceil(this.#deadline - this.#store.context.clock.now()));
-  }
+function isKnown(found: Found): boolean {
+  return found.some((kv) => kv !== undefined);
 }

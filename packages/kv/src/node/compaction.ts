@@ -1,6 +1,7 @@
 // How far a server compacts by itself.
 import type { KvMachine } from '../store/kv-machine.js';
 import { Revisions } from '../store/revisions.js';
+import { mostBacklogRoom } from './backlog-room.js';
 import type { Quota } from './quota.js';
 
 type Sizes = Pick<Quota, 'bytes' | 'preferredBytes'>;
@@ -37,9 +38,9 @@ function allowedHistoryBytes(machine: KvMachine, quota: Sizes): number {
   const currentBytes = currentBytesOf(machine);
   const roomBytes = quota.bytes - currentBytes;
   // No compaction gives this server room. It would only take the history away from the servers with a larger quota.
-  if (roomBytes <= 0) return Infinity;
+  if (roomBytes + mostBacklogRoom(quota.bytes) <= 0) return Infinity;
   const usualBytes = (quota.preferredBytes - currentBytes) / 2;
   // The keys alone may exceed the preferred size. Without some history, each write would then cancel the watches that lag.
   const leastBytes = roomBytes / 8;
-  return Math.max(usualBytes, leastBytes);
+  return Math.max(usualBytes, leastBytes, 0);
 }

@@ -3,7 +3,7 @@ import { SynodError, type Random } from '@synod/kernel';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { CallOptions, FullPosition, Replica, ReplicaOptions, ReplicaStatus } from '@synod/replica';
-import { waitWithin } from '../client/signals.js';
+import { follow, waitWithin } from '../client/signals.js';
 import { nextTurn, realClock, type KvClock } from '../clock.js';
 import { EtcdError, type Refusal } from '../errors.js';
 import { lockCallsNotOffered } from '../lock-calls.js';
@@ -15,6 +15,7 @@ import { rangeInSlices, refuseRange } from '../store/reads.js';
 import { Revisions } from '../store/revisions.js';
 import { emptyState, readSnapshot } from '../store/state.js';
 import { validateKey, validatePut, validateRange, validateSize, validateTxn } from '../store/validate.js';
+import { backlogRoomFor } from './backlog-room.js';
 import { comfortableStoreBytes } from './heap-limit.js';
 import { OffHeap } from './off-heap.js';
 import { largerHeap, quotaOf, whyLowered, type Quota, type QuotaOptions } from './quota.js';
@@ -204,7 +205,8 @@ export class KvNode implements Omit<Backend, 'close'> {
         wake();
       },
     });
-    signal.addEventListener('abort', onEnd);
+    // The watches of all jobs of a client have one signal, and Node warns of more than ten listeners.
+    const unfollow = follow({ abort: onEnd }, signal);
     this.onDiverged.add(onEnd);
     try {
       stream.create({ ...request, fragment: false });
@@ -220,7 +222,7 @@ export class KvNode implements Omit<Backend, 'close'> {
         }
       }
     } finally {
-      signal.removeEventListener('abort', onEnd);
+      unfollow();
       this.onDiverged.delete(onEnd);
       stream.close();
     }
@@ -398,7 +400,8 @@ export class KvNode implements Omit<Backend, 'close'> {
   #submit<M extends LoggedMethod>(type: M, request: Request<M>, options: CallOptions): Promise<Response<M>> {
     // A client's own compaction would fail behind a later one.
     if (type !== 'compact') this.#upkeep.makeRoom(this.#replica);
-    const command = { type, request, quotaBytes: this.quotaBytes } as Command;
+    const quotaBytes = this.quotaBytes + backlogRoomFor(this.machine, this.quotaBytes, type, request);
+    const command = { type, request, quotaBytes } as Command;
     return this.#replica.submit(command, options).then((result) => {
       if (result === 'noSpace' && this.heapAdvice) throw new EtcdError('noSpace', 'synod', true, this.heapAdvice);
       return accepted(result as Response<M> | Refusal);

@@ -4,6 +4,9 @@ import type { Lease } from '../store/state.js';
 /** The leader logs the age of the leases after a share of the shortest TTL, within these bounds. */
 const ageing = { leastMs: 1_000, mostMs: 60_000, shareOfTtl: 1 / 5, shareOfLead: 1 / 8 };
 
+/** The longest time after a stall that the holders of leases get to renew them. */
+const reprieveMs = 2_000;
+
 /**
  * When the leases run out, by this server's monotonic clock. A TTL counts from the moment at which this server applied
  * the renewal. That is after the holder sent it, so no server's deadline is earlier than the holder's own. A server that
@@ -12,6 +15,8 @@ const ageing = { leastMs: 1_000, mostMs: 60_000, shareOfTtl: 1 / 5, shareOfLead:
 export class LeaseClock {
   readonly #clock: Clock;
   readonly #renewedAt = new WeakMap<Lease, number>();
+  /** The later deadlines that stalls have given. */
+  readonly #reprievedUntil = new WeakMap<Lease, number>();
   /** The time that does not count, and since when it has been growing. */
   #pausedMs = 0;
   #pausedAt: number | undefined;
@@ -37,6 +42,11 @@ export class LeaseClock {
   /** The last `ms` milliseconds do not count, because this server could not take a renewal in them. */
   stalled(ms: number): void {
     if (this.#pausedAt === undefined) this.#pausedMs += ms;
+  }
+
+  /** This server was stalled for the last `ms` milliseconds. They do not count for this lease until a moment from now. */
+  reprieve(lease: Lease, ms: number): void {
+    this.#reprievedUntil.set(lease, Math.min(this.#deadlineOf(lease) + ms, this.#now + reprieveMs));
   }
 
   renewed(lease: Lease): void {
@@ -89,6 +99,7 @@ export class LeaseClock {
 
   #deadlineOf(lease: Lease): number {
     const byLog = lease.ageMs ? this.#agedAt - lease.ageMs : Infinity;
-    return Math.min(this.#renewedAt.get(lease) ?? this.#restoredAt, byLog) + lease.ttl * 1000;
+    const deadline = Math.min(this.#renewedAt.get(lease) ?? this.#restoredAt, byLog) + lease.ttl * 1000;
+    return Math.max(deadline, this.#reprievedUntil.get(lease) ?? -Infinity);
   }
 }

@@ -1,5 +1,7 @@
 import type { Replica, ReplicaStatus } from '@synod/replica';
+import { ownLeases } from '../client/leases/own-leases.js';
 import { poll, type KvClock } from '../clock.js';
+import { isTtlLease } from '../protocol.js';
 import { knownLevel, type Command } from '../store/commands.js';
 import type { KvMachine } from '../store/kv-machine.js';
 import { currentBytesOf, dueCompaction, isHistoryTooLarge } from './compaction.js';
@@ -97,12 +99,23 @@ export class Upkeep {
    */
   expireAfterStall(replica: Replica<Command, unknown>): void {
     const now = this.#server.clock.now();
-    const isTimerLate = now - this.#awakeAt > 2 * everyMs;
+    const stalledMs = now - this.#awakeAt - everyMs;
+    const isTimerLate = stalledMs > everyMs;
     if (!isTimerLate) return;
     this.#awakeAt = now;
-    const { leader, hasMajority } = replica.status();
+    const { leader, hasMajority, members } = replica.status();
     if (leader !== this.#options.id || !hasMajority) return;
+    if (members.length === 1) this.#reprieveOthers(stalledMs);
     this.#submitExpiries(replica, this.#expiries());
+  }
+
+  /** Other processes had no other server at which to renew. Their renewals may still wait in the sockets of this one. */
+  #reprieveOthers(stalledMs: number): void {
+    for (const lease of this.#server.machine.state.leases.values()) {
+      // Nobody renews the lease of a key with a `ttl`.
+      const isRenewedElsewhere = !isTtlLease(lease.id) && !ownLeases.has(lease.id);
+      if (isRenewedElsewhere) this.leaseClock.reprieve(lease, stalledMs);
+    }
   }
 
   /** Settles when the expiries after a stall have been applied or have failed. Undefined if there are none. */

@@ -13,6 +13,8 @@ export interface Start extends Run {
   readonly token: number;
   /** Whether its task has done all its work. */
   isComplete: boolean;
+  /** Whether the client has refused a call that it needed for a part of its work. */
+  hasLeftOutWork: boolean;
   /** Whether it has given itself a reason to fail. */
   hasMisbehaved: boolean;
 }
@@ -35,7 +37,7 @@ export class JobChecks {
     const attempt = attempts.findLast((each) => each.number === number && each.host === worker);
     invariant(attempt, () => `attempt ${number} of ${run} is recorded before its task starts`);
     invariant(!this.#starts.has(attempt.token), () => `attempt ${number} of ${run} starts once`);
-    const start = { job, run, token: attempt.token, isComplete: false, hasMisbehaved: false };
+    const start = { job, run, token: attempt.token, isComplete: false, hasLeftOutWork: false, hasMisbehaved: false };
     this.#starts.set(attempt.token, start);
     return start;
   }
@@ -70,7 +72,42 @@ export class JobChecks {
         if (change.key.startsWith(keys.open)) this.#checkOpen(job, change);
         else if (change.key.startsWith(keys.ended) && change.version > 0) this.#checkEnd(job, change, mayFail);
       }
+      this.#checkLastOutcome(job);
     }
+  }
+
+  /** Another worker may queue a run sooner, and a worker that closes may give a call up. */
+  checkOrderOfCalls(workers: readonly { readonly calls: readonly Run[]; readonly isClosing: boolean }[]): void {
+    const allCalls = workers.flatMap(({ calls }) => calls);
+    for (const { calls } of workers.filter(({ isClosing }) => !isClosing)) {
+      for (const [place, call] of calls.entries()) {
+        const previous = calls.slice(0, place).findLast(({ job }) => job === call.job);
+        const isOnlyCall = allCalls.filter(({ job, run }) => job === call.job && run === call.run).length === 1;
+        if (!previous || !isOnlyCall) continue;
+        const isInOrder = this.#arrivalOf(previous) <= this.#arrivalOf(call);
+        invariant(
+          isInOrder,
+          () => `the run ${call.run} is not queued before ${previous.run}, which was called earlier`,
+        );
+      }
+    }
+  }
+
+  /** The revision at which a run was first queued or skipped. `Infinity` if it never was. */
+  #arrivalOf({ job, run }: Run): number {
+    const { open, ended } = keysOfJob(job);
+    return Math.min(...[open + run, ended + run].flatMap((key) => this.#versionsOf(key).map(({ mod }) => mod)));
+  }
+
+  #checkLastOutcome(job: JobName): void {
+    const keys = keysOfJob(job);
+    const ended = this.#truth.keysAt(keys.ended, Infinity).map(({ key, value }) => {
+      return { ...parseRecord(value), id: key.slice(keys.ended.length) };
+    });
+    const [newest] = ended.filter(({ end }) => end!.state !== 'skipped').sort((a, b) => b.order! - a.order!);
+    const last = parseRecord(this.#truth.keys.get(keys.last)?.value ?? '');
+    const isRight = last.id === newest?.id && last.end?.state === newest?.end!.state;
+    invariant(isRight, () => `the last outcome of ${job} is that of its newest run, ${newest?.id}`);
   }
 
   #checkOpen(job: JobName, change: Change): void {

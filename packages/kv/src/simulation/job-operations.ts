@@ -14,8 +14,11 @@ export const jobDefinitions = {
 
 export type JobName = keyof typeof jobDefinitions;
 
-/** What the task does in one attempt. `is slow` exceeds `limitMs`, and `blocks` stalls its process for longer than the TTL. */
-export type Behaviour = 'returns' | 'throws' | 'crashes' | 'is slow' | 'blocks';
+/**
+ * What the task does in one attempt. `is slow` exceeds `limitMs`, and `blocks` stalls its process for longer than the TTL. `locks`
+ * does the last part of its work under a lock of its own, and goes on without it if that is refused.
+ */
+export type Behaviour = 'returns' | 'throws' | 'crashes' | 'is slow' | 'blocks' | 'locks';
 
 /** How the task of one run behaves. */
 export interface RunPlan {
@@ -29,7 +32,7 @@ export interface RunPlan {
 }
 
 const troubles = ['cut', 'delay', 'repeat', 'stall', 'reset', 'crash', 'close', 'close'] as const;
-const behaviours: readonly Behaviour[] = ['throws', 'throws', 'crashes', 'is slow', 'blocks'];
+const behaviours: readonly Behaviour[] = ['throws', 'throws', 'crashes', 'is slow', 'blocks', 'locks', 'locks'];
 
 export type JobOperation = { readonly worker: number } & (
   | ({ readonly type: 'job-run' } & RunPlan)

@@ -22,6 +22,8 @@ interface Worker extends Client {
   readonly name: string;
   readonly jobs: ReadonlyMap<JobName, Job<number>>;
   readonly startedAt: number;
+  /** The runs that it has asked for, in order. */
+  readonly calls: RunPlan[];
   /** How many of its calls have not ended. */
   openCalls: number;
   hasCrashed: boolean;
@@ -96,6 +98,7 @@ export class JobWorkers {
       if (mayFail) this.#workload.excuse('an attempt under a fault');
       return mayFail;
     });
+    this.#checks.checkOrderOfCalls([...this.#all.values()]);
   }
 
   #start(index: number): void {
@@ -103,7 +106,7 @@ export class JobWorkers {
     const name = `w${this.#all.size}`;
     const jobs = new Map<JobName, Job<number>>();
     const state = { startedAt: this.#simulation.now, openCalls: 0, hasCrashed: false, isClosing: false };
-    const worker: Worker = { ...client, index, name, jobs, ...state };
+    const worker: Worker = { ...client, index, name, jobs, calls: [], ...state };
     const definer = new ClientJobs(client.kv, partsOf(client.kv), name);
     for (const [job, options] of Object.entries(jobDefinitions) as [JobName, (typeof jobDefinitions)[JobName]][]) {
       const task = (context: JobContext): Promise<number> => this.#task(worker, job, context);
@@ -134,6 +137,7 @@ export class JobWorkers {
 
   async #call(worker: Worker, plan: RunPlan): Promise<void> {
     this.#plans.set(`${plan.job} ${plan.run}`, plan);
+    worker.calls.push(plan);
     worker.openCalls++;
     try {
       const result = await worker.jobs.get(plan.job)!.run(plan.run);
@@ -175,7 +179,7 @@ export class JobWorkers {
     const behave = (): Promise<void> => this.#behave(worker, plan, start, context);
     if (plan.isBlind) await behave();
     else await this.#workload.hold(worker, keysOfJob(job).lock, jobDefinitions[job].ttl, context, behave);
-    start.isComplete = plan.isBlind || !context.signal.aborted;
+    start.isComplete = !start.hasLeftOutWork && (plan.isBlind || !context.signal.aborted);
     return start.token;
   }
 
@@ -193,9 +197,17 @@ export class JobWorkers {
     const ms = behaviour === 'is slow' ? limitMs + 500 : plan.holdMs;
     if (plan.isBlind) await sleep(process, ms);
     else await sleepUnless(process, ms, context.signal);
+    if (behaviour === 'locks') start.hasLeftOutWork = await this.#isLockRefused(worker);
     if (behaviour === 'throws') throw plannedFailure;
     if (behaviour !== 'crashes') return;
     this.#crash(worker, restartMs);
     await new Promise(() => {});
+  }
+
+  /** The wait outlasts every outage, so only a close refuses it. */
+  async #isLockRefused({ kv, name }: Worker): Promise<boolean> {
+    const options = { ttl: 2, timeoutMs: Infinity, value: name };
+    const error = await kv.lock('part of a job', () => undefined, options).catch((thrown: unknown) => thrown);
+    return hasCode(error, 'cancelled');
   }
 }

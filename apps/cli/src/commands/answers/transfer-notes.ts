@@ -1,3 +1,5 @@
+import { commandLine, shellWord } from '@synod/kernel/internal/command-line';
+
 /** The flags with which a command reached the ledger. A suggested command needs the same ones. */
 const connectionFlags = ['connect', 'config', 'ca', 'cert', 'key'] as const;
 
@@ -38,11 +40,5 @@ function accountCommand(name: string, args: readonly string[], flags: Connection
     const value = flags[flag];
     return value ? [`--${flag}`, value] : [];
   });
-  const looksLikeFlag = args.some((arg) => arg.startsWith('-'));
-  const words = looksLikeFlag ? [...options, '--', ...args] : [...args, ...options];
-  return ['synod', 'account', name, ...words].map(shellWord).join(' ');
-}
-
-function shellWord(text: string): string {
-  return /^[\p{L}\p{M}\p{N}_.,:/@+-]+$/u.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
+  return commandLine(['synod', 'account', name], args, options);
 }

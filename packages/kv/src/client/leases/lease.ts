@@ -7,6 +7,7 @@ import { hasCode } from '../../errors.js';
 import type { BackendOptions } from '../../protocol.js';
 import type { ClientContext } from '../context.js';
 import { msSince, now, requestGrant, type Grant, type Moment } from './grant.js';
+import { ownLeases } from './own-leases.js';
 import { invalid } from '../requests.js';
 import { follow, LazyController } from '../signals.js';
 
@@ -37,11 +38,19 @@ function whyStopped(closing: AbortSignal): string {
 
 /** A part of the client that has a lease of its own. */
 interface LeaseOwner {
-  /** Called when the signal fires, which then need not exist. */
+  /** Called when the signal fires, which then need not exist, and again when a lease in doubt is lost. */
   readonly lost: () => void;
   /** One attempt to end the lease in the store, together with whatever else the owner has left there. */
   readonly revoke: (options: BackendOptions) => Promise<void>;
 }
+
+/**
+ * - `starting`: it is not granted yet, or was granted ahead and waits for its first renewal.
+ * - `active`: it is renewed, and its holder may rely on it.
+ * - `inDoubt`: its deadline has passed, so its signal has fired. It is still renewed, because a store that was down has kept it.
+ * - `lost`: its signal has fired, and it is no longer renewed.
+ */
+type LeaseState = 'starting' | 'active' | 'inDoubt' | 'lost';
 
 /**
  * A lease that renews itself. Its deadline counts from the moment at which the last successful renewal was sent, which
@@ -57,12 +66,14 @@ export class RenewedLease implements Lease {
   ttl: number;
   /** It was lost because no renewal succeeded in time. */
   hasTimedOut = false;
+  /** Whether it is in doubt at its deadline, and not lost. That keeps others out for as long as its holder is at work. */
+  renewsInDoubt = false;
   readonly #context: ClientContext;
   readonly #clock: KvClock;
   readonly #controller = new LazyController(() => this.#check());
   readonly #undo: (() => void)[];
   #renewedAt: Moment;
-  #state: 'starting' | 'active' | 'lost' = 'starting';
+  #state: LeaseState = 'starting';
   #cancelDeadline = (): void => {};
   #cancelRenewal = (): void => {};
   #revoked: Promise<void> | undefined;
@@ -90,6 +101,16 @@ export class RenewedLease implements Lease {
   /** Whether the signal has fired. It reads the clock too. */
   get isLost(): boolean {
     return this.#controller.aborted;
+  }
+
+  get isInDoubt(): boolean {
+    this.#check();
+    return this.#state === 'inDoubt';
+  }
+
+  /** It is in doubt, but a renewal has succeeded lately. */
+  get isRenewedAgain(): boolean {
+    return this.isInDoubt && !this.#hasSpent(trustedShare);
   }
 
   async start({ signal, timeoutMs }: CallOptions): Promise<void> {
@@ -124,6 +145,10 @@ export class RenewedLease implements Lease {
     this.#state = 'lost';
     this.#cancelDeadline();
     this.#cancelRenewal();
+    this.#fireSignal(why);
+  }
+
+  #fireSignal(why: string): void {
     this.#controller.abort(
       () => new SynodError('lock_lost', `the lease ${this.id.toString(16)} ${why}`, { definite: false }),
     );
@@ -140,11 +165,14 @@ export class RenewedLease implements Lease {
     else if (this.#owner) this.#revoked = cleanups.run(this.#owner.revoke, timeoutMs);
     else this.#revoked = cleanups.revoke(this.id, timeoutMs);
     for (const undo of this.#undo) undo();
+    const forget = (): void => void ownLeases.delete(this.id);
+    this.#revoked.then(forget, forget);
     return this.#revoked;
   }
 
   #take(grant: Grant): void {
     this.id = grant.id;
+    if (!this.#revoked) ownLeases.add(grant.id);
     this.ttl = grant.ttl;
     this.#renewedAt = grant.sentAt;
   }
@@ -167,11 +195,23 @@ export class RenewedLease implements Lease {
   /** Returns the time that is left. */
   #check(): number {
     const leftMs = this.#ttlMs * trustedShare - msSince(this.#clock, this.#renewedAt);
-    if (this.#state === 'active' && leftMs <= 0) {
-      this.hasTimedOut = true;
-      this.lose(`was not renewed within its TTL of ${this.ttl} s, and may have expired`);
-    }
+    if (this.#state === 'active' && leftMs <= 0) this.#timeOut();
     return leftMs;
+  }
+
+  #timeOut(): void {
+    const why = `was not renewed within its TTL of ${this.ttl} s, and may have expired`;
+    this.hasTimedOut = true;
+    if (!this.renewsInDoubt) return this.lose(why);
+    this.#state = 'inDoubt';
+    this.#cancelDeadline();
+    this.#fireSignal(why);
+  }
+
+  /** It reads the clock first, so that a lease whose deadline has passed is not revived. */
+  get #isRenewed(): boolean {
+    this.#check();
+    return this.#state !== 'lost';
   }
 
   readonly #watchDeadline = (): void => {
@@ -204,14 +244,15 @@ export class RenewedLease implements Lease {
     this.#cancelRenewal = () => cancelTimer();
   }
 
-  /** The next renewal does not wait for this one, and only the deadline ends the attempts. */
+  /** The next renewal does not wait for this one, and only the loss of the lease ends the attempts. */
   #renew(): void {
-    if (this.isLost) return;
+    if (!this.#isRenewed) return;
     this.#renewIn(this.#aligned(this.#ttlMs / 3));
     const next = this.#cancelRenewal;
-    const limits = { maxSilenceMs: this.#ttlMs / 6, timeoutMs: this.#ttlMs, signal: this.signal };
+    const signal = this.#state === 'inDoubt' ? undefined : this.signal;
+    const limits = { maxSilenceMs: this.#ttlMs / 6, timeoutMs: this.#ttlMs, signal };
     this.#keepAlive(limits).catch(() => {
-      if (this.#state === 'active' && this.#cancelRenewal === next) this.#renewIn(retryMs);
+      if (this.#state !== 'lost' && this.#cancelRenewal === next) this.#renewIn(retryMs);
     });
   }
 
@@ -220,6 +261,6 @@ export class RenewedLease implements Lease {
     const request = { ID: this.id };
     const { TTL } = await this.#context.backend.call('leaseKeepAlive', request, { ...options, isIdempotent: true });
     if (TTL <= 0) this.lose('has expired or was revoked');
-    else if (!this.isLost && sentAt.monotonic > this.#renewedAt.monotonic) this.#renewedAt = sentAt;
+    else if (this.#isRenewed && sentAt.monotonic > this.#renewedAt.monotonic) this.#renewedAt = sentAt;
   }
 }

@@ -10,6 +10,7 @@ import { join, leave } from './join-and-leave.js';
 import { RenewedLease } from '../leases/lease.js';
 import type { Place, QueueStanding } from './queue-view.js';
 import { marked } from './queue.js';
+import type { Thrown } from '../reporter.js';
 import { bytesOf, guardOf, invalid, keysOf, rangeOf, revisionOf, txnOf, wholeNumber } from '../requests.js';
 import { untilChanged } from '../scans.js';
 import { follow, LazyController, unusedControllers } from '../signals.js';
@@ -23,6 +24,13 @@ const retryMs = 200;
 const keyIsGone = 'has expired or was revoked, or its key was deleted or written without it';
 
 export type Task<T> = (held: Holding) => T | PromiseLike<T>;
+
+/** Follows a task that goes on long after its signal. */
+export interface StuckObserver {
+  /** Whether the task has a good reason. It is asked again after the next cause for a signal. */
+  isExcused(): boolean;
+  stuck(): void;
+}
 
 /** One place in the queue of a lock, with a lease that serves nothing else. Its create revision is its fencing token. */
 export class Contender {
@@ -42,8 +50,10 @@ export class Contender {
   #wait: AbortController | undefined;
   /** Tells the task to stop. */
   readonly #controller = new LazyController(() => this.isLost);
-  /** Set while a task of the program runs whose signal has not fired. */
+  /** Set while a task of the program runs that has not been reported as stuck. */
   #onSignal: (() => void) | undefined;
+  /** The caller's signal has fired, or the client has closed. */
+  #isToldToStop = false;
   #hasHeld = false;
   #token = 0;
 
@@ -69,6 +79,21 @@ export class Contender {
     return this.#lease.hasTimedOut;
   }
 
+  /** Its signal has fired only because a renewal was late, and the lease is still renewed. */
+  get isOnlyInDoubt(): boolean {
+    return this.#lease.isInDoubt && !this.#isToldToStop;
+  }
+
+  /** It was in doubt, and a later renewal has shown that nobody else can have had the lock. */
+  get isRenewedAgain(): boolean {
+    return this.#lease.isRenewedAgain;
+  }
+
+  /** See `RenewedLease.renewsInDoubt`. Only a holder may ask for it, because a waiter in doubt queues again. */
+  keepRenewingInDoubt(): void {
+    this.#lease.renewsInDoubt = true;
+  }
+
   /** Joins the queue. Resolves to `waits` only if it may not wait. */
   async queue(value: Buffer, mayWait: boolean): Promise<QueueStanding> {
     const wait = unusedControllers.take();
@@ -90,7 +115,10 @@ export class Contender {
   async run<T>(task: Task<T>): Promise<{ value: T } | { lost: SynodError }> {
     const { clock, closing, tasks, spareLeases } = this.#context;
     this.#hasHeld = true;
-    const abort = (reason: unknown): void => this.#signal(() => reason);
+    const abort = (reason: unknown): void => {
+      this.#isToldToStop = true;
+      this.#signal(() => reason);
+    };
     const unfollow = follow({ abort }, closing, this.#callerSignal);
     const endTask = tasks.begin();
     const cancelWatch = after(clock, watchAfterMs, () => void this.#watchOwnKey());
@@ -114,15 +142,18 @@ export class Contender {
    *
    * @param subject - Names the task in the warning.
    */
-  async supervise<T>(subject: string, task: () => T | PromiseLike<T>, onStuck?: () => void): Promise<T> {
+  async supervise<T>(subject: string, task: () => T | PromiseLike<T>, observer?: StuckObserver): Promise<T> {
     const delayMs = Math.min(this.#lease.ttl * 1000, stuckAfterMs);
     let cancelReport: (() => void) | undefined;
     const report = (): void => {
+      cancelReport = undefined;
+      if (observer?.isExcused()) return;
+      this.#onSignal = undefined;
       this.#warnOfStuckTask(subject, delayMs);
-      onStuck?.();
+      observer?.stuck();
     };
     this.#onSignal = () => {
-      cancelReport = after(this.#context.clock, delayMs, report, { background: true });
+      cancelReport ??= after(this.#context.clock, delayMs, report, { background: true });
     };
     try {
       return await task();
@@ -133,11 +164,11 @@ export class Contender {
   }
 
   /** `consequence` is a sentence without its full stop. */
-  warnOfLoss(subject: string, consequence: string): void {
+  warnOfLoss(subject: string, consequence: string, thrown?: Thrown): void {
     const { message } = this.#lease.signal.reason as Error;
     const advice =
       'Unless the store was out of reach, the task may block the event loop: set `ttl` above its longest block';
-    this.#context.warn('task-lost-lock', `${subject} has lost its lock: ${message}. ${consequence}. ${advice}`);
+    this.#context.warn('task-lost-lock', `${subject} has lost its lock: ${message}. ${consequence}. ${advice}`, thrown);
   }
 
   /** Resolves to whether the store has confirmed it within a second. */
@@ -200,14 +231,13 @@ export class Contender {
   }
 
   #signal(makeReason: () => unknown): void {
-    const onSignal = this.#onSignal;
-    this.#onSignal = undefined;
     this.#controller.abort(makeReason);
-    onSignal?.();
+    this.#onSignal?.();
   }
 
   #warnOfStuckTask(subject: string, delayMs: number): void {
-    const effect = this.isLost ? 'Its lock is lost, so another may run beside it' : 'It keeps its lock, so others wait';
+    const isKept = !this.isLost || this.isRenewedAgain;
+    const effect = isKept ? 'It keeps its lock, so others wait' : 'Its lock is lost, so another may run beside it';
     const advice = `Make the task end when its signal fires; to end it now, restart the process ${process.pid}`;
     this.#context.warn(
       'task-stuck',

@@ -11,6 +11,7 @@ import type { QueueStanding } from './queue-view.js';
 import { prefixOf } from './queue.js';
 import { bytesOf, invalid } from '../requests.js';
 import { checkSignal, follow, LazyController, sleepUnless } from '../signals.js';
+import { nextStepAfter, refusalFor, type Refusal } from './wait-verdicts.js';
 
 const retryMs = 200;
 const maxRetryMs = 5_000;
@@ -18,15 +19,22 @@ const maxRetryMs = 5_000;
 let defaultValue: Buffer | undefined;
 
 export async function lock<T>(context: ClientContext, name: string, task: Task<T>, options: LockOptions): Promise<T> {
-  const holder = await acquire(context, name, task, options);
-  const outcome = await runTask(holder, `the task of the lock ${name}`, task);
-  if ('lost' in outcome) throw outcome.lost;
-  return outcome.value;
+  checkWait(task, options);
+  try {
+    const holder = await acquire(context, name, options, context.attempts.locksEnd);
+    const outcome = await runTask(holder, `the task of the lock ${name}`, task);
+    if ('lost' in outcome) throw outcome.lost;
+    return outcome.value;
+  } catch (error) {
+    context.attempts.callFailed(error);
+    throw error;
+  }
 }
 
 export async function elect<T>(context: ClientContext, name: string, lead: Task<T>, options: LockOptions): Promise<T> {
+  checkWait(lead, options);
   for (;;) {
-    const holder = await acquire(context, name, lead, { ...options, timeoutMs: Infinity });
+    const holder = await acquire(context, name, { ...options, timeoutMs: Infinity }, context.draining);
     const outcome = await runTask(holder, `the leader's task of ${name}`, lead);
     if ('value' in outcome) return outcome.value;
   }
@@ -44,15 +52,18 @@ export function checkWait(task: unknown, { signal, timeoutMs = Infinity }: CallO
   if (!(typeof timeoutMs === 'number' && timeoutMs >= 0)) throw invalid('timeoutMs', 'be 0 or more', timeoutMs);
 }
 
-/** Queues until it holds the lock. It queues again after losing its lease, and within a given time limit after an outage. */
+/**
+ * Queues until it holds the lock. It queues again after losing its lease, and within a given time limit after an outage.
+ *
+ * @param closed - Ends the wait with its reason, when the closing client gives no more locks of this kind.
+ */
 export async function acquire(
   context: ClientContext,
   name: string,
-  task: unknown,
   options: LockOptions,
+  closed: AbortSignal,
 ): Promise<Contender> {
-  checkWait(task, options);
-  return new Acquisition(context, name, options).run();
+  return new Acquisition(context, name, options, closed).run();
 }
 
 /** How the wait of one contender has ended. */
@@ -65,25 +76,27 @@ class Acquisition {
   readonly #context: ClientContext;
   readonly #name: string;
   readonly #options: LockOptions;
+  readonly #closed: AbortSignal;
   readonly #timeoutMs: number;
   readonly #value: Buffer;
-  /** Fires at the time limit, by the caller's signal, and when the client begins to close. */
+  /** Fires at the time limit, by the caller's signal, and by `#closed`. */
   readonly #over = new LazyController();
   #contender: Contender | undefined;
   #losses = 0;
   /** The last failure to reach the store, unless the lock was seen to be busy afterwards. */
   #outage: SynodError | undefined;
 
-  constructor(context: ClientContext, name: string, options: LockOptions) {
+  constructor(context: ClientContext, name: string, options: LockOptions, closed: AbortSignal) {
     this.#context = context;
     this.#name = name;
     this.#options = options;
+    this.#closed = closed;
     this.#timeoutMs = options.timeoutMs ?? Infinity;
     this.#value = valueOf(options);
   }
 
   async run(): Promise<Contender> {
-    const { clock, draining, waits } = this.#context;
+    const { clock, waits } = this.#context;
     const endWait = waits.begin('the wait for the lock', prefixOf(this.#name));
     const abort = (): void => {
       this.#over.abort(() => 'the wait is over');
@@ -91,10 +104,10 @@ class Acquisition {
     };
     const hasTimer = this.#timeoutMs > 0 && this.#timeoutMs < Infinity;
     const cancelTimer = hasTimer ? after(clock, this.#timeoutMs, abort) : undefined;
-    const unfollow = follow({ abort }, draining, this.#options.signal);
+    const unfollow = follow({ abort }, this.#closed, this.#options.signal);
     try {
       for (;;) {
-        draining.throwIfAborted();
+        this.#closed.throwIfAborted();
         const contender = new Contender(this.#context, this.#name, this.#options);
         const outcome = await this.#queue(contender);
         if (outcome.standing === 'holds' && !contender.isLost && !this.#over.aborted) return contender;
@@ -119,28 +132,56 @@ class Acquisition {
 
   /** Takes a contender out of the queue. Resolves when it is time for the next one, and rejects if there is to be none. */
   async #withdraw(contender: Contender, { standing, failure }: Outcome): Promise<void> {
-    const { clock, draining, spareLeases } = this.#context;
-    const { signal, timeoutMs } = this.#options;
-    const isLost = contender.isLost || hasCode(failure, 'unknown_lease');
+    const { clock, spareLeases } = this.#context;
     const isOver = this.#over.aborted;
+    const isLeaseLost = contender.isLost || hasCode(failure, 'unknown_lease');
     if (isTransient(failure)) this.#outage = failure;
     else if (contender.wasBlocked) this.#outage = undefined;
     // Whatever has ended this lease may have ended the spare ones too.
-    if (isLost) spareLeases.discard();
+    if (isLeaseLost) spareLeases.discard();
     const released = contender.release();
-    const outlastsOutage = isCutOffByRemoval(failure) || (isTransient(failure) && Boolean(timeoutMs));
-    if (!isOver && (isLost || outlastsOutage)) {
-      const ms = isLost ? this.#pauseAfterLoss() : retryMs;
+    const step = nextStepAfter({
+      isOver,
+      isLeaseLost,
+      isOutage: isTransient(failure),
+      hasPatience: Boolean(this.#options.timeoutMs),
+      isCutOffByRemoval: isCutOffByRemoval(failure),
+    });
+    if (step !== 'giveUp') {
+      const ms = step === 'queueAfterLoss' ? this.#pauseAfterLoss() : retryMs;
       if (ms > 0) await sleepUnless(clock, ms, this.#over.signal);
       return;
     }
     const isReachable = await released;
-    draining.throwIfAborted();
-    if (signal?.aborted)
-      throw new SynodError('cancelled', `the wait for ${this.#name} was cancelled`, { cause: signal.reason });
-    if (standing === 'waits' || (isOver && contender.wasBlocked && isReachable))
-      throw busy(this.#name, this.#timeoutMs);
-    throw isOver ? (this.#outage ?? unanswered(this.#name, this.#timeoutMs)) : failure;
+    const refusal = refusalFor({
+      isClientClosing: this.#closed.aborted,
+      isCancelled: this.#options.signal?.aborted === true,
+      isTurnedAway: standing === 'waits',
+      isOver,
+      wasBlocked: contender.wasBlocked,
+      isReachable,
+      hasSeenOutage: this.#outage !== undefined,
+    });
+    throw this.#errorFor(refusal, failure);
+  }
+
+  #errorFor(refusal: Refusal, failure: unknown): unknown {
+    switch (refusal) {
+      case 'closed':
+        return this.#closed.reason;
+      case 'cancelled':
+        return new SynodError('cancelled', `the wait for ${this.#name} was cancelled`, {
+          cause: this.#options.signal?.reason,
+        });
+      case 'busy':
+        return busy(this.#name, this.#timeoutMs);
+      case 'outage':
+        return this.#outage;
+      case 'unanswered':
+        return unanswered(this.#name, this.#timeoutMs);
+      case 'failure':
+        return failure;
+    }
   }
 
   /** It grows, because a store that is too slow for the renewals would only get slower by new leases. */

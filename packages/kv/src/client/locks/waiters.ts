@@ -26,16 +26,16 @@ export interface Waiter extends Place {
 export class LockQueues {
   limits: QueueLimits = queueLimits;
   readonly clock: KvClock;
-  readonly draining: AbortSignal;
+  readonly locksEnd: AbortSignal;
   readonly #backend: Backend;
   readonly #byName = new Map<string, Waiters>();
   /** The contenders for each name that have not sent their key yet. */
   readonly #arrivals = new Map<string, { readonly order: WriteOrder; count: number }>();
 
-  constructor(backend: Backend, clock: KvClock, draining: AbortSignal) {
+  constructor(backend: Backend, clock: KvClock, locksEnd: AbortSignal) {
     this.#backend = backend;
     this.clock = clock;
-    this.draining = draining;
+    this.locksEnd = locksEnd;
   }
 
   readerOf(name: string): QueueReader {
@@ -130,7 +130,7 @@ export class Waiters {
 
   /** Calls `onEnd` as soon as it serves no further waiter. */
   async run(onEnd: () => void): Promise<void> {
-    const unfollow = follow({ abort: this.#endRound }, this.#queues.draining);
+    const unfollow = follow({ abort: this.#endRound }, this.#queues.locksEnd);
     while (this.#waiters.length > 0) {
       this.#round = new AbortController();
       const { signal } = this.#round;

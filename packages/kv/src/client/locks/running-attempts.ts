@@ -1,0 +1,52 @@
+import { follow } from '../signals.js';
+
+interface Counted {
+  readonly isFromBeforeClose: boolean;
+  readonly onRefusal: (error: unknown) => void;
+}
+
+/**
+ * The attempts of jobs and of `runOnce` whose tasks run on one client. It decides until when a closing client gives locks.
+ *
+ * A task may call `lock` or `runOnce` for a part of its work, and go on if that fails. A refusal would then leave a run done with
+ * a part of its work missing. The client cannot tell a task's calls from the rest of the program's, so it serves all of them for
+ * as long as such a task runs, and holds any later refusal against every task that still does.
+ */
+export class RunningAttempts {
+  readonly #draining: AbortSignal;
+  readonly #locksEnd = new AbortController();
+  readonly #running = new Set<Counted>();
+
+  constructor(draining: AbortSignal, closing: AbortSignal) {
+    this.#draining = draining;
+    follow({ abort: () => this.#endLocksIfDue() }, draining);
+    follow(this.#locksEnd, closing);
+  }
+
+  /** Fires when the client has begun to close and no attempt from before that runs, or at the end of the grace period. */
+  get locksEnd(): AbortSignal {
+    return this.#locksEnd.signal;
+  }
+
+  /** Returns the function to call when the task has ended. */
+  begin(onRefusal: Counted['onRefusal']): () => void {
+    const attempt = { isFromBeforeClose: !this.#draining.aborted, onRefusal };
+    this.#running.add(attempt);
+    return () => {
+      this.#running.delete(attempt);
+      this.#endLocksIfDue();
+    };
+  }
+
+  /** A call that needs a lease has failed. Once locks have ended, the close is taken for its cause. */
+  callFailed(error: unknown): void {
+    if (!this.locksEnd.aborted) return;
+    for (const { onRefusal } of this.#running) onRefusal(error);
+  }
+
+  #endLocksIfDue(): void {
+    if (!this.#draining.aborted) return;
+    const isAwaited = [...this.#running].some(({ isFromBeforeClose }) => isFromBeforeClose);
+    if (!isAwaited) this.#locksEnd.abort(this.#draining.reason);
+  }
+}

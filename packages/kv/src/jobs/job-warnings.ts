@@ -1,0 +1,98 @@
+// What the worker of a job tells its user. Each warning names the run and the next step.
+import type { Thrown } from '../client/reporter.js';
+import { describeAttempt, firstLineOf, type RunRecord } from './attempts.js';
+import { subjectOf, type Definition } from './definition.js';
+import type { RecordStore } from './record-store.js';
+
+/** A backlog and a refusal last, and are reported at most once in this time. */
+const repeatMs = 60_000;
+/** One interruption is a deploy. More of the same run may mean that the run itself ends its workers. */
+const suspiciousInterruptions = 2;
+
+export class JobWarnings {
+  readonly #store: RecordStore;
+  readonly #job: Pick<Definition<unknown>, 'name' | 'attempts'>;
+  readonly #warnedAt = new Map<string, number>();
+
+  constructor(store: RecordStore, job: Pick<Definition<unknown>, 'name' | 'attempts'>) {
+    this.#store = store;
+    this.#job = job;
+  }
+
+  /** The last attempt in the record has ended, and is not done. `thrown`: what its task has thrown in this process. */
+  attemptEnded(id: string, record: RunRecord, thrown?: Thrown): void {
+    const last = record.attempts.at(-1);
+    const isFinal = record.failures >= this.#job.attempts;
+    if (last?.outcome === 'interrupted' && !isFinal) return this.#interrupted(id, record);
+    const next = isFinal ? this.#retryAdvice(id, last?.outcome === 'lost') : 'It will be tried again';
+    const failure = last ? describeAttempt(last) : 'failed';
+    this.#store.context.warn('job-failed', `${this.#subjectOf(id)}: ${failure}. ${next}`, thrown);
+  }
+
+  /** The task has thrown an error of its own, which uses up no attempt because the client was closing or the run is gone. */
+  threwAfterStop(id: string, thrown: Thrown): void {
+    const message = `${this.#subjectOf(id)} was being stopped when its task threw: ${firstLineOf(thrown.error)}`;
+    this.#store.context.warn('job-interrupted', `${message}. That uses up no attempt`, thrown);
+  }
+
+  ranForAnHour(id: string): void {
+    const { context, runner } = this.#store;
+    const advice = `If it hangs, restart the process ${runner.pid}. If it may take so long, give the job a \`limitMs\``;
+    context.warn('task-stuck', `${this.#subjectOf(id)} has run for an hour, and later runs wait for it. ${advice}`);
+  }
+
+  backlog(oldestId: string, waiting: number): void {
+    if (!this.#isDue('job-backlog')) return;
+    const runs = waiting === 1 ? '1 run waits' : `${waiting} runs wait`;
+    const problem = `the job ${this.#job.name} has a backlog: ${runs} for the run ${oldestId}`;
+    const advice = `${this.#listAdvice}. If late runs are of no use, give the job \`overlap: 'skip'\``;
+    this.#store.context.warn('job-backlog', `${problem}. ${advice}`);
+  }
+
+  refused(error: unknown): void {
+    if (!this.#isDue('job-refused')) return;
+    const problem = `the store refuses the work of the job ${this.#job.name}: ${firstLineOf(error)}`;
+    const advice = 'It keeps trying. Check the quota of the store, and that access rules allow the prefix run-once/';
+    this.#store.context.warn('job-refused', `${problem}. ${advice}`);
+  }
+
+  definedTwice(): void {
+    const problem = `the job ${this.#job.name} is defined twice on one client, and either task may get any of its runs`;
+    const advice = 'Define it once and share the result. To read its runs without a task, use listRuns';
+    this.#store.context.warn('job-defined-twice', `${problem}. ${advice}`);
+  }
+
+  #interrupted(id: string, { attempts }: RunRecord): void {
+    const count = attempts.filter(({ outcome }) => outcome === 'interrupted').length;
+    if (count < suspiciousInterruptions) return;
+    const problem = `${this.#subjectOf(id)} was interrupted in ${count} of its last ${attempts.length} attempts`;
+    const effect = 'That uses up no attempt, so the next worker starts it again';
+    const advice = 'Check whether the run makes a supervisor stop its worker, as for its memory, or outlasts `graceMs`';
+    this.#store.context.warn('job-interrupted', `${problem}. ${effect}. ${advice}. ${this.#listAdvice}`);
+  }
+
+  #retryAdvice(id: string, wasLost: boolean): string {
+    const command = this.#store.context.jobsCommand('retry', this.#job.name, id);
+    const caution = wasLost ? 'Unless that process is still at work, ' : '';
+    const remedy = command ? `${command} queues it again` : 'a call of `run` with a new id starts the task again';
+    const sentence = wasLost || command ? caution + remedy : `A${remedy.slice(1)}`;
+    return `It has no attempt left. ${sentence}`;
+  }
+
+  get #listAdvice(): string {
+    const command = this.#store.context.jobsCommand(this.#job.name);
+    return `See ${command ?? "the job's `runs()`"}`;
+  }
+
+  #subjectOf(id: string): string {
+    return subjectOf(this.#job.name, id);
+  }
+
+  #isDue(kind: 'job-backlog' | 'job-refused'): boolean {
+    const now = this.#store.context.clock.now();
+    const warnedAt = this.#warnedAt.get(kind) ?? -Infinity;
+    if (now - warnedAt < repeatMs) return false;
+    this.#warnedAt.set(kind, now);
+    return true;
+  }
+}

@@ -1,0 +1,38 @@
+import type { KvClock } from '../clock.js';
+import type { Patience } from './record-store.js';
+
+/** The `timeoutMs` of one call of `runOnce` or `Job.run`. Without one, it never runs out. */
+export class TimeLimit {
+  readonly #clock: KvClock;
+  readonly #timeoutMs: number;
+  #deadline: number;
+
+  constructor(clock: KvClock, timeoutMs: number = Infinity) {
+    this.#clock = clock;
+    this.#timeoutMs = timeoutMs;
+    this.#deadline = clock.now() + timeoutMs;
+  }
+
+  get leftMs(): number {
+    return Math.max(0, Math.ceil(this.#deadline - this.#clock.now()));
+  }
+
+  /** With a limit of 0, each request is tried once, under the client's own time limit. */
+  get isImmediate(): boolean {
+    return this.#timeoutMs === 0;
+  }
+
+  restart(): void {
+    this.#deadline = this.#clock.now() + this.#timeoutMs;
+  }
+
+  /** For the timer of the deadline, which may run a little early. */
+  expire(): void {
+    this.#deadline = -Infinity;
+  }
+
+  /** Makes a request go on through outages for as long as this limit allows. */
+  patienceFor(wait: Pick<Patience, 'kind' | 'key' | 'signal'>): Patience {
+    return { ...wait, leftMs: () => this.leftMs, isImmediate: this.isImmediate };
+  }
+}

@@ -1,0 +1,55 @@
+// The room beyond the quota in which workers run a backlog of jobs.
+//
+// A queued run has no lease, and leaves the store only when a worker has locked, started and ended it. All of that needs room. So a
+// store that queued runs have filled would stay full for ever. The commands of workers therefore carry a slightly larger quota,
+// and those that queue further runs do not. The ended runs expire, and each round leaves more room for the next.
+import { jobPrefixes, runPrefix } from '../jobs/keys.js';
+import { spanOf, type pb, type Request } from '../protocol.js';
+import { keysOf } from '../client/requests.js';
+import type { LoggedMethod } from '../store/commands.js';
+import type { KvMachine } from '../store/kv-machine.js';
+import { overheadBytes, Revisions } from '../store/revisions.js';
+
+const openRuns = spanOf(keysOf(jobPrefixes.open, true));
+
+/** The most by which any write may exceed a quota. */
+export function mostBacklogRoom(quotaBytes: number): number {
+  return Math.max(32 << 10, Math.floor(quotaBytes / 32));
+}
+
+/** The bytes by which this request may exceed the quota. */
+export function backlogRoomFor<M extends LoggedMethod>(
+  machine: KvMachine,
+  quotaBytes: number,
+  type: M,
+  request: Request<M>,
+): number {
+  const isFarFromFull = machine.bytes < quotaBytes / 2;
+  const share = isFarFromFull ? 0 : shareOf(type, request);
+  if (share === 0) return 0;
+  const { store } = machine.state;
+  const waitingRuns = Math.max(0, Revisions.indexOf(store).count(openRuns, store.revision) - 1);
+  // The room grows with the backlog, so a store that something else has filled gives next to none.
+  const roomBytes = Math.min(waitingRuns * overheadBytes, mostBacklogRoom(quotaBytes));
+  return Math.floor(share * roomBytes);
+}
+
+/** A lock gets only half of the room. The rest is for its holder, so that a task which has run can be recorded. */
+function shareOf(type: LoggedMethod, request: object): number {
+  // A grant does not say what it is for. The keys of other leases are still refused, and their clients then revoke them.
+  if (type === 'leaseGrant') return 1;
+  if (type === 'lockJoin') return (request as Request<'lockJoin'>).name.startsWith(jobPrefixes.lock) ? 1 / 2 : 0;
+  if (type !== 'txn') return 0;
+  const { compare, success } = request as pb.TxnRequest;
+  const isUnderJobLock = compare.some(({ key }) => startsWith(key, jobPrefixes.lock));
+  const puts = success.flatMap(({ request: step }) => (step?.$case === 'requestPut' ? [step.value.key] : []));
+  // A task can write keys of its own under the same guard.
+  const isRecord = puts.length > 0 && puts.every((key) => startsWith(key, runPrefix));
+  if (!isUnderJobLock || !isRecord) return 0;
+  const joinsQueue = puts.some((key) => startsWith(key, jobPrefixes.lock));
+  return joinsQueue ? 1 / 2 : 1;
+}
+
+function startsWith(key: Buffer, prefix: string): boolean {
+  return key.toString('latin1', 0, prefix.length) === prefix;
+}

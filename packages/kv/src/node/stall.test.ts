@@ -1,0 +1,70 @@
+// Leases on a server whose own process was blocked.
+import { afterEach, expect, test } from '@jest/globals';
+import { TestClock } from '@synod/kernel/testing';
+import { startTestCluster } from '@synod/replica/testing';
+import { KvClient } from '../client/kv-client.js';
+import { commandCodec } from '../store/commands.js';
+import { KvNode } from './kv-node.js';
+
+const stops: (() => Promise<void>)[] = [];
+afterEach(async () => {
+  for (const stop of stops.splice(0)) await stop();
+});
+
+/** A single-node store with a client in its process. In a `stall`, time passes for them and no timer runs. */
+async function start() {
+  const clock = new TestClock();
+  let skippedMs = 0;
+  const ownClock = {
+    now: () => clock.now() + skippedMs,
+    at: (time: number, task: () => void) => clock.at(time - skippedMs, task),
+    soon: (task: () => void) => clock.soon(task),
+  };
+  const machine = (id: string) => new KvNode({ cluster: 'test', id, clock: ownClock, keepRevisions: 100_000 });
+  const cluster = await clock.advanceUntil(startTestCluster({ machine, clock, codec: commandCodec, servers: 1 }));
+  stops.push(() => cluster.stop());
+  const node = cluster.machine('S1');
+  node.attach(cluster.replica('S1'));
+  await clock.advance(1_000);
+  const kv = new KvClient(
+    node.backend(async () => {}),
+    undefined,
+    ownClock,
+  );
+  const { ID } = await node.call('leaseGrant', { ID: 0n, TTL: 10n }, {});
+  const stall = (ms: number): void => void (skippedMs += ms);
+  const isAlive = async () => (await kv.timeToLive(ID)) !== undefined;
+  return { clock, kv, stall, isAlive, renew: () => node.call('leaseKeepAlive', { ID }, {}) };
+}
+
+test('the lease of another process can be renewed for a moment after a stall', async () => {
+  const { clock, stall, isAlive, renew } = await start();
+  stall(13_000);
+  await clock.advance(1_500);
+  expect(await renew()).toMatchObject({ TTL: 10n });
+  await clock.advance(9_000);
+  expect(await isAlive()).toBe(true);
+});
+
+test('the lease of a dead process ends after that moment, also if the stalls go on', async () => {
+  const { clock, stall, isAlive } = await start();
+  for (let stalls = 0; stalls < 5; stalls++) {
+    expect(await isAlive()).toBe(true);
+    stall(13_000);
+    await clock.advance(500);
+  }
+  await clock.advance(500);
+  expect(await isAlive()).toBe(false);
+});
+
+test('the guard of the process that has blocked the store fails, and a key with a `ttl` is gone', async () => {
+  const { kv, stall } = await start();
+  await kv.put('cached', '', { ttl: 10 });
+  let isGuarded: boolean | undefined;
+  const blocking = kv.lock('dump', async ({ guard }) => {
+    stall(13_000);
+    isGuarded = (await kv.transaction({ if: [guard] })).succeeded;
+  });
+  await expect(blocking).rejects.toMatchObject({ code: 'lock_lost' });
+  expect([isGuarded, await kv.get('cached')]).toEqual([false, undefined]);
+});
