@@ -1,7 +1,7 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
 import { defineJob, openKv, runOnce, type FullKv, type JobContext } from '@synod/kv';
@@ -83,6 +83,94 @@ test('a backlog that fills the table is summed up below it', async () => {
   expect(stdout).toContain('3 runs of invoices wait, behind a, which is running');
   finish();
   await Promise.all(calls);
+});
+
+describe('--check', () => {
+  const longAgo = Date.now() - 3_600_000;
+  /** An attempt that no process is making. */
+  const attempt = (number: number, outcome: string, endedAt = Date.now()) =>
+    ({ number, host: 'web-1', pid: 1, token: -number, startedAt: endedAt, endedAt, outcome }) as const;
+  const queue = (record: object) =>
+    kv.put('run-once/open/invoices/monday', { queuedAt: longAgo, attempts: [], failures: 0, ...record });
+  const problems = async () => (await json('invoices', '--check'))['problems'];
+
+  test('fails for a run that has waited long without a worker, and not for one that has just been interrupted', async () => {
+    await queue({ attempts: [attempt(1, 'interrupted')] });
+    expect(await problems()).toEqual([]);
+    await queue({});
+    expect(await problems()).toEqual([expect.stringMatching(/run monday .* has waited since .* no worker/)]);
+  });
+
+  test('passes for an old run while a worker pauses before its next attempt', async () => {
+    await queue({ attempts: [attempt(1, 'failed', longAgo)], failures: 1 });
+    defineJob(kv, 'invoices', () => {}, { pauseMs: 7_200_000 });
+    expect(await problems()).toEqual([]);
+    expect(await json('invoices')).toMatchObject({ runs: [{ state: 'waiting' }] });
+  });
+
+  test.each([
+    [9, []],
+    [10, [expect.stringContaining('interrupted at least 10 times in a row')]],
+  ])('judges %i interruptions alike before and during the next attempt', async (count, expected) => {
+    await queue({ attempts: Array.from({ length: count }, (_, at) => attempt(at + 1, 'interrupted')) });
+    expect(await problems()).toEqual(expected);
+    const job = defineJob(kv, 'invoices', ({ signal }) => new Promise((end) => signal.addEventListener('abort', end)));
+    await until(async () => (await job.runs())[0]!.state === 'running', 'the next attempt has begun');
+    expect(await problems()).toEqual(expected);
+  });
+
+  test('goes by the last outcome once the runs are forgotten, and a failed one can still be retried', async () => {
+    const job = defineJob(kv, 'invoices', failsOnce, { attempts: 1 });
+    const forget = () => kv.delete('run-once/ended/', { prefix: true });
+    await job.run('good');
+    await forget();
+    expect(await json('--max-age', '1h')).toMatchObject({ runs: [{ job: 'invoices', id: 'good' }], problems: [] });
+    await job.run('bad').catch(() => {});
+    await forget();
+    expect(await problems()).toEqual(['the last run of the job invoices, bad, has failed']);
+    expect(await jobs('retry', 'invoices', 'bad')).toMatchObject({ code: exitCodes.done });
+    await until(async () => (await job.runs())[0]!.state === 'done', 'the retry is done');
+    expect(await problems()).toEqual([]);
+  });
+});
+
+describe('with --data and no shared store', () => {
+  const jobsIn = (directory: string, ...args: string[]) => runMain('kv', 'jobs', ...args, '--data', directory);
+
+  test('it reads a copy, in which a dead worker holds no lock, and --check fails with that reason', async () => {
+    let finish = () => {};
+    const job = defineJob(
+      kv,
+      'invoices',
+      ({ id }) => new Promise<void>((end) => (id === 'slow' ? (finish = end) : end())),
+    );
+    await job.run('good');
+    const slow = job.run('slow');
+    await until(async () => (await job.runs())[0]!.state === 'running', 'the slow run has begun');
+    await kv.put('later', 'write');
+    // The files are those of a process that is killed now.
+    const killed = join(folder, 'killed');
+    await cp(join(folder, 'store'), join(killed, 'store'), { recursive: true, filter: (file) => !/LOCK/.test(file) });
+    finish();
+    await slow;
+    const stderr = expect.stringMatching(/^synod: no process runs the store in .*killed.* a copy of its files\n$/);
+    const stdout = expect.stringMatching(/slow +waiting .* was lost[^]*good +done/);
+    expect(await jobsIn(killed, 'invoices')).toEqual({ code: exitCodes.done, stdout, stderr });
+    expect(await jobsIn(killed, 'invoices', '--check')).toEqual({ code: exitCodes.failed, stdout, stderr });
+    expect(await jobsIn(killed, 'retry', 'invoices', 'good')).toMatchObject({ code: exitCodes.unreachable });
+  });
+
+  test('--check passes for a healthy job of a process that does not share its store', async () => {
+    await defineJob(kv, 'invoices', () => {}).run('good');
+    await kv.put('later', 'write');
+    const stdout = expect.stringMatching(/good +done/);
+    expect(await jobsIn(folder, '--check')).toEqual({ code: exitCodes.done, stdout, stderr: '' });
+  });
+
+  test('a directory without a store is an error', async () => {
+    const stderr = expect.stringContaining('there is no such directory');
+    expect(await jobsIn(join(folder, 'typo'), '--check')).toMatchObject({ code: exitCodes.unreachable, stderr });
+  });
 });
 
 test('an unknown name lists nothing, and fails a check', async () => {

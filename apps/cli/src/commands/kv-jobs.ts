@@ -1,11 +1,14 @@
 import { InvalidArgumentError, type Command } from 'commander';
 import { SynodError } from '@synod/kernel';
-import type { JobRun, Kv } from '@synod/kv';
-import { describeAttempt, jobNames, onceRunsOf, retryRun, runsOf } from '@synod/kv/internal/job-history';
+import type { FullKv, JobRun, Kv } from '@synod/kv';
+import { describeAttempt, jobNames, lastOutcomeOf, onceRunsOf, retryRun, runsOf } from '@synod/kv/internal/job-history';
 import { shownName, table } from '@synod/lab/internal/text';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
 import { countOf } from './arguments.js';
-import { keyText, onStore, withStore, type StoreChoices } from './kv-store.js';
+import { backToLastDone, problemsOf, timeOf, type Series } from './kv-job-checks.js';
+import type { JobSource } from './kv-job-copy.js';
+import { clientOf, keyText, onStore, storeIn, useAndClose, withStore, type StoreChoices } from './kv-store.js';
+import { request } from './request.js';
 import { writeErr, writeFound } from './write-out.js';
 
 interface JobsChoices extends StoreChoices {
@@ -13,13 +16,6 @@ interface JobsChoices extends StoreChoices {
   readonly check?: boolean;
   /** In milliseconds. */
   readonly maxAge?: number;
-}
-
-/** The runs of one job, or with `job: null` the names of `runOnce`. */
-interface Series {
-  readonly job: string | null;
-  /** Resolves to the newest runs, newest first. */
-  readonly read: (limit: number) => Promise<JobRun[]>;
 }
 
 const unitsMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
@@ -31,17 +27,37 @@ export function addJobCommands(group: Command, end: (code: ExitCode) => void): v
     .usage('[options] [name | retry <name> <id>]')
     .argument('[words...]', 'a job, or the beginning of names of runOnce; or `retry`, a job, and the id of its run')
     .option('--limit <n>', 'the most runs to list for each job', countOf('runs'), 10)
-    .option('--check', 'exit with 1 if the last run of a job has failed, or one is stuck')
+    .option('--check', 'exit with 1 if the last run of a job has failed, or one is stuck or has no worker')
     .option('--max-age <time>', 'like --check, and also if no run was done within this time, such as 90m or 26h', age)
-    .action((words: string[], choices: JobsChoices) =>
-      onStore(choices, end, async (kv) => {
+    .action((words: string[], choices: JobsChoices) => {
+      if (words.length <= 1) {
+        const list = async (source: JobSource): Promise<void> =>
+          end(await listRuns(source, words.map(keyText)[0], choices));
+        return request(() => withSource(choices, list), { json: choices.json, end });
+      }
+      return onStore(choices, end, async (kv) => {
         const [first, job, id] = words.map(keyText);
-        if (words.length <= 1) return end(await listRuns(kv, first, choices));
         const isRetry = first === 'retry' && words.length === 3;
         if (!isRetry) throw new SynodError('invalid_argument', 'expected one name, or `retry NAME ID`');
         await retry(kv, job!, id!, choices);
-      }),
-    );
+      });
+    });
+}
+
+/** Somebody asks about jobs above all when no worker runs. So with `--data`, the store's files stand in for its socket. */
+async function withSource(choices: StoreChoices, use: (source: JobSource) => Promise<void>): Promise<void> {
+  let kv: FullKv;
+  try {
+    kv = await clientOf(storeIn(choices));
+  } catch (error) {
+    const isUnserved = error instanceof SynodError && error.code === 'unavailable';
+    if (choices.data === undefined || !isUnserved) throw error;
+    const { copyOf } = await import('./kv-job-copy.js'); // slow to load
+    const copy = await copyOf(choices.data);
+    if (!copy) throw error;
+    return use(copy);
+  }
+  await useAndClose(kv, () => use({ kv, look: async () => kv, outage: undefined }));
 }
 
 async function retry(kv: Kv, job: string, id: string, { json }: JobsChoices): Promise<void> {
@@ -50,78 +66,65 @@ async function retry(kv: Kv, job: string, id: string, { json }: JobsChoices): Pr
   await writeFound({ job, id, queued: true }, { json, render: () => [line] });
 }
 
-async function listRuns(kv: Kv, name: string | undefined, choices: JobsChoices): Promise<ExitCode> {
+async function listRuns(
+  { kv, look, outage }: JobSource,
+  name: string | undefined,
+  choices: JobsChoices,
+): Promise<ExitCode> {
   const { limit, maxAge, json } = choices;
   const isCheck = choices.check === true || maxAge !== undefined;
   const runs: (JobRun & Pick<Series, 'job'>)[] = [];
-  const problems: string[] = [];
+  const problems: string[] = isCheck && outage ? [outage] : [];
   const backlogs: string[] = [];
   for (const series of await seriesIn(kv, name)) {
     const newest = await series.read(limit);
     runs.push(...newest.map((run) => ({ job: series.job, ...run })));
     const mayHideBacklog = newest.length === limit && newest.at(-1)!.state === 'waiting';
     if (mayHideBacklog && !json) backlogs.push(await backlogOf(series));
-    if (isCheck && newest.length > 0) problems.push(...(await problemsOf(series, maxAge)));
+    if (isCheck && newest.length > 0) problems.push(...(await problemsOf(look, series, maxAge)));
   }
   const nothing = name === undefined ? 'the store knows no run' : `the store knows no run of ${shownName(name)}`;
-  // A misspelt name, or a job whose last run has expired, must not pass for a healthy one.
+  // A misspelt name, or a job that has never run, must not pass for a healthy one.
   if (runs.length === 0 && isCheck) problems.push(nothing);
   const header = ['job', 'run', 'state', 'queued', 'ended', 'last attempt'];
   const render = (): string[] =>
     runs.length > 0 || isCheck ? [...table(header, runs.map(rowOf)), ...backlogs] : [nothing];
   await writeFound({ runs, ...(isCheck && { problems }) }, { json, render });
+  if (outage && !isCheck) writeErr(`synod: ${outage}\n`);
   if (!json) for (const problem of problems) writeErr(`synod: ${problem}\n`);
   return problems.length > 0 ? exitCodes.failed : exitCodes.done;
 }
 
 /** A name means its job if there is one, and otherwise the names of `runOnce` that begin with it. */
 async function seriesIn(kv: Kv, name: string | undefined): Promise<Series[]> {
-  const ofJob = (job: string): Series => ({ job, read: (limit) => runsOf(kv, job, limit) });
+  const ofJob = (job: string): Series => ({ job, read: (limit) => runsWithLastOutcome(kv, job, limit) });
   const once: Series = { job: null, read: (limit) => onceRunsOf(kv, name ?? '', limit) };
   if (name === undefined) return [...(await jobNames(kv)).map(ofJob), once];
-  const isJob = (await runsOf(kv, name, 1)).length > 0;
+  const isJob = (await ofJob(name).read(1)).length > 0;
   return [isJob ? ofJob(name) : once];
 }
 
-async function problemsOf({ job, read }: Series, maxAgeMs: number | undefined): Promise<string[]> {
-  const runs = await backToLastDone(read);
-  const subject = job === null ? 'runOnce' : `the job ${shownName(job)}`;
-  const problems: string[] = [];
-  const stuck = runs.find(({ state }) => state === 'stuck');
-  if (stuck) problems.push(`the run ${shownName(stuck.id)} of ${subject} is stuck`);
-  const last = runs.find(({ state }) => state === 'done' || state === 'failed');
-  if (last?.state === 'failed') problems.push(`the last run of ${subject}, ${shownName(last.id)}, has failed`);
-  if (maxAgeMs === undefined) return problems;
-  const doneAt = runs.find(({ state }) => state === 'done')?.endedAt;
-  if (doneAt === undefined) problems.push(`no run of ${subject} is done with a known time`);
-  else if (Date.now() - doneAt > maxAgeMs) problems.push(`${subject} was last done at ${timeOf(doneAt)}`);
-  return problems;
+/** The last outcome stands in for its run once `keep` has passed. */
+async function runsWithLastOutcome(kv: Kv, job: string, limit: number): Promise<JobRun[]> {
+  // It is read first, so that a run which ends meanwhile is among the others.
+  const last = await lastOutcomeOf(kv, job);
+  const runs = await runsOf(kv, job, limit);
+  const isMissing = last !== undefined && runs.length < limit && !runs.some(({ id }) => id === last.id);
+  return isMissing ? [...runs, last] : runs;
 }
 
-async function backlogOf({ job, read }: Series): Promise<string> {
-  const runs = await backToLastDone(read);
+async function backlogOf(series: Series): Promise<string> {
+  const runs = await backToLastDone(series);
   const waiting = runs.filter(({ state }) => state === 'waiting');
   const current = runs.find(({ state }) => state === 'running' || state === 'stuck');
   const behind = current ? `behind ${shownName(current.id)}, which is ${current.state}` : 'and none is running';
-  return `${waiting.length} runs of ${shownName(job ?? 'runOnce')} wait, ${behind}`;
-}
-
-/** Any number of waiting, skipped or failed runs may be newer than the last one that is done. */
-async function backToLastDone(read: Series['read']): Promise<JobRun[]> {
-  for (let limit = 10; ; limit *= 4) {
-    const runs = await read(limit);
-    if (runs.length < limit || runs.some(({ state }) => state === 'done')) return runs;
-  }
+  return `${waiting.length} runs of ${shownName(series.job ?? 'runOnce')} wait, ${behind}`;
 }
 
 function rowOf({ job, id, state, queuedAt, endedAt, attempts }: JobRun & Pick<Series, 'job'>): string[] {
   const last = attempts.at(-1);
   const times = [queuedAt, endedAt].map((time) => (time ? timeOf(time) : '-'));
   return [job === null ? '-' : shownName(job), shownName(id), state, ...times, last ? describeAttempt(last) : '-'];
-}
-
-function timeOf(ms: number): string {
-  return new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 }
 
 /** Parses a number with a unit. Without one it is in seconds, as for the other flags. */

@@ -46,7 +46,7 @@ export function endpointsIn(flag: string, list: string): string[] {
   throw new SynodError('config', `${flag}: ${JSON.stringify(wrong)} is not host:port, for example 127.0.0.1:2379`);
 }
 
-async function clientOf(store: RemoteOptions | AttachOptions): Promise<FullKv> {
+export async function clientOf(store: RemoteOptions | AttachOptions): Promise<FullKv> {
   if ('endpoints' in store) return openKv(store);
   const { attachShared } = await import('@synod/kv/internal/attach'); // slow to load
   return (await attachShared(store)).kv;
@@ -58,17 +58,18 @@ export function onStore(
   end: (code: ExitCode) => void,
   use: (kv: FullKv) => Promise<void>,
 ): Promise<void> {
-  const run = async (): Promise<void> => {
-    const kv = await clientOf(storeIn(choices));
-    try {
-      await use(kv);
-    } catch (error) {
-      throw withLoginAdvice(error);
-    } finally {
-      await kv.close();
-    }
-  };
+  const run = async (): Promise<void> => useAndClose(await clientOf(storeIn(choices)), use);
   return request(run, { json: choices.json, end });
+}
+
+export async function useAndClose(kv: FullKv, use: (kv: FullKv) => Promise<void>): Promise<void> {
+  try {
+    await use(kv);
+  } catch (error) {
+    throw withLoginAdvice(error);
+  } finally {
+    await kv.close();
+  }
 }
 
 /** Names the flag and the variable, if etcd wants a user or refuses the password. Returns any other error unchanged. */

@@ -1,0 +1,33 @@
+import { existsSync } from 'node:fs';
+import { SynodError } from '@synod/kernel';
+import type { Kv } from '@synod/kv';
+import { isKeyValueStore } from '@synod/kv/internal/restored-store';
+import { clientOfCopy } from '@synod/kv/internal/store-copy';
+import { storeIn } from '@synod/server';
+import { isInUse } from '@synod/server/internal/shared-directory';
+import { adviseOnDamage, readCopies } from '../backup/verify.js';
+
+/** Where `synod kv jobs` reads runs. */
+export interface JobSource {
+  readonly kv: Kv;
+  /** The store as it is now. A copy is made again, unless nothing can have changed it. */
+  readonly look: () => Promise<Kv>;
+  /** Says that no process runs the store, if that is so. */
+  readonly outage: string | undefined;
+}
+
+/** Reads a copy of the store's files, and changes nothing in the directory. Resolves to undefined if that has no store. */
+export async function copyOf(directory: string): Promise<JobSource | undefined> {
+  if (!existsSync(storeIn(directory))) return undefined;
+  // A process may have opened the store without `shared: true`, and run its jobs.
+  const isAbandoned = !(await isInUse(directory));
+  const copy = (): Promise<Kv> =>
+    readCopies([directory], async (disks) => {
+      if (!(await isKeyValueStore(disks))) throw new SynodError('config', `${directory} holds no key-value store`);
+      return clientOfCopy(disks, isAbandoned);
+    }).catch(adviseOnDamage);
+  const kv = await copy();
+  if (!isAbandoned) return { kv, look: copy, outage: undefined };
+  const outage = `no process runs the store in ${directory}, so no job runs there; the list is from a copy of its files`;
+  return { kv, look: async () => kv, outage };
+}
