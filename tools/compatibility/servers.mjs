@@ -101,10 +101,20 @@ const starters = {
 };
 
 /** @param {Place & Record<string, unknown>} options @param {Build} build */
-async function startKv(options, { checkout }) {
+function startKv(options, { checkout }) {
+  return startKvWith({ ...options, cluster: 'fixture' }, checkout);
+}
+
+/**
+ * Opens a key-value store of any kind, and resolves to the methods that the tests call.
+ *
+ * @param {{ dataDirectory: string } & Record<string, unknown>} options of `openKv`
+ * @param {string} checkout
+ */
+export async function startKvWith(options, checkout) {
   const { defineJob, openKv, runOnce } = await load(checkout, 'kv');
   /** @type {import('@synod/kv').EmbeddedKv} */
-  const kv = await openKv({ ...options, cluster: 'fixture', client: '127.0.0.1:0', snapshotEvery: 40 });
+  const kv = await openKv({ ...options, client: '127.0.0.1:0', snapshotEvery: 40 });
   const version = async (/** @type {string} */ key) => (await kv.get(key))?.version;
   return {
     ...workerMethods(kv, defineJob),
@@ -112,6 +122,8 @@ async function startKv(options, { checkout }) {
     hasEnabledLevel: () => readFileSync(join(options.dataDirectory, 'server.log'), 'utf8').includes('level-enabled'),
     clientAddress: async () => kv.clientAddress,
     version,
+    /** @param {string} file */
+    backup: (file) => kv.backup(file),
     /** @param {string} prefix */
     async write(prefix) {
       await kv.put(`${prefix}expired`, '', { ttl: 2 });
@@ -135,6 +147,12 @@ async function startKv(options, { checkout }) {
       await kv.put(`${prefix}rewritten`, 'with another lease', { ttl: ttl + 1 });
       await kv.put(`${prefix}made permanent`, 'without a lease');
       await kv.delete(`${prefix}removed`);
+    },
+    /** Puts a new key under the lease of `key`, which fails if the store has lost that lease. @param {string} key */
+    async joinLeaseOf(key) {
+      const { lease } = (await kv.get(key)) ?? assert.fail(`${key} is missing`);
+      assert(lease, `${key} has no lease`);
+      await kv.put(`${key}/joined`, '', { lease });
     },
     /** Resolves to whether the task ran. @param {{ name: string, keep?: number }} job */
     async runOnce({ name, keep = Infinity }) {

@@ -1,15 +1,16 @@
 // Follows the tutorial "Run a job once" from the tarball, with real pm2 and real schedulers.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeAll, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
 import { openKv } from '@synod/kv';
 import { runsOf } from '@synod/kv/internal/job-history';
-import { installTimeoutMs, npmInstall, packRoot, run, scratch } from '../install/installed-package.mjs';
+import { installTimeoutMs, npmInstall, packRelease, packRoot, run, scratch } from '../install/installed-package.mjs';
 import { repository } from '../build/shipped.mjs';
+import { buildRelease } from '../releases/build.mjs';
 
 jest.setTimeout(installTimeoutMs);
 
@@ -20,6 +21,11 @@ const [storeOfOneHost, jobs, storeOfHosts, tick] = blocks('js');
 const [startWorkers, reload, killOwner, check] = blocks('sh');
 const [nestService] = blocks('ts');
 const nest = ['@nestjs/core@11', '@nestjs/common@11', '@nestjs/schedule@6', 'reflect-metadata@0.2', 'rxjs@7'];
+
+const printVersion = `
+  import { createRequire } from 'node:module';
+  const { version } = createRequire(import.meta.url)('synod/package.json');
+  console.log('process', String(process.pid), 'runs Synod', version);`;
 
 let project;
 const cleanups = [];
@@ -36,7 +42,7 @@ afterEach(async () => {
 test('four workers record every tick once through a reload and a kill of the owner, and none crashes', async () => {
   const { shell, logs, home, folder } = await underPm2('workers', jobs);
   const output = () => logs('-out');
-  const owners = () => readFileSync(join(dataOf(folder), 'server.log'), 'utf8').match(/(?<=the process )\d+/g);
+  const owners = () => ownersOf(folder);
 
   await moreTicks(output);
   const [first] = owners();
@@ -55,6 +61,39 @@ test('four workers record every tick once through a reload and a kill of the own
   const exits = readFileSync(join(home, 'pm2.log'), 'utf8').match(/exited with code .*/g);
   const orderly = 'exited with code [0] via signal [SIGINT]';
   expect(exits).toEqual([...Array(4).fill(orderly), 'exited with code [0] via signal [SIGKILL]']);
+  expect(logs('-error')).not.toMatch(/has failed|Error/);
+});
+
+test('four workers go from 0.5.0 to today and back, and every tick runs once', async () => {
+  const released = await npmInstall([await packRelease(buildRelease('08a39da3'))]);
+  const reportsVersion = replaced(jobs, ['const kv =', `${printVersion}\nconst kv =`]);
+  useSynodOf(released, deploy('rollback', storeOfOneHost));
+  const { shell, logs, home, folder } = await underPm2('rollback', reportsVersion);
+  const output = () => logs('-out');
+
+  /** The version of Synod in each worker, and in the process that runs the store. */
+  async function versions() {
+    const workers = JSON.parse(await shell('npx pm2 jlist')).map(({ pid }) => pid);
+    const owner = ownersOf(folder).at(-1);
+    return [...workers, owner].map((pid) => output().match(`process ${pid} runs Synod (\\S+)`)?.[1]);
+  }
+
+  await moreTicks(output);
+  expect(await versions()).toEqual(Array(5).fill('0.5.0'));
+  for (const installation of [project, released]) {
+    const { version } = JSON.parse(readFileSync(join(installation, 'node_modules/synod/package.json'), 'utf8'));
+    useSynodOf(installation, folder);
+    await shell(reload);
+    await moreTicks(output);
+    expect(await versions()).toEqual(Array(5).fill(version));
+  }
+
+  const ticks = ticksUpToNow(output(), logs('-error'));
+  await expectDoneOnce(await share(folder), ticks, output);
+  const sent = doneIn(output());
+  expect(sent.slice(0, ticks.length)).toEqual(ticks);
+  const exits = readFileSync(join(home, 'pm2.log'), 'utf8').match(/exited with code .*/g);
+  expect(exits).toEqual(Array(8).fill('exited with code [0] via signal [SIGINT]'));
   expect(logs('-error')).not.toMatch(/has failed|Error/);
 });
 
@@ -212,6 +251,19 @@ function replaced(program, ...pairs) {
 
 function dataOf(folder) {
   return join(folder, '../invoices-data');
+}
+
+/** The ids of the processes that have run the store, in order. */
+function ownersOf(folder) {
+  return readFileSync(join(dataOf(folder), 'server.log'), 'utf8').match(/(?<=the process )\d+/g);
+}
+
+/** Makes the workers that start from now on load the `synod` of another project. Those that run keep theirs. */
+function useSynodOf(installation, folder) {
+  const link = join(folder, 'node_modules/synod');
+  mkdirSync(join(folder, 'node_modules'), { recursive: true });
+  symlinkSync(join(installation, 'node_modules/synod'), `${link}.new`);
+  renameSync(`${link}.new`, link);
 }
 
 async function share(folder) {

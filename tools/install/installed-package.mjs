@@ -63,6 +63,18 @@ export async function packRoot() {
   return join(folder, ...readdirSync(folder));
 }
 
+/**
+ * Packs a released commit, and returns the tarball's path.
+ *
+ * @param {string} checkout from `buildRelease`
+ */
+export async function packRelease(checkout) {
+  const folder = mkdtempSync(join(scratch, 'tarball-'));
+  // The npm that runs this test names today's checkout as its prefix.
+  await run('npm', ['pack', '--pack-destination', folder], checkout, { npm_config_local_prefix: checkout });
+  return join(folder, ...readdirSync(folder));
+}
+
 /** Makes a new git repository with the files as they are now, committed or not, and returns its folder. */
 export async function cleanClone() {
   const clone = mkdtempSync(join(scratch, 'repository-'));
