@@ -38,12 +38,16 @@ export async function expectOpensWhole(checkout, fixture) {
     for (const [key, { value }] of Object.entries(contents.registers ?? {})) {
       expect(found.registers[key].value).toBe(value);
     }
-    await continueWith[system](cluster, contents, fixture);
+    const goOn = continueWith[sameWritesAs[system] ?? system] ?? assert.fail(`${system} has no new writes`);
+    await goOn(cluster, contents, fixture);
   } finally {
     await cluster?.kill();
     rmSync(directory, { recursive: true });
   }
 }
+
+/** The systems that take the new writes of another. @type {Record<string, string>} */
+const sameWritesAs = { snapshots: 'replica', versions: 'replica', leases: 'kv', instances: 'kv' };
 
 /**
  * For each system: new writes, which must follow on from the fixture's. `contents` is what `observe` has read, as JSON.
@@ -58,19 +62,19 @@ const continueWith = {
     expect((await ledger.attemptQueue('dave', ids)).executed).toEqual(['first-pending']);
     const added = [];
     for await (const block of ledger.blocks('S1', { from: blocks.length + 1, limit: 1 })) added.push(block);
-    expect(added[0].previous).toBe(blocks.at(-1).hash);
+    expect(added[0]?.previous).toBe(blocks.at(-1).hash);
     // A restore commits the local logs.
     const local = fixture.includes('-restored') ? [] : ['S1 2 second-local', 'S2 2 second-local'];
-    expect(added[0].entries.map(({ owner, sequence, value }) => `${owner} ${sequence} ${value.id}`)).toEqual([
+    expect(added[0]?.entries.map(({ owner, sequence, value }) => `${owner} ${sequence} ${value.id}`)).toEqual([
       ...local,
       'S3 3 new',
     ]);
     // A statement covers the blocks that the release wrote.
     const stated = [];
     for await (const { id } of ledger.statement('alice')) stated.push(id);
-    const written = blocks
-      .flatMap(({ entries }) => entries)
-      .filter(({ value }) => [value.from, value.to].includes('alice'));
+    /** @type {{ value: { id: string, from: string, to: string } }[]} */
+    const entries = blocks.flatMap((/** @type {{ entries: unknown[] }} */ block) => block.entries);
+    const written = entries.filter(({ value }) => [value.from, value.to].includes('alice'));
     expect(written).not.toEqual([]);
     expect(stated.slice(0, written.length)).toEqual(written.map(({ value }) => value.id));
   },
@@ -78,7 +82,7 @@ const continueWith = {
     for (const key of ['owned/first-deleted', 'owned/second-text', 'shared']) {
       const { tag } = await client.register(key).write('new');
       expect(tag[0]).toBeGreaterThan(registers[key].tag[0]);
-      expect(Buffer.from((await client.register(key).read()).value).toString()).toBe('new');
+      expect(await textOf(client.register(key))).toBe('new');
     }
     await expect(client.token('first-kept').create()).rejects.toMatchObject({ code: 'exists' });
     const token = client.token('second-dropped');
@@ -90,9 +94,9 @@ const continueWith = {
     expect(await call('S3', 'submit', 'new')).toBe(applied.length + 1);
     expect(await call('S1', 'applied')).toMatchObject([...applied, { command: 'new' }]);
   },
-  snapshots: (cluster, contents) => continueWith.replica(cluster, contents),
   async kv({ call }, { store: [{ entries }] }) {
-    expect(await call('S3', 'put', 'last')).toBe(entries.find(({ key }) => key === 'last').version + 1);
+    const last = entries.find((/** @type {{ key: string }} */ entry) => entry.key === 'last');
+    expect(await call('S3', 'put', 'last')).toBe(last.version + 1);
   },
   async accounts({ client: { ledger } }, { balances }) {
     await expect(ledger.openAccount({ id: 'first-opened', home: 'S3' })).rejects.toMatchObject({ code: 'exists' });
@@ -108,12 +112,9 @@ const continueWith = {
     expect(tag[0]).toBeGreaterThan(registers['moved/first-before'].tag[0]);
     expect(tag[1]).toBe('S3');
     await synod('cluster', 'apply', 'third.yaml', '--connect', addressOf('S1'));
-    expect(Buffer.from((await register.read()).value).toString()).toBe('new');
+    expect(await textOf(register)).toBe('new');
     expect((await register.write('newer')).tag[1]).toBe('S1');
   },
-  versions: (cluster, contents) => continueWith.replica(cluster, contents),
-  leases: (cluster, contents) => continueWith.kv(cluster, contents),
-  instances: (cluster, contents) => continueWith.kv(cluster, contents),
   async jobs({ call }) {
     expect(await call('S1', 'runOnce', { name: 'new' })).toBe(true);
     expect(await call('S2', 'runOnce', { name: 'new' })).toBe(false);
@@ -138,4 +139,10 @@ const continueWith = {
 function atNewAddresses(contents, { addressOf }) {
   const addresses = ids.map((node) => ({ node, to: addressOf(node) }));
   return { ...contents, plan: { ...contents.plan, addresses } };
+}
+
+/** @param {ReturnType<import('@synod/client').SynodClient['register']>} register */
+async function textOf(register) {
+  const { value } = await register.read();
+  return value && Buffer.from(value).toString();
 }
