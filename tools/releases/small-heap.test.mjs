@@ -45,7 +45,12 @@ test('a store that has exhausted the heap of 0.4.0 opens in the same heap, and t
   const before = spawnSync('sh', rewriting(buildRelease('5a8709b2'), options), { encoding: 'utf8', timeout: 300_000 });
   expect(before.stderr).toContain('out of memory');
   const after = spawnSync('sh', rewriting(repository, options), { encoding: 'utf8', timeout: 300_000 });
-  expect({ status: after.status, stderr: after.stderr }).toEqual({ status: 0, stderr: '' });
+  // The first start after 0.4.0 raises the feature level, and says so. Nothing else may warn.
+  const onlyLevelWarning = /^\(node:\d+\) \[SYNOD_LEVEL_ENABLED\] .*\n\(Use .*\n$/;
+  expect({ status: after.status, stderr: after.stderr }).toEqual({
+    status: 0,
+    stderr: expect.stringMatching(onlyLevelWarning),
+  });
   expect(lastVersion(after.stdout)).toBeGreaterThanOrEqual(lastVersion(before.stdout) + 200);
 }, 900_000);
 
