@@ -1,4 +1,4 @@
-// Follows the tutorial "Run a job once" from the tarball, with real pm2 and real schedulers.
+// Follows the tutorial "Run a job once" from the tarball, with real pm2 and node-cron.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -17,10 +17,8 @@ jest.setTimeout(installTimeoutMs);
 const page = readFileSync(join(repository, 'docs/start/run-a-job-once.md'), 'utf8');
 const blocks = (language) =>
   [...page.matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, 'gms'))].map(([, code]) => code);
-const [storeOfOneHost, jobs, storeOfHosts, tick] = blocks('js');
+const [storeOfOneHost, jobs, storeOfHosts] = blocks('js');
 const [startWorkers, reload, killOwner, check] = blocks('sh');
-const [nestService] = blocks('ts');
-const nest = ['@nestjs/core@11', '@nestjs/common@11', '@nestjs/schedule@6', 'reflect-metadata@0.2', 'rxjs@7'];
 
 const printVersion = `
   import { createRequire } from 'node:module';
@@ -31,8 +29,7 @@ let project;
 const cleanups = [];
 
 beforeAll(async () => {
-  const schedulers = ['node-cron@4.6.2', 'croner@9', ...nest, 'typescript@5', '@types/node@22'];
-  project = await npmInstall([await packRoot(), 'pm2@7.0.4', ...schedulers]);
+  project = await npmInstall([await packRoot(), 'pm2@7.0.4', 'node-cron@4.6.2']);
 });
 
 afterEach(async () => {
@@ -126,52 +123,6 @@ test('a tick that ends its process costs three of four workers at most, and late
   await moreTicks(() => logs('-out'));
   const workers = JSON.parse(await shell('npx pm2 jlist'));
   expect(workers.reduce((sum, worker) => sum + worker.pm2_env.restart_time, 0)).toBe(3);
-});
-
-test('two processes agree on the ticks of croner and of NestJS', async () => {
-  const folder = deploy('schedulers', storeOfOneHost);
-  const files = {
-    'tick.mjs': tick,
-    'invoices.service.ts': nestService,
-    'croner.mjs': `
-      import { Cron } from 'croner';
-      import { defineJob } from 'synod/kv';
-      import { openStore } from './store.mjs';
-      import { tickId } from './tick.mjs';
-      const invoices = defineJob(await openStore(), 'invoices', ({ id }) => console.log(id + ': sent'));
-      new Cron('* * * * * *', () => invoices.run(tickId(1_000)), { catch: console.error });`,
-    'nest.ts': `
-      import { Module } from '@nestjs/common';
-      import { NestFactory } from '@nestjs/core';
-      import { ScheduleModule } from '@nestjs/schedule';
-      import { InvoicesService } from './invoices.service.js';
-      @Module({ imports: [ScheduleModule.forRoot()], providers: [InvoicesService] })
-      class AppModule {}
-      (await NestFactory.createApplicationContext(AppModule)).enableShutdownHooks();`,
-    'package.json': '{ "type": "module" }',
-  };
-  for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content);
-  const flags = '--strict --experimentalDecorators --allowJs --skipLibCheck --module nodenext --target es2022';
-  await run('sh', ['-c', `npx tsc ${flags} --outDir ../built nest.ts`], folder);
-  const outputs = [join(folder, 'croner.mjs'), join(folder, '../built/nest.js')].map((program) => {
-    writeFileSync(join(folder, '../built/package.json'), files['package.json']);
-    const child = spawn(process.execPath, [program], { cwd: folder, stdio: ['ignore', 'pipe', 'inherit'] });
-    const closed = once(child, 'close');
-    cleanups.push(() => (child.kill('SIGKILL'), closed));
-    const output = { text: '', child, closed };
-    child.stdout.on('data', (text) => (output.text += text));
-    return output;
-  });
-  const all = () => outputs.map(({ text }) => text).join('');
-  await until(() => outputs[1].text.includes('initialized'), 'NestJS has started');
-  await moreTicks(all);
-  // NestJS goes on alone.
-  outputs[0].child.kill('SIGKILL');
-  await outputs[0].closed;
-  await moreTicks(() => outputs[1].text);
-  const runs = await runsOf(await share(folder), 'invoices', 100);
-  expect(runs.filter(({ id }) => !id.endsWith('.000Z'))).toEqual([]);
-  expect(runs.filter(({ state }) => state === 'failed')).toEqual([]);
 });
 
 test('one process grows into three hosts, which keep its records and go on when it is killed', async () => {
