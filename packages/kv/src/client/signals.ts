@@ -115,6 +115,11 @@ export class LazyController {
     return this.#makeReason !== undefined;
   }
 
+  /** Whether anybody has asked for the signal. */
+  get isObserved(): boolean {
+    return this.#controller !== undefined;
+  }
+
   get signal(): AbortSignal {
     if (!this.#controller) {
       this.#controller = checkedController(this.#check);

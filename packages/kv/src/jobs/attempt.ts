@@ -8,12 +8,13 @@ import type { Condition, Holding } from '../api.js';
 import type { Contender } from '../client/locks/contender.js';
 import { follow, sleepUnless } from '../client/signals.js';
 import { after } from '../clock.js';
+import { isTransient } from '../errors.js';
 import { attemptOf, openAttemptOf, withNote, type Ending, type Note } from './attempts.js';
 import type { GuardedRecord } from './guarded-record.js';
 import { outcomeOf, type Facts, type OutcomeRules } from './outcome.js';
 import type { RecordStore } from './record-store.js';
 
-/** A note is tried once, and the end of the attempt waits for it. */
+/** The time for one try of a note. The end of the attempt waits for a try that has begun. */
 const noteMs = 2_000;
 /** The time that a runner which has lost its lock gets to note its completion. */
 const lateRunnerMs = 1_000;
@@ -77,6 +78,8 @@ export type Result<T> =
 export interface TaskEnd<T> {
   readonly outcome: Ending['outcome'];
   readonly result: Result<T>;
+  /** The lock was lost or in doubt by then. That has been reported, together with what the task has thrown. */
+  readonly wasLockLost: boolean;
   /** Why it was told to stop, or had a call refused. Undefined if neither has happened. */
   readonly stop: { readonly reason: unknown } | undefined;
 }
@@ -122,7 +125,8 @@ export class Attempt<T> {
   #isBlind = true;
   /** The first call that the closing client has refused while the task ran. */
   #refusal: { readonly reason: unknown } | undefined;
-  readonly #notes: Promise<unknown>[] = [];
+  /** The tries of notes that have not ended. */
+  readonly #notes = new Set<Promise<unknown>>();
 
   constructor(store: RecordStore, run: Run<T>, options: AttemptOptions) {
     this.#store = store;
@@ -132,7 +136,7 @@ export class Attempt<T> {
 
   /** Resolves to the error of the lock if that was lost. The run may have been recorded all the same. */
   async make(): Promise<SynodError | undefined> {
-    const lost = await this.#takeLock();
+    const lost = await this.#underLock();
     this.#enter('released');
     const { unrecorded } = this.#run;
     if (unrecorded?.outcome === 'done') {
@@ -148,7 +152,7 @@ export class Attempt<T> {
     this.#state = state;
   }
 
-  async #takeLock(): Promise<SynodError | undefined> {
+  async #underLock(): Promise<SynodError | undefined> {
     const contender = await this.#run.acquire();
     if (!contender) return undefined;
     // The task may not be able to stop. If its lease outlives an outage, nobody must start it a second time meanwhile.
@@ -246,14 +250,14 @@ export class Attempt<T> {
     const outcome = outcomeOf(facts, this.#options);
     if (facts.isLockLost) this.#warnOfLoss(contender, outcome, result);
     const stop = facts.wasSignalled ? { reason: held.signal.reason as unknown } : this.#refusal;
-    return { outcome, result, stop };
+    return { outcome, result, wasLockLost: facts.isLockLost, stop };
   }
 
   #warnOfLoss(contender: Contender, outcome: Ending['outcome'], result: Result<T>): void {
     const { subject } = this.#run;
     if (outcome !== 'done') {
       contender.warnOfLoss(subject, 'This attempt does not count as done', result.hasReturned ? undefined : result);
-    } else if (!contender.isRenewedAgain) {
+    } else if (!contender.isKept) {
       contender.warnOfLoss(subject, 'It has returned without reading its signal, guard or token, so it counts as done');
     }
   }
@@ -282,10 +286,20 @@ export class Attempt<T> {
     return after(this.#store.context.clock, limit.ms, exceed, { background: true });
   }
 
-  #note({ record, held }: Hold, note: Note): void {
-    const noted = record.update((before) => withNote(before, held.token, note), { timeoutMs: noteMs });
-    // Without the note, the next holder takes the attempt for lost.
-    this.#notes.push(noted.catch(() => {}));
+  /** It is repeated through an outage. The lock outlasts that, and a monitor must not take a stuck task for a running one. */
+  #note(hold: Hold, note: Note): void {
+    const { record, held } = hold;
+    const repeat = (): void => {
+      const isTaskRunning = this.#state === 'stopping' || this.#state === 'overdue';
+      if (isTaskRunning && !this.#store.context.cleanups.stopped.aborted) this.#note(hold, note);
+    };
+    const noted = record
+      .update((before) => withNote(before, held.token, note), { timeoutMs: noteMs })
+      .catch((error: unknown) => {
+        if (isTransient(error)) after(this.#store.context.clock, noteMs, repeat, { background: true });
+      })
+      .finally(() => this.#notes.delete(noted));
+    this.#notes.add(noted);
   }
 
   #observed(held: Holding): Holding {

@@ -107,6 +107,16 @@ describe('after the grace period', () => {
     expect(await outcomesOf(observer)).toEqual(['interrupted']);
   });
 
+  test('a blind job whose inner lock has obeyed the close is interrupted', async () => {
+    const { store, observer, kv, go } = await startJob((own) =>
+      own.lock('invoice', ({ signal }) => once(signal, 'abort')),
+    );
+    go.open();
+    await store.advance(100);
+    await store.advanceUntil(kv.close({ graceMs: 1_000 }));
+    expect(await outcomesOf(observer)).toEqual(['interrupted']);
+  });
+
   test('a blind job without such a call is done', async () => {
     const { store, observer, kv, go } = await startJob((own) => own.put('invoice', 'sent'));
     const closed = kv.close({ graceMs: 1_000 });

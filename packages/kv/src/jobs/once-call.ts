@@ -201,7 +201,7 @@ export class OnceCall<T> implements Run<T> {
   }
 
   /** Rejects with the caller's error unless the attempt is done. */
-  async recordEnd(hold: Hold, { outcome, result, stop }: TaskEnd<T>): Promise<void> {
+  async recordEnd(hold: Hold, { outcome, result, wasLockLost, stop }: TaskEnd<T>): Promise<void> {
     const { contender, held } = hold;
     if (outcome === 'done' && result.hasReturned) {
       this.#completion = { value: result.value, ending: endingOf(held.token, outcome, this.#store.now) };
@@ -210,7 +210,10 @@ export class OnceCall<T> implements Run<T> {
     }
     const error = result.hasReturned ? this.#stoppedEarly(stop?.reason) : result.error;
     // Without the lock it may be unable to write, and the next holder records the loss.
-    if (!contender.isLost) await this.#recordFailure(hold, endingOf(held.token, outcome, this.#store.now, error));
+    if (contender.isKept) await this.#recordFailure(hold, endingOf(held.token, outcome, this.#store.now, error));
+    // After the loss of the lock the call starts the task again, so its caller may never get this error.
+    const isLostSince = contender.isLost && !wasLockLost;
+    if (isLostSince) contender.warnOfLoss(this.subject, 'This attempt had failed before', { error });
     throw error;
   }
 
@@ -236,14 +239,15 @@ export class OnceCall<T> implements Run<T> {
   }
 
   /** It goes on after the holder's own deadline, because a store that was down has kept the lock. The guard decides. */
-  async #writeDone({ held, record }: Hold, completedBy: number): Promise<void> {
+  async #writeDone({ contender, held, record }: Hold, completedBy: number): Promise<void> {
     const key = this.#key;
     const withOwn = this.#completion ? withEnding(record.record, this.#completion.ending) : record.record;
     // Somebody may delete the record of completion, and the task must then run again.
     const ended = { ...withoutRunner(withOwn, this.#store.now), completedBy: undefined };
     const write = (limits: CallOptions): Promise<(KeyValue | undefined)[]> => {
       // A client that closes does not wait for the store for longer than its lock lasts.
-      if (held.signal.aborted) this.#throwIfCancelled();
+      const hasOutlastedDoubt = contender.isLost && contender.isKept;
+      if (held.signal.aborted && !hasOutlastedDoubt) this.#throwIfCancelled();
       return this.#store.commit(
         {
           conditions: [held.guard, { key, createRevision: 0 }],

@@ -53,6 +53,17 @@ describe.each(starts)('a running attempt of %s', (_, start) => {
     expect(rival.mock.calls.length + signals.length).toBe(2);
   });
 
+  test('is recorded if it ends within a grace period after the outage', async () => {
+    const done = gate<string>();
+    const { store, own, call, rival } = await afterOutage(start, () => done);
+    const closed = own.kv.close({ graceMs: 10_000 });
+    await store.advance(1_000);
+    done.open('sent');
+    await store.advanceUntil(closed);
+    await store.advance(15_000);
+    expect([await call, rival.mock.calls.length]).toEqual([{ ran: true, value: 'sent' }, 0]);
+  });
+
   test('stops renewing when its client has closed', async () => {
     const { store, own, rival } = await afterOutage(start, never);
     await store.advanceUntil(own.kv.close());
@@ -76,6 +87,32 @@ describe.each(starts)('a running attempt of %s', (_, start) => {
     await store.advance(20_000);
     expect(requests).not.toContain('leaseKeepAlive');
   });
+});
+
+test('an attempt that gets stuck during an outage is shown as stuck after it', async () => {
+  const { store, worker } = await startWorkers();
+  const begun = gate<AbortSignal>();
+  const job = defineJob(worker().kv, 'mail', ({ signal }) => (begun.open(signal), never()), { limitMs: Infinity });
+  void settled(job.run('monday'));
+  await begun;
+  store.crash('S1');
+  await store.advance(40_000);
+  await store.restart('S1');
+  await store.advance(20_000);
+  expect(await job.runs()).toMatchObject([{ state: 'stuck' }]);
+});
+
+test('the error of runOnce is reported if its lock is lost while it is being recorded', async () => {
+  const { store, worker } = await startWorkers();
+  const { kv, faults, warnings } = worker();
+  const [begun, fail] = [gate(), gate()];
+  void settled(runOnce(kv, 'mail', () => (begun.open(), fail.then(() => Promise.reject(new Error('no route'))))));
+  await begun;
+  faults.cut();
+  await store.advance(8_000);
+  fail.open();
+  await store.advance(3_000);
+  expect(warnings).toContainEqual(expect.stringMatching(/^task-lost-lock: .*This attempt had failed before/));
 });
 
 test.each(['lock', 'elect'] as const)('a hung task of %s gives way after an outage', async (method) => {

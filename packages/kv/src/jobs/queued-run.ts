@@ -233,6 +233,7 @@ export class QueuedRun<T> implements Run<T> {
 
   async recordEnd(hold: Hold, end: TaskEnd<T>): Promise<void> {
     const { id } = this.open;
+    const { draining } = this.#store.context;
     const result = resultForCaller(end);
     const error = result.hasReturned ? undefined : result.error;
     const ending = endingOf(hold.held.token, end.outcome, this.#store.now, error);
@@ -240,10 +241,11 @@ export class QueuedRun<T> implements Run<T> {
     this.#listener.attempted(id, { ending, result });
     // The error is reported before it is recorded, because the store may be out of reach for as long as this process lives.
     const thrown = end.result.hasReturned ? undefined : end.result;
-    const isOwnError = thrown !== undefined && !hasObeyed(end);
+    const hasNotStarted = draining.aborted && thrown?.error === draining.reason;
+    const isOwnError = thrown !== undefined && !hasNotStarted && !hasObeyed(end);
     if (end.outcome === 'failed' && !this.isOver) {
       this.#warnings.attemptEnded(id, withEnding(hold.record.record, ending), thrown);
-    } else if (isOwnError && !hold.contender.isLost) {
+    } else if (isOwnError && !end.wasLockLost) {
       this.#warnings.threwAfterStop(id, thrown);
     }
     await this.settle(hold);
@@ -291,7 +293,7 @@ export class QueuedRun<T> implements Run<T> {
     const { draining } = this.#store.context;
     return this.#store.throughOutages({ kind: 'the record', key: record.key }, (limits) => {
       // A client that closes does not wait for the store for longer than its lock lasts.
-      if (contender.isLost) draining.throwIfAborted();
+      if (!contender.isKept) draining.throwIfAborted();
       return request(limits);
     });
   }

@@ -70,6 +70,7 @@ export class Contender {
     this.#followsRelease = context.spareLeases.isInDemand(this.#ttl);
   }
 
+  /** Its lease has ended, or has been in doubt. It stays so, as the task's signal does. */
   get isLost(): boolean {
     return this.#lease.isLost;
   }
@@ -84,9 +85,14 @@ export class Contender {
     return this.#lease.isInDoubt && !this.#isToldToStop;
   }
 
-  /** It was in doubt, and a later renewal has shown that nobody else can have had the lock. */
-  get isRenewedAgain(): boolean {
-    return this.#lease.isRenewedAgain;
+  /** The store has its lease, as far as the renewals show. Unlike `isLost`, this recovers from a doubt. */
+  get isKept(): boolean {
+    return !this.isLost || this.#lease.isRenewedAgain;
+  }
+
+  /** Its task has asked for its signal, and so may have obeyed it. */
+  get isSignalObserved(): boolean {
+    return this.#controller.isObserved;
   }
 
   /** See `RenewedLease.renewsInDoubt`. Only a holder may ask for it, because a waiter in doubt queues again. */
@@ -236,8 +242,7 @@ export class Contender {
   }
 
   #warnOfStuckTask(subject: string, delayMs: number): void {
-    const isKept = !this.isLost || this.isRenewedAgain;
-    const effect = isKept ? 'It keeps its lock, so others wait' : 'Its lock is lost, so another may run beside it';
+    const effect = this.isKept ? 'It keeps its lock, so others wait' : 'Its lock is lost, so another may run beside it';
     const advice = `Make the task end when its signal fires; to end it now, restart the process ${process.pid}`;
     this.#context.warn(
       'task-stuck',

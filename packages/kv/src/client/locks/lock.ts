@@ -24,6 +24,9 @@ export async function lock<T>(context: ClientContext, name: string, task: Task<T
     const holder = await acquire(context, name, options, context.attempts.locksEnd);
     const outcome = await runTask(holder, `the task of the lock ${name}`, task);
     if ('lost' in outcome) throw outcome.lost;
+    // A task that obeys the close returns as if it had done its work.
+    const mayBeCutShort = context.closing.aborted && holder.isSignalObserved;
+    if (mayBeCutShort) context.attempts.callFailed(context.closing.reason);
     return outcome.value;
   } catch (error) {
     context.attempts.callFailed(error);

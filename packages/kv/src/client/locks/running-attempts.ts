@@ -38,7 +38,7 @@ export class RunningAttempts {
     };
   }
 
-  /** A call that needs a lease has failed. Once locks have ended, the close is taken for its cause. */
+  /** A call that needs a lease has failed, or was cut short. Once locks have ended, the close is taken for its cause. */
   callFailed(error: unknown): void {
     if (!this.locksEnd.aborted) return;
     for (const { onRefusal } of this.#running) onRefusal(error);
