@@ -125,6 +125,8 @@ async function extractExamples(root, projects) {
 /** Makes the names and commands of the packages lead to today's. */
 function linkToToday(root, projects) {
   symlinkSync(join(repository, 'node_modules'), join(root, 'node_modules'));
+  // From 0.5.0 on, the README and the examples use the root package `synod`, which finds itself by its name.
+  symlinkSync(join(repository, 'dist'), join(root, 'dist'));
   for (const project of projects) {
     // With `exports`, a package would resolve its own name to itself.
     const manifest = join(root, project, 'package.json');
