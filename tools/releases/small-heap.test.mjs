@@ -1,4 +1,5 @@
-// Release 0.4.0 knows nothing of heaps. It must lead beside today's servers, and its data must open in a small heap.
+// Release 0.4.0 knows nothing of heaps, and 0.5.0 goes by the smallest that is reported. Both must work beside today's servers,
+// and their data must open in a small heap.
 import { execFile, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -65,6 +66,51 @@ test('a voter with a small heap rewrites a key under a leader of 0.4.0', async (
     const { stdout } = await promisify(execFile)('sh', rewriting(repository, options), { timeout: 300_000 });
     expect(lastVersion(stdout)).toBe(200);
     expect((await leader.get('status', { stale: true })).version).toBe(200);
+  } finally {
+    await leader.close();
+  }
+}, 900_000);
+
+/** Each case has the checkouts of a leader with a large heap, and of a member with a small one. */
+const besideRelease = [
+  ["today's", '0.5.0', () => [repository, buildRelease('08a39da3')]],
+  ['0.5.0', "today's", () => [buildRelease('08a39da3'), repository]],
+];
+
+test.each(besideRelease)(
+  'a leader of %s goes on writing beside a small voter of %s, which rewrites a key',
+  async (_leader, _voter, checkouts) => {
+    const [large, small] = checkouts();
+    const { openKv } = await load(large, 'kv');
+    const [first, address] = await freeAddresses(2);
+    const servers = [{ id: 'S1', address: first }];
+    const leader = await openKv({ cluster: 'kv', id: 'S1', servers, dataDirectory: join(directory, 'S1') });
+    try {
+      await leader.put('before', '');
+      const options = { cluster: 'kv', id: 'S2', address, join: [first], dataDirectory: join(directory, 'S2') };
+      const rewritten = promisify(execFile)('sh', rewriting(small, options), { timeout: 300_000 });
+      for await (const { entry } of leader.watch('status', { initial: true })) if (entry?.version >= 20) break;
+      expect(await leader.lock('report', () => 'taken')).toBe('taken');
+      expect(lastVersion((await rewritten).stdout)).toBe(200);
+      expect((await leader.get('status', { stale: true })).version).toBe(200);
+    } finally {
+      await leader.close();
+    }
+  },
+  900_000,
+);
+
+test("a small learner of 0.5.0 reports its heap, and today's leader takes writes beyond it", async () => {
+  const { openKv } = await load(repository, 'kv');
+  const [first, address] = await freeAddresses(2);
+  const servers = [{ id: 'S1', address: first }];
+  const leader = await openKv({ cluster: 'kv', id: 'S1', servers, dataDirectory: join(directory, 'S1') });
+  try {
+    for (let count = 0; count < 25; count++) await leader.put(`documents/${count}`, '.'.repeat(1_000_000));
+    const options = { cluster: 'kv', id: 'S2', address, join: [first], learner: true };
+    const learner = rewriting(buildRelease('08a39da3'), { ...options, dataDirectory: join(directory, 'S2') });
+    await expect(promisify(execFile)('sh', learner, { timeout: 300_000 })).rejects.toThrow('the quota is 21 MiB');
+    expect(await leader.lock('report', () => 'taken')).toBe('taken');
   } finally {
     await leader.close();
   }
