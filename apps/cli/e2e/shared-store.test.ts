@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
@@ -53,6 +53,13 @@ test('certificates for other commands do not keep kv from the socket', async () 
 test.each([
   ['there is no such directory', async () => {}],
   ['it is not the `dataDirectory` of a store', async () => mkdirSync(data)],
+  [
+    'its folder `store` is gone, although a store has run there. Put it back, or restore a backup',
+    async () => {
+      await (await openKv({ dataDirectory: data })).close();
+      rmSync(join(data, 'store'), { recursive: true });
+    },
+  ],
   ['a process has opened the store without `shared: true`', () => open({ shared: false })],
   ['start a program that opens it with `shared: true`', leaveStaleSocket],
 ])('where no shared store runs, the commands change nothing and say: %s', async (reason, prepare) => {

@@ -11,7 +11,7 @@ import { realTime } from '@synod/kernel/internal/real-time';
 import { isLocked } from '@synod/storage';
 import { lockDirectory, LocksUnavailable, type Unlock } from '@synod/storage/internal/lock';
 import { StoreWatch, type Displacement } from '@synod/storage/internal/store-watch';
-import { DataDirectoryError, storeIn } from '../data-directory.js';
+import { DataDirectoryError, logIn, storeIn } from '../data-directory.js';
 import { ensureWritable } from '../writable.js';
 
 export type { Displacement, StoreWatch, Unlock };
@@ -206,8 +206,10 @@ async function whyNotServed(path: string): Promise<string> {
   if (!existsSync(path)) return 'there is no such directory';
   if (await isLocked(join(path, folderName))) return 'a process has locked it, but does not serve its socket';
   if (await isInUse(path)) return 'a process has opened the store without `shared: true`';
-  if (!existsSync(storeIn(path))) return 'it is not the `dataDirectory` of a store';
-  return 'start a program that opens it with `shared: true`';
+  if (existsSync(storeIn(path))) return 'start a program that opens it with `shared: true`';
+  if (existsSync(logIn(path)))
+    return 'its folder `store` is gone, although a store has run there. Put it back, or restore a backup';
+  return 'it is not the `dataDirectory` of a store';
 }
 
 /** The socket checks no rights, so the folder must keep other users away from it. */
