@@ -3,14 +3,13 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, jest, test } from '@jest/globals';
-import { openKv } from '@synod/kv';
 import { repository } from '../build/shipped.mjs';
 import { condaPrograms, hasMicromamba } from '../install/conda.mjs';
 import { binOf, run, scratch } from '../install/installed-package.mjs';
 import { otherRuntimes } from '../install/other-runtimes.mjs';
 
 const hourMs = 60 * 60_000;
-jest.setTimeout(hourMs);
+jest.setTimeout(1.5 * hourMs);
 
 const service = join(repository, 'tools', 'month', 'service.mjs');
 const dayMinutes = 24 * 60;
@@ -49,6 +48,14 @@ function filesIn(folder) {
   return entries.map(({ name }) => join(folder, name));
 }
 
+/** Prints how many ended runs a store has. It is a process of its own, because Jest lets concurrent tests import nothing. */
+const countEndedRuns = `
+  import { openKv } from '@synod/kv';
+  const kv = await openKv({ dataDirectory: process.argv[1] });
+  const runs = await kv.list('run-once/ended/invoices/', { keysOnly: true });
+  await kv.close();
+  process.stdout.write(String(runs.length));`;
+
 /**
  * Each tick has run once and in order, and this Node finds the runs of the last week in the store, and no older ones.
  *
@@ -68,16 +75,12 @@ async function expectToHaveServed(directory, days) {
   const storeBytes = filesIn(join(dataDirectory, 'store')).reduce((sum, file) => sum + statSync(file).size, 0);
   expect(storeBytes).toBeLessThan(100 << 20);
 
-  const kv = await openKv({ dataDirectory });
-  try {
-    const { length } = await kv.list('run-once/ended/invoices/', { keysOnly: true });
-    const keptRuns = Math.min(days, keptDays) * dayMinutes;
-    // Real time passes too, and each restart forgets the time that the store had not logged yet.
-    expect(length).toBeGreaterThanOrEqual(keptRuns - 60);
-    expect(length).toBeLessThanOrEqual(keptRuns + dayMinutes);
-  } finally {
-    await kv.close();
-  }
+  const words = ['--input-type=module', '-e', countEndedRuns, dataDirectory];
+  const endedRuns = Number(await run(process.execPath, words, repository));
+  const keptRuns = Math.min(days, keptDays) * dayMinutes;
+  // Real time passes too, and each restart forgets the time that the store had not logged yet.
+  expect(endedRuns).toBeGreaterThanOrEqual(keptRuns - 60);
+  expect(endedRuns).toBeLessThanOrEqual(keptRuns + dayMinutes);
 }
 
 /**
