@@ -60,6 +60,11 @@ test('(large) a caller starts no task whose completion is noted while it records
   expect(violation?.message).toBeUndefined();
 }, 60_000);
 
+test("(large) a refused lock waits a second for its release by its own clock, also if a server's clock jumps", async () => {
+  const { violation } = await Tape.of(kvSystem, kvSystem.plan(147_391_095));
+  expect(violation?.message).toBeUndefined();
+}, 60_000);
+
 // It does not shrink a schedule that fails, so it notices a mutant within seconds.
 test('(large) no call of a random run fails, and no watch ends, without an injected fault', async () => {
   for (let seed = 151; seed <= 160; seed++) {

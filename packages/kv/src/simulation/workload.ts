@@ -276,7 +276,8 @@ export class Workload {
     const permits = rest.permits || Infinity;
     const ofTask = { ...operation, type: 'lock', waitMs: noLimit } as const;
     const sinceAsked = this.#attemptOf(client, ofTask);
-    let endedAt = this.#simulation.now + Math.max(waitMs, 0);
+    // A client times its release by its own clock, which in a server's process may jump or run fast.
+    let endedAt = process.now() + Math.max(waitMs, 0);
     let hasRun = false;
     const task = async (held: Holding): Promise<void> => {
       hasRun = true;
@@ -289,7 +290,7 @@ export class Workload {
         await this.#judged(this.#attemptOf(client, ofTask), () => this.#fence(kv, name, held));
       } finally {
         this.#holds.delete(hold);
-        endedAt = this.#simulation.now;
+        endedAt = process.now();
       }
     };
     const sharing = rest.permits === 0 ? ({ mode: 'shared' } as const) : { permits };
@@ -305,7 +306,7 @@ export class Workload {
       },
       (error: Error) => {
         const isLeft = [...this.truth.keys.values()].some((change) => this.ownerOf(change) === this.#owners.get(id));
-        const isEarly = 'busy' in error && this.#simulation.now - endedAt < 900;
+        const isEarly = 'busy' in error && process.now() - endedAt < 900;
         invariant(!(isLeft && isEarly && waitMs === 0), 'a refused lock has left its queue, or has tried for a second');
         throw error;
       },
