@@ -1777,7 +1777,7 @@ export const mutants = [
     rule: 'only workers exceed the quota',
     file: 'src/node/backlog-room.ts',
     find: 'if (!isUnderJobLock || !isRecord) return 0;',
-    replace: 'if (!isUnderJobLock && !isRecord) return 0;',
+    replace: 'if (!isUnderJobLock || (!isRecord && puts.length === 0)) return 0;',
     killedBy: { file: 'src/node/backlog-room.test.ts', test: 'neither for new runs' },
   },
   {
