@@ -8,6 +8,7 @@ import { until } from '@synod/kernel/testing';
 import { repository } from '../build/shipped.mjs';
 import { testSharing, useWorkers, withAddon, withoutAddon } from './store-workers.mjs';
 
+// The lock without the addon works only on Linux, and under musl LevelDB has a binary only for x64.
 const describeOnLinux = process.platform === 'linux' && process.arch === 'x64' ? describe : describe.skip;
 const place = useWorkers();
 

@@ -95,6 +95,7 @@ async function expectToServeQuietly(runtime, days) {
 
 const someDays = 5;
 
+// The oldest and the newest Node come from conda-forge, which needs micromamba.
 const withConda = hasMicromamba ? test.concurrent : test.skip;
 
 beforeAll(async () => {

@@ -3,6 +3,7 @@ import { beforeAll, describe } from '@jest/globals';
 import { testSharing, useWorkers, withAddon, withoutAddon } from '../e2e/store-workers.mjs';
 import { buildRelease } from './build.mjs';
 
+// The lock without the addon works only on Linux, and under musl LevelDB has a binary only for x64.
 const describeOnLinux = process.platform === 'linux' && process.arch === 'x64' ? describe : describe.skip;
 const place = useWorkers();
 const released = { ...withAddon };

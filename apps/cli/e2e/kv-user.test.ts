@@ -10,6 +10,7 @@ import { runMain } from '../test/run-main.js';
 import { Workbench } from '../test/workbench.js';
 
 const password = " sécret: with 'marks' ";
+// These tests need a real etcd, because Synod's servers have no users.
 const describeWithEtcd = ['etcd', 'etcdctl'].some((name) => spawnSync(name, ['--help']).error)
   ? describe.skip
   : describe;

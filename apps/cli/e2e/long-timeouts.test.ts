@@ -7,6 +7,7 @@ import { RegisterServers } from '../test/register-servers.js';
 import { runMain } from '../test/run-main.js';
 import { Workbench } from '../test/workbench.js';
 
+// These tests need etcdctl on the PATH, as a client that sends long deadlines.
 const testWithEtcdctl = spawnSync('etcdctl', ['--help']).error ? test.skip : test;
 
 let bench: Workbench;

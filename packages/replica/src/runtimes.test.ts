@@ -27,7 +27,9 @@ const { structuredCodec } = await import('./commands.js');
 const { Results } = await import('./results.js');
 
 const emitWarning = jest.spyOn(process, 'emitWarning').mockReturnValue();
-beforeEach(() => void (runtime = node));
+beforeEach(() => {
+  runtime = node;
+});
 
 /** The snapshot of a server that remembers a result of each kind. */
 function savedResults(): Uint8Array {
@@ -50,7 +52,8 @@ const unknown = expect.objectContaining({ code: 'unavailable', definite: false }
 
 test('what a newer Node has written is read on an older one', () => {
   runtime = newerNode;
-  const [saved, command] = [savedResults(), structuredCodec.encode({ amount: 5n })];
+  const saved = savedResults();
+  const command = structuredCodec.encode({ amount: 5n });
   runtime = node;
   expect(command[1]).toBe(15);
   expect(structuredCodec.decode(command)).toEqual({ amount: 5n });

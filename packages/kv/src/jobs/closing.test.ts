@@ -18,11 +18,13 @@ async function outcomesOf(kv: FullKv): Promise<string[]> {
   return run!.attempts.map(({ outcome }) => outcome);
 }
 
-/** Starts a job whose blind task makes one inner call when it is told to, and ignores its failure. */
+/** Starts a job whose task never reads its signal. It makes one inner call when it is told to, and ignores a failure. */
 async function startJob(call: (kv: FullKv) => Promise<unknown>) {
   const { store, observer, worker } = await startWorkers();
   const { kv } = worker();
-  const [begun, go, inner] = [gate(), gate(), gate<unknown>()];
+  const begun = gate();
+  const go = gate();
+  const inner = gate<unknown>();
   const job = defineJob(kv, 'invoices', async () => {
     begun.open();
     await go;
@@ -80,7 +82,8 @@ describe('in the grace period', () => {
   test('an attempt that has begun in it does not keep locks available', async () => {
     const { store, kv, go } = await startJob(async () => {});
     void kv.close({ graceMs: Infinity });
-    const [begun, later] = [gate(), gate()];
+    const begun = gate();
+    const later = gate();
     const late = settled(runOnce(kv, 'late', () => (begun.open(), later.then(() => settled(kv.lock('l', () => {}))))));
     await store.advanceUntil(begun);
     go.open();

@@ -105,7 +105,8 @@ test('an attempt that gets stuck during an outage is shown as stuck after it', a
 test('the error of runOnce is reported if its lock is lost while it is being recorded', async () => {
   const { store, worker } = await startWorkers();
   const { kv, faults, warnings } = worker();
-  const [begun, fail] = [gate(), gate()];
+  const begun = gate();
+  const fail = gate();
   void settled(runOnce(kv, 'mail', () => (begun.open(), fail.then(() => Promise.reject(new Error('no route'))))));
   await begun;
   faults.cut();

@@ -141,7 +141,8 @@ describe('the last outcome of a job', () => {
   test('becomes done with a failed run that proves to be done', async () => {
     const { store, observer, worker, block } = await startWorkers();
     const own = worker();
-    const [begun, unblocked] = [gate(), gate()];
+    const begun = gate();
+    const unblocked = gate();
     defineJob(worker().kv, 'migration', () => {}, { ttl: 2, attempts: 1 });
     const call = defineJob(own.kv, 'migration', () => (begun.open(), unblocked), { ttl: 2, attempts: 1 }).run('7');
     await begun;

@@ -2,6 +2,7 @@
 import { afterEach, expect, test } from '@jest/globals';
 import { TestClock } from '@synod/kernel/testing';
 import { startTestCluster } from '@synod/replica/testing';
+import { gate } from '../../test/cluster.js';
 import { keysOf } from '../client/requests.js';
 import { watchOf } from '../client/scans.js';
 import { pb } from '../protocol.js';
@@ -19,11 +20,10 @@ afterEach(async () => {
 async function restoring(heapBytes: number) {
   const clock = new TestClock();
   const nodes = new Map<string, KvNode>();
-  let [begin, finish] = [() => {}, () => {}];
-  const begun = new Promise<void>((resolve) => (begin = resolve));
-  const mayFinish = new Promise<void>((resolve) => (finish = resolve));
+  const begun = gate();
+  const mayFinish = gate();
   async function* held(data: AsyncIterable<Uint8Array>) {
-    begin();
+    begun.open();
     await mayFinish;
     yield* data;
   }
@@ -51,7 +51,7 @@ async function restoring(heapBytes: number) {
   for (let value = 1; value <= 100; value++) await put(value);
   cluster.heal();
   await clock.advanceUntil(begun);
-  return { clock, node: nodes.get(follower)!, finish };
+  return { clock, node: nodes.get(follower)!, finish: () => mayFinish.open() };
 }
 
 const staleRange = pb.RangeRequest.create({ ...keysOf('k'), serializable: true });

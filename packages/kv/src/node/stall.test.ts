@@ -32,7 +32,9 @@ async function start() {
     ownClock,
   );
   const { ID } = await node.call('leaseGrant', { ID: 0n, TTL: 10n }, {});
-  const stall = (ms: number): void => void (skippedMs += ms);
+  const stall = (ms: number): void => {
+    skippedMs += ms;
+  };
   const isAlive = async () => (await kv.timeToLive(ID)) !== undefined;
   return { clock, kv, stall, isAlive, renew: () => node.call('leaseKeepAlive', { ID }, {}) };
 }
