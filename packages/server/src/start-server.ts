@@ -3,7 +3,6 @@ import type { ClusterServer } from '@synod/cluster';
 import { historyRecord, NodeLoop, SynodError, systemClock, type Storage } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { LevelStorage } from '@synod/storage';
-import { mendedIn } from '@synod/storage/internal/mending';
 import { adminService, GrpcHost, nodeService } from '@synod/rpc/server';
 import { StoreWatch, type Displacement } from '@synod/storage/internal/store-watch';
 import type { Build } from './application.js';
@@ -175,8 +174,8 @@ function warnIfStoreWasDeleted({ dataDirectory, logger, console }: ServerOptions
 
 /** Warns once, because the server may have acted on the old values before they were mended. */
 function warnOfMendedKeys(storage: LevelStorage, events: EventLog, runsAlone: boolean): void {
-  const mended = mendedIn.get(storage);
-  if (!mended || mended.isReported) return;
+  const { mended } = storage;
+  if (mended.isReported) return;
   const what = 'under an earlier release, LevelDB had brought back old values of records in this store';
   const toBeSure = runsAlone ? 'check its data, or restore a backup' : 'treat its disk as lost to be sure';
   const advice = `They have their newest values again. If the server ran in between, ${toBeSure}`;

@@ -5,7 +5,7 @@ import { SynodError, type KeyRange, type Storage } from '@synod/kernel';
 import { closingOnError, openDatabase, requireStore } from './database.js';
 import type { StoreIdentity } from './identity.js';
 import { LevelStorage } from './level-storage.js';
-import { mendedIn, readMended } from './mending.js';
+import { readMended, type Mended } from './mending.js';
 import { readIdentity, replay } from './recovery.js';
 import { copyStore, stampOfStore } from './store-copy.js';
 import { Table } from './table.js';
@@ -51,9 +51,8 @@ export class Inspection {
         const identity = readIdentity(table, directory);
         const mended = readMended(table);
         const journal = await replay(table, directory);
-        const inspection = new Inspection(new LevelStorage(database, { identity, fresh: false, journal }), copy);
-        mendedIn.set(inspection, mended);
-        return inspection;
+        const storage = new LevelStorage(database, { identity, fresh: false, journal, mended });
+        return new Inspection(storage, copy);
       });
     } catch (error) {
       await rm(copy, { recursive: true, force: true });
@@ -68,6 +67,15 @@ export class Inspection {
 
   get identity(): StoreIdentity {
     return this.#storage.identity;
+  }
+
+  /**
+   * The keys whose old values were repaired, in the copy or at an earlier open of the store.
+   *
+   * @internal
+   */
+  get mended(): Mended {
+    return this.#storage.mended;
   }
 
   /** The temporary copy, which may be written to, for example by a migration. */

@@ -10,7 +10,7 @@ import { requireNames, sealIdentity, type StoreIdentity } from './identity.js';
 import type { Journal, OpenFile } from './journal/journal.js';
 import { SyncedFile } from './journal/synced-file.js';
 import { IDENTITY_KEY, tableKey } from './layout.js';
-import { mendedIn, reportMended } from './mending.js';
+import { nothingMended, reportMended, type Mended } from './mending.js';
 import { PagedEntries } from './pages.js';
 import { Reclaimer } from './reclaimer.js';
 import { readIdentity, recover, type RecoveredStore } from './recovery.js';
@@ -80,6 +80,12 @@ export class LevelStorage implements Storage {
   /** The store held nothing when it was opened. */
   readonly fresh: boolean;
   readonly opening: DiskEpoch;
+  /**
+   * The keys whose old values were repaired, at this open or an earlier one.
+   *
+   * @internal
+   */
+  readonly mended: Mended;
   readonly #table: Table;
   readonly #journal: Journal;
   readonly #checkpointBytes: number;
@@ -146,9 +152,7 @@ export class LevelStorage implements Storage {
         store.journal.close();
         throw error instanceof SynodError ? error : openError(table.directory, error);
       });
-      const storage = new LevelStorage(database, store, options);
-      mendedIn.set(storage, mended);
-      return storage;
+      return new LevelStorage(database, { ...store, mended }, options);
     });
   }
 
@@ -158,9 +162,10 @@ export class LevelStorage implements Storage {
    * @internal
    */
   constructor(database: Database, store: RecoveredStore, limits: Tuning = {}) {
-    const { identity, fresh, journal } = store;
+    const { identity, fresh, journal, mended = nothingMended } = store;
     this.#identity = identity;
     this.fresh = fresh;
+    this.mended = mended;
     const incarnation = randomBytes(8).readBigUInt64BE();
     this.opening = { disk: identity.disk, incarnation, recovered: journal.last.number };
     this.#table = new Table(database);

@@ -6,7 +6,6 @@ import { content, put, read, TemporaryStore } from '../test/temporary-store.js';
 import { Inspection } from './inspection.js';
 import { tableKey } from './layout.js';
 import { LevelStorage } from './level-storage.js';
-import { mendedIn } from './mending.js';
 import { seal, unseal } from './seal.js';
 
 let store: TemporaryStore;
@@ -44,7 +43,7 @@ test.each([
   const storage = await store.open();
   expect(read(storage, longKey)).toBe(newest);
   expect(await content(storage)).toEqual({ other: 'kept', [longKey]: newest });
-  expect(mendedIn.get(storage)).toEqual({ keys: [longKey], isReported: false });
+  expect(storage.mended).toEqual({ keys: [longKey], isReported: false });
   await storage.close();
   await withLevelDb(directory, (database) => database.compactRange('', '~'));
   expect(await served()).toBe(newest);
@@ -56,14 +55,14 @@ test('a mended key is news to the first open by its owner only, even if the iden
   const first = await store.open();
   await first.close();
   const second = await store.open();
-  expect(mendedIn.get(first)).toEqual({ keys: [longKey], isReported: false });
-  expect(mendedIn.get(second)).toEqual({ keys: [longKey], isReported: true });
+  expect(first.mended).toEqual({ keys: [longKey], isReported: false });
+  expect(second.mended).toEqual({ keys: [longKey], isReported: true });
 });
 
 test('an inspection shows the newest value, names the key, and leaves the store as it is', async () => {
   await hideNewest('new');
   const inspection = await Inspection.open(directory);
-  const found = { value: read(inspection, longKey), ...mendedIn.get(inspection) };
+  const found = { value: read(inspection, longKey), ...inspection.mended };
   await inspection.close();
   expect(found).toEqual({ value: 'new', keys: [longKey], isReported: false });
   expect(await served()).toBe('old');
@@ -75,7 +74,7 @@ test('a write that follows the hidden one is not undone', async () => {
   await withLevelDb(directory, (database) => database.put(key, seal(key, Buffer.from('newer'))));
   const storage = await store.open();
   expect(read(storage, longKey)).toBe('newer');
-  expect(mendedIn.get(storage)?.keys).toEqual([]);
+  expect(storage.mended.keys).toEqual([]);
 });
 
 test('versions that are only split between two tables would be hidden by a later compaction', async () => {
@@ -89,7 +88,7 @@ test('an open makes such split versions harmless, and reports nothing', async ()
   await splitVersions(directory, 'old', 'new');
   const storage = await store.open();
   await storage.close();
-  expect(mendedIn.get(storage)?.keys).toEqual([]);
+  expect(storage.mended.keys).toEqual([]);
   await compactFirstTable(directory);
   expect(await served()).toBe('new');
 });

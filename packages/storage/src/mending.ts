@@ -26,8 +26,7 @@ export interface Mended {
   readonly isReported: boolean;
 }
 
-/** What each open store and inspection has mended. It is no part of their API. */
-export const mendedIn = new WeakMap<object, Mended>();
+export const nothingMended: Mended = { keys: [], isReported: true };
 
 /** Must run before LevelDB opens the directory, because its first compaction may drop the proof. */
 export async function keysToMend(directory: string): Promise<MisplacedKey[]> {
@@ -53,7 +52,7 @@ export async function mend(table: Table, misplaced: readonly MisplacedKey[]): Pr
 /** Throws `SynodError` `corrupt` if the record is damaged. */
 export function readMended(table: Table): Mended {
   const sealed = table.get(MENDED_KEY);
-  if (sealed === undefined) return { keys: [], isReported: true };
+  if (sealed === undefined) return nothingMended;
   const reader = new ByteReader(unseal(MENDED_KEY, sealed));
   const isReported = reader.boolean();
   const keys: string[] = [];

@@ -9,6 +9,7 @@ import { requireIdentity, sealIdentity, unsealIdentity, type ClaimedIdentity, ty
 import { JOURNAL_START } from './journal/entry.js';
 import { Journal, type OpenFile } from './journal/journal.js';
 import { CHECKPOINT_KEY, IDENTITY_KEY } from './layout.js';
+import type { Mended } from './mending.js';
 import type { Table } from './table.js';
 
 /** A store as its last process left it. */
@@ -18,6 +19,8 @@ export interface RecoveredStore {
   readonly fresh: boolean;
   /** With nothing behind the checkpoint. */
   readonly journal: Journal;
+  /** @internal The keys whose old values were repaired. Default: none. */
+  readonly mended?: Mended;
 }
 
 /** Reads whose store it is. Throws `SynodError` `config` if the database holds none. */

@@ -4,7 +4,7 @@ import { historyRecord, RollbackDetector, rollbackDetectorKey, SynodError, type 
 import { fromReplica1 } from '@synod/replica/migration';
 import { configurationKey, generationKey, storeIn, unfinishedStoreIn } from '@synod/server';
 import { Inspection, isLocked } from '@synod/storage';
-import { mendedIn, type Mended } from '@synod/storage/internal/mending';
+import type { Mended } from '@synod/storage/internal/mending';
 import { ledger } from '@synod/paxos-server/internal/backup';
 import { registers } from '@synod/register-server/internal/backup';
 import { replica } from '@synod/replica/internal/backup';
@@ -133,7 +133,7 @@ async function diskOf(store: Inspection): Promise<Disk> {
     return bytes && new TextDecoder().decode(bytes);
   });
   const { founding } = historyRecord.decode(store.get(historyRecord.key));
-  const mended = mendedIn.get(store)!;
+  const { mended } = store;
   const disk = { cluster, server, format, generation, founding, mended, scan: store.scan.bind(store) };
   // An unfinished upgrade names the old format too.
   if (!format.includes('replica-1')) return disk;
