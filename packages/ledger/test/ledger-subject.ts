@@ -1,6 +1,6 @@
 import type { NodeId } from '@synod/kernel';
 import { paxosKeys } from '@synod/paxos';
-import type { Records, SearchSubject, Servers, World } from '@synod/simulator/internal/disk-search';
+import type { Records, SearchSubject, Servers, World } from '@synod/simulator/internal/testing/disk-search';
 import { ledgerMachine } from '../src/machine.js';
 import type { LedgerProtocol } from '../src/protocol.js';
 import { all, restore, stored } from '../src/simulation/ledger-lifecycle.js';

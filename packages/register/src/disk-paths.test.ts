@@ -1,6 +1,11 @@
 // Paths on which the search over disks has found a fault. `A1` is the second disk of the node A.
 import { describe, expect, test } from '@jest/globals';
-import { DiskSearch, type Bound, type SearchSubject, type Servers } from '@synod/simulator/internal/disk-search';
+import {
+  DiskSearch,
+  type Bound,
+  type SearchSubject,
+  type Servers,
+} from '@synod/simulator/internal/testing/disk-search';
 import { registerSubject } from '../test/disk-search/register-subject.js';
 import type { RegisterProtocol } from './protocol.js';
 

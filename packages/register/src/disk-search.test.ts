@@ -1,6 +1,6 @@
 // `A1` is the second disk of the node A. A change lists the nodes of the next layout.
 import { describe, expect, test } from '@jest/globals';
-import { DiskSearch, type Bound } from '@synod/simulator/internal/disk-search';
+import { DiskSearch, type Bound } from '@synod/simulator/internal/testing/disk-search';
 import type { LaterFile } from '../test/disk-search/register-servers.js';
 import { registerSubject } from '../test/disk-search/register-subject.js';
 

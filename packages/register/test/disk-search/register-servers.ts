@@ -1,6 +1,6 @@
 import { historyRecord, SynodError } from '@synod/kernel';
 import type { MachineDefinition, NodeId, Observer, Random } from '@synod/kernel';
-import type { Records, Servers, World } from '@synod/simulator/internal/disk-search';
+import type { Records, Servers, World } from '@synod/simulator/internal/testing/disk-search';
 import { changeLayout, latestLayout } from '../../src/layout/change-layout.js';
 import { stepAfterSeal } from '../../src/layout/finish-layout.js';
 import { nodesIn, patternsIn, type Layout } from '../../src/layout/layout.js';

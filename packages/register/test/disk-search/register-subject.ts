@@ -1,5 +1,5 @@
 import type { NodeId } from '@synod/kernel';
-import type { Records, SearchSubject } from '@synod/simulator/internal/disk-search';
+import type { Records, SearchSubject } from '@synod/simulator/internal/testing/disk-search';
 import { nodesIn } from '../../src/layout/layout.js';
 import type { RegisterProtocol } from '../../src/protocol.js';
 import { registerKeys } from '../../src/replica/records.js';

@@ -1,6 +1,6 @@
 // What the search reads from the records of a register node's disk.
 import type { NodeId } from '@synod/kernel';
-import type { Records } from '@synod/simulator/internal/disk-search';
+import type { Records } from '@synod/simulator/internal/testing/disk-search';
 import { stageOf, type Layout } from '../../src/layout/layout.js';
 import type { StoredLayouts } from '../../src/membership/configuration.js';
 import { liveKeys, registerKeys, registerRecordCodec } from '../../src/replica/records.js';

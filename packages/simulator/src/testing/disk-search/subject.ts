@@ -1,6 +1,6 @@
 import type { Clock, MachineDefinition, NodeId, Observer, Protocol, Random } from '@synod/kernel';
-import type { Records } from '../lifecycle/subject.js';
-import type { Simulation } from '../simulation.js';
+import type { Records } from '../../lifecycle/subject.js';
+import type { Simulation } from '../../simulation.js';
 
 /**
  * How a disk comes into being.

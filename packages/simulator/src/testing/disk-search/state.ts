@@ -1,5 +1,5 @@
 import type { NodeId } from '@synod/kernel';
-import type { DiskImage } from '../disk-image.js';
+import type { DiskImage } from '../../disk-image.js';
 import type { Bound, SearchDisk } from './subject.js';
 
 /** What the search compares of a disk. */

@@ -1,7 +1,7 @@
 import { Fifo, historyRecord, invariant, type Protocol } from '@synod/kernel';
-import type { DiskImage } from '../disk-image.js';
-import type { Records } from '../lifecycle/subject.js';
-import { Violation } from '../violation.js';
+import type { DiskImage } from '../../disk-image.js';
+import type { Records } from '../../lifecycle/subject.js';
+import { Violation } from '../../violation.js';
 import { Outliner } from './outliner.js';
 import { disksOf, keyOf, outlineAfter, type DiskOutline, type Effect, type Outline, type State } from './state.js';
 import { StepRun, type Outcome, type StepContext } from './step-run.js';

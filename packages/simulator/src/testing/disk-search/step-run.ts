@@ -1,10 +1,10 @@
 import { historyRecord, SynodError, type NodeId, type Observer, type Protocol, type Random } from '@synod/kernel';
-import type { DiskImage } from '../disk-image.js';
-import type { Records } from '../lifecycle/subject.js';
-import { refusals } from '../lifecycle/lifecycle-system.js';
-import type { Topology } from '../network.js';
-import { drawIndex, seededRandom } from '../random.js';
-import { Simulation } from '../simulation.js';
+import type { DiskImage } from '../../disk-image.js';
+import type { Records } from '../../lifecycle/subject.js';
+import { refusals } from '../../lifecycle/lifecycle-system.js';
+import type { Topology } from '../../network.js';
+import { drawIndex, seededRandom } from '../../random.js';
+import { Simulation } from '../../simulation.js';
 import { latestAfter, type Admission, type State } from './state.js';
 import { labelOf, type Step } from './steps.js';
 import type { Bound, SearchDisk, SearchSubject, Servers } from './subject.js';

@@ -1,5 +1,5 @@
 import { historyRecord, RollbackDetector, rollbackDetectorKey, type Protocol } from '@synod/kernel';
-import type { DiskImage } from '../disk-image.js';
+import type { DiskImage } from '../../disk-image.js';
 import type { DiskOutline } from './state.js';
 import type { SearchSubject } from './subject.js';
 
