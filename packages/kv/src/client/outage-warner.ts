@@ -2,6 +2,7 @@ import type { Key } from '../api.js';
 import { after, type KvClock } from '../clock.js';
 import { isTransient } from '../errors.js';
 import type { Backend } from '../protocol.js';
+import { WarningThrottle } from '../warning-throttle.js';
 import type { Reporter } from './reporter.js';
 import { keysOf, rangeOf } from './requests.js';
 
@@ -26,15 +27,16 @@ export class OutageWarner {
   readonly #backend: Backend;
   readonly #clock: KvClock;
   readonly #reporter: Reporter | undefined;
+  readonly #throttle: WarningThrottle<'outage'>;
   readonly #open = new Set<Wait>();
   #stopProbes = (): void => {};
-  #warnedAt = -Infinity;
 
   /** Without a reporter it does nothing. */
   constructor(backend: Backend, clock: KvClock, reporter: Reporter | undefined) {
     this.#backend = backend;
     this.#clock = clock;
     this.#reporter = reporter;
+    this.#throttle = new WarningThrottle(clock, timing.warnEveryMs);
   }
 
   /** Returns the function that ends the wait. A probe reads `key`, so that it needs no further access right. */
@@ -50,9 +52,7 @@ export class OutageWarner {
 
   /** Drops the message if there has just been one. */
   warn(message: string): void {
-    if (this.#clock.now() - this.#warnedAt < timing.warnEveryMs) return;
-    this.#warnedAt = this.#clock.now();
-    this.#reporter?.warn(message);
+    if (this.#throttle.tryPass('outage')) this.#reporter?.warn(message);
   }
 
   #probeLater(reporter: Reporter): void {

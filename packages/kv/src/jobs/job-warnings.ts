@@ -1,5 +1,6 @@
 // What the worker of a job tells its user. Each warning names the run and the next step.
 import type { Thrown } from '../client/reporter.js';
+import { WarningThrottle } from '../warning-throttle.js';
 import { describeAttempt, firstLineOf, type RunRecord } from './attempts.js';
 import { subjectOf, type Definition } from './definition.js';
 import type { RecordStore } from './record-store.js';
@@ -12,11 +13,12 @@ const suspiciousInterruptions = 2;
 export class JobWarnings {
   readonly #store: RecordStore;
   readonly #job: Pick<Definition<unknown>, 'name' | 'attempts'>;
-  readonly #warnedAt = new Map<string, number>();
+  readonly #throttle: WarningThrottle<'job-backlog' | 'job-refused'>;
 
   constructor(store: RecordStore, job: Pick<Definition<unknown>, 'name' | 'attempts'>) {
     this.#store = store;
     this.#job = job;
+    this.#throttle = new WarningThrottle(store.context.clock, repeatMs);
   }
 
   /** The last attempt in the record has ended, and is not done. `thrown`: what its task has thrown in this process. */
@@ -42,7 +44,7 @@ export class JobWarnings {
   }
 
   backlog(oldestId: string, waiting: number): void {
-    if (!this.#isDue('job-backlog')) return;
+    if (!this.#throttle.tryPass('job-backlog')) return;
     const runs = waiting === 1 ? '1 run waits' : `${waiting} runs wait`;
     const problem = `the job ${this.#job.name} has a backlog: ${runs} for the run ${oldestId}`;
     const advice = `${this.#listAdvice}. If late runs are of no use, give the job \`overlap: 'skip'\``;
@@ -50,7 +52,7 @@ export class JobWarnings {
   }
 
   refused(error: unknown): void {
-    if (!this.#isDue('job-refused')) return;
+    if (!this.#throttle.tryPass('job-refused')) return;
     const problem = `the store refuses the work of the job ${this.#job.name}: ${firstLineOf(error)}`;
     const advice = 'It keeps trying. Check the quota of the store, and that access rules allow the prefix run-once/';
     this.#store.context.warn('job-refused', `${problem}. ${advice}`);
@@ -86,13 +88,5 @@ export class JobWarnings {
 
   #subjectOf(id: string): string {
     return subjectOf(this.#job.name, id);
-  }
-
-  #isDue(kind: 'job-backlog' | 'job-refused'): boolean {
-    const now = this.#store.context.clock.now();
-    const warnedAt = this.#warnedAt.get(kind) ?? -Infinity;
-    if (now - warnedAt < repeatMs) return false;
-    this.#warnedAt.set(kind, now);
-    return true;
   }
 }

@@ -1,5 +1,6 @@
 // Tells the user in time that a store outgrows its quota, its heap or its container, and what to do about that.
 import type { Clock } from '@synod/kernel';
+import { WarningThrottle } from '../warning-throttle.js';
 import { MiB } from './heap-limit.js';
 import { inMiB, largerHeap, whyLowered, type Quota } from './quota.js';
 
@@ -26,14 +27,13 @@ export interface StoreSize {
 export class MemoryWarnings {
   readonly #server: string;
   readonly #quota: Quota;
-  readonly #clock: Clock;
   readonly #warn: (kind: MemoryWarningKind, message: string) => void;
-  readonly #warnedAt = new Map<MemoryWarningKind, number>();
+  readonly #throttle: WarningThrottle<MemoryWarningKind>;
 
   constructor(server: string, quota: Quota, clock: Clock, warn: (kind: MemoryWarningKind, message: string) => void) {
     this.#server = server;
     this.#quota = quota;
-    this.#clock = clock;
+    this.#throttle = new WarningThrottle(clock, repeatMs);
     this.#warn = warn;
   }
 
@@ -69,11 +69,7 @@ export class MemoryWarnings {
   }
 
   #warnIfDue(kind: MemoryWarningKind, describe: () => string): void {
-    const now = this.#clock.now();
-    const warnedAt = this.#warnedAt.get(kind) ?? -Infinity;
-    if (now - warnedAt < repeatMs) return;
-    this.#warnedAt.set(kind, now);
-    this.#warn(kind, describe());
+    if (this.#throttle.tryPass(kind)) this.#warn(kind, describe());
   }
 
   get #heap(): string {
