@@ -22,6 +22,8 @@ export interface Application<P extends ServedProtocol> {
   readonly fingerprint: string;
   /** Words the refusal of a peer that has another fingerprint, in at most 200 characters. The peer logs it. */
   explainFingerprint?(theirs: string, peer: NodeId): string;
+  /** @internal Called each time that a peer is refused because it has another fingerprint. */
+  onOtherFingerprint?(): void;
   /** Peers that speak only older link versions are refused. The answer may rise while the server runs. */
   oldestLinkVersion?(): number | undefined;
   /**

@@ -147,6 +147,7 @@ function linksOf<P extends ServedProtocol>(
     fingerprint,
     generation,
     explainFingerprint: application.explainFingerprint?.bind(application),
+    onOtherFingerprint: () => application.onOtherFingerprint?.(),
     versions: {
       get min() {
         return application.oldestLinkVersion?.() ?? linkVersions.min;

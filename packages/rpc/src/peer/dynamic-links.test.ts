@@ -212,3 +212,14 @@ test('the application words the refusal of another fingerprint', async () => {
   const S2 = await start('S2', { S1: S1.address }, { fingerprint: 'v2' });
   expect(await S2.reported('link-refused')).toBe('S1 refuses this node: S2 runs v2');
 });
+
+test('the application hears of a peer with another fingerprint, but not of one from another cluster', async () => {
+  let calls = 0;
+  const S1 = await start('S1', {}, { onOtherFingerprint: () => void calls++ });
+  const S2 = await start('S2', { S1: S1.address }, { cluster: 'another', fingerprint: 'v2' });
+  await S2.reported('link-refused');
+  expect(calls).toBe(0);
+  const S3 = await start('S3', { S1: S1.address }, { fingerprint: 'v2' });
+  await S3.reported('link-refused');
+  expect(calls).toBeGreaterThan(0);
+});

@@ -16,6 +16,8 @@ export interface LinkIdentity {
   readonly generation?: Generation;
   /** Words the refusal of a peer that has another fingerprint, in at most 200 characters. */
   readonly explainFingerprint?: (theirs: string, peer: NodeId) => string;
+  /** @internal Called each time that a peer is refused because it has another fingerprint. */
+  readonly onOtherFingerprint?: () => void;
   /** The link versions that it speaks. Default: all that this release knows. */
   readonly versions?: VersionRange;
 }
@@ -75,19 +77,33 @@ export function diskStateIn(hello: Hello): DiskState {
 
 /** Why the two nodes cannot work together, in one sentence; undefined if they can. */
 export function whyNot(hello: Hello, own: LinkIdentity, comparesGenerations = true): string | undefined {
-  const { self, cluster, fingerprint, alternatives = [] } = own;
+  const { fingerprint: theirs, generation } = splitGeneration(hello.fingerprint);
+  if (hasOtherFingerprint(hello, own)) {
+    const explanation = own.explainFingerprint?.(theirs, hello.from);
+    return explanation ?? `${own.self} runs with a different configuration than ${hello.from}`;
+  }
+  const problem = whyNotPeers(hello, own);
+  if (problem !== undefined || !comparesGenerations) return problem;
+  return (own.generation ?? new Generation()).validate(own.self, hello.from, generation);
+}
+
+/** Whether the caller could be a peer of this node, but has no configuration in common with it. */
+export function hasOtherFingerprint(hello: Hello, own: LinkIdentity): boolean {
+  if (whyNotPeers(hello, own) !== undefined) return false;
+  const { fingerprint, alternatives = [] } = own;
+  return !fingerprintsIn(hello).some((each) => each === fingerprint || alternatives.includes(each));
+}
+
+/** Why the two nodes cannot be peers, whatever their configurations are. */
+function whyNotPeers(hello: Hello, own: LinkIdentity): string | undefined {
+  const { self, cluster } = own;
   if (agreedVersion(hello, own.versions) === undefined) {
     const [ours, theirs] = [own.versions ?? linkVersions, versionsIn(hello)].map(showVersions);
     return `no link version in common: ${self} speaks ${ours}, ${hello.from} speaks ${theirs}; upgrade the older server`;
   }
   if (hello.cluster !== cluster) return `${self} belongs to cluster '${cluster}', not to '${hello.cluster}'`;
   if (hello.to !== self) return `this is ${self}, not '${hello.to}'`;
-  const { fingerprint: theirs, generation } = splitGeneration(hello.fingerprint);
-  const isCompatible = fingerprintsIn(hello).some((each) => each === fingerprint || alternatives.includes(each));
-  if (isCompatible && !comparesGenerations) return undefined;
-  if (isCompatible) return (own.generation ?? new Generation()).validate(self, hello.from, generation);
-  const explanation = own.explainFingerprint?.(theirs, hello.from);
-  return explanation ?? `${self} runs with a different configuration than ${hello.from}`;
+  return undefined;
 }
 
 /** Whether a peer's own address is `host:port`, and not any other target that gRPC could dial. */

@@ -3,7 +3,7 @@ import { SynodError, type NodeId, type TransportEvents } from '@synod/kernel';
 import type { MessageCodec } from '../encoding/message-codec.js';
 import type { Hello } from '../gen/synod/peer/v1/peer.js';
 import type { Guests } from './guests.js';
-import { diskStateIn, isDialable, whyNot, type LinkIdentity } from './handshake.js';
+import { diskStateIn, hasOtherFingerprint, isDialable, whyNot, type LinkIdentity } from './handshake.js';
 import type { InboundStream, Receiver } from './inbound-stream.js';
 import type { LinkHistories } from './link-histories.js';
 import type { LinkLog } from './link-log.js';
@@ -52,9 +52,10 @@ export class Reception<M> {
 
   /** See `Greet`. It checks the caller's cluster, then its disk, then that no other process runs under its name. */
   greet(stream: InboundStream, hello: Hello): Receiver | undefined {
-    const { links, members, events, newLink } = this.#parts;
+    const { links, members, own, events, newLink } = this.#parts;
     const refusal = this.#refusalOf(hello);
     if (refusal) {
+      if (hasOtherFingerprint(hello, own())) own().onOtherFingerprint?.();
       stream.end(refusal.code, refusal.reason);
       return undefined;
     }
