@@ -145,6 +145,17 @@ test('a node that was down starts with the new file although its peer is slow to
   }
 });
 
+test('a node that starts with the new file while its peers are down learns the layout when one returns', async () => {
+  await until(() => client.registers.inspect('S3', 'a/1'));
+  await stop('S3');
+  const token = { token: 2, writer: addressOf('S1'), readers: [addressOf('S2')] };
+  const next = await fileOf('next', ['S1', 'S2', 'S3'], [token]);
+  expect((await apply(next)).code).toBe(0);
+  await stop('S1', 'S2');
+  await start(next, ['S3', 'S1']);
+  expect(await read('a/1')).toBe('one');
+});
+
 test('another writer rescues the keys of a dead one, also for a client that has the old layout', async () => {
   await stop('S1');
   expect((await apply(await fileOf('next', ['S2', 'S3']))).code).toBe(0);
