@@ -22,6 +22,14 @@ const options = (test) => ({ file: 'src/options.test.ts', test });
 
 export const mutants = [
   {
+    name: 'a page of one full block',
+    rule: 'a server that is behind fetches faster than the leader commits',
+    file: multi('catch-up'),
+    find: 'const leastPageBlocks = 4;',
+    replace: 'const leastPageBlocks = 1;',
+    killedBy: { file: 'src/catching-up.test.ts', test: 'while every block is full' },
+  },
+  {
     name: 'an empty founder that half of the others admit, in the search',
     rule: 'a new disk votes only when a majority of the other founders has recorded it',
     file: '../paxos/src/multi/identity.ts',
@@ -622,8 +630,8 @@ export const mutants = [
     name: 'an accepted block that is served as committed',
     rule: 'only committed blocks are fetched',
     file: multi('catch-up'),
-    find: 'height <= log.head.height && bytes',
-    replace: 'height <= (log.accepted?.block ?? log.head).height && bytes',
+    find: 'height <= log.head.height; height++',
+    replace: 'height <= (log.accepted?.block ?? log.head).height; height++',
     killedBy: voting('serves exactly its committed blocks'),
   },
   {

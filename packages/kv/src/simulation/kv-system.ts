@@ -94,11 +94,9 @@ export const kvSystem: System = {
     const snapshotEvery = limits['snapshotEvery']! * 4;
     const leastLogBytes = limits['leastLogBytes']! * 10;
     const blockBytes = limits['blockBytes']! * 10;
-    // With one small block in a page, a server that is behind would fetch no faster than the others commit.
-    const pageBytes = Math.max(blockBytes, 4_096);
     return {
       ...schedule,
-      limits: { ...limits, snapshotEvery, leastLogBytes, blockBytes, pageBytes, chunkBytes: 4_096 },
+      limits: { ...limits, snapshotEvery, leastLogBytes, blockBytes, chunkBytes: 4_096 },
     };
   },
   start: (schedule, probe) => new Run(schedule as Schedule<Operation>, probe),

@@ -6,6 +6,11 @@ import type { Draft } from './snapshots.js';
 
 /** How often a chunk is asked for before the download is given up. */
 const pullAttempts = 8;
+/**
+ * A page holds at least this many blocks, even if they are full. The leader commits one block in each round trip, and a server
+ * that is behind fetches one page in each. With one block in a page, that server would stay behind for as long as the load lasts.
+ */
+const leastPageBlocks = 4;
 
 interface Download {
   readonly from: NodeId;
@@ -82,9 +87,11 @@ export class CatchUp {
   #serveBlocks(to: NodeId, from: number): void {
     const { log, snapshots, tuning } = this.#context;
     if (from < snapshots.first) return this.#offer(to);
-    const { pageBytes = tuning.blockBytes } = tuning;
     const blocks: Block[] = [];
-    for (let height = from, bytes = 0; height <= log.head.height && bytes < pageBytes; height++) {
+    let bytes = 0;
+    for (let height = from; height <= log.head.height; height++) {
+      const isPageFull = blocks.length >= leastPageBlocks && bytes >= tuning.blockBytes;
+      if (isPageFull) break;
       const block = log.block(height);
       blocks.push(block);
       bytes += sizeOf(block);

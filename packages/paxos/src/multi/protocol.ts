@@ -151,8 +151,6 @@ export interface Tuning {
   readonly electionMs: number;
   /** A block is full at this size. */
   readonly blockBytes: number;
-  /** @internal A page of blocks, which a server that is behind fetches in one round trip, is full at this size. Default `blockBytes`. */
-  readonly pageBytes?: number;
   /** How many blocks before a snapshot are kept, so that a server which is slightly behind does not need it. */
   readonly keptBlocks: number;
   /** For a peer that is further behind, the log is kept up to this size or twice that of the snapshot. Default 64 MiB. */
