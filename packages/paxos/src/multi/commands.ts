@@ -89,7 +89,7 @@ export class Commands {
 
   #retire(id: OperationId): void {
     const { election } = this.#parts;
-    election.retired = true;
+    election.isRetired = true;
     election.leader?.handOver();
     this.#context.log.flush();
     const isHandingOver = election.leader?.successor !== undefined;

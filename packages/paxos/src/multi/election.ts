@@ -1,49 +1,35 @@
-import type { NodeId, Time } from '@synod/kernel';
+// Finds the leader, or becomes it. This is phase 1 of Paxos, with a pre-vote before it. `election-state.ts` lists the states.
+//
+// A server that misses its leader first probes, and prepares only if a majority hears no other leader. So a server that returns
+// from a partition does not depose a healthy one. Any voter that reaches a majority can win, however short its log is, because it
+// catches up before its promises count. Only the promises decide safety: every timeout here affects progress alone.
+import { invariant, type NodeId, type Time } from '@synod/kernel';
 import { compareBallots, noBallot, sameBallot, type Ballot } from '../ballot.js';
 import { Backoff } from './backoff.js';
 import type { Context } from './context.js';
+import { successors, type Candidacy, type ElectionState, type PreVote, type Route } from './election-state.js';
 import { Leader } from './leader.js';
-import { isMajority, type Config } from './model.js';
+import { isMajority } from './model.js';
 import { notForElection, type Body, type Message, type Vote } from './protocol.js';
-
-/** The leader, as far as a server knows. */
-export interface Route {
-  readonly ballot: Ballot;
-  /** Where requests go: to the leader, or to a peer that hears it while this server does not. */
-  readonly via: NodeId;
-}
 
 /** Why a server has given up its leader. It serves only the log. */
 export interface LeaderLoss {
   readonly cause: 'silent' | 'unreachable' | 'no-majority' | 'handed-over' | 'members-changed' | 'outvoted';
 }
 
-interface Candidacy {
-  readonly ballot: Ballot;
-  readonly config: Config;
-  readonly at: Time;
-  readonly promises: Map<NodeId, Message<'promise'>>;
-}
-
-/**
- * Finds the leader, or becomes it. A server first probes, and prepares only if a majority hears no other leader. Any
- * voter that reaches a majority can win, however short its log is, because it catches up first.
- */
+/** One server's part in the election of a leader. */
 export class Election {
-  route: Route | undefined;
-  leader: Leader | undefined;
   loss: LeaderLoss | undefined;
-  /** It is stopping, and does not seek to lead. */
-  retired = false;
+  /** The server is stopping, so it does not seek to lead. In every state it still follows and votes. */
+  isRetired = false;
   readonly backoff: Backoff;
   readonly #context: Context;
-  #candidacy: Candidacy | undefined;
-  /** While it probes: since when, and when each peer was last willing. */
-  #probing: { readonly since: Time; readonly willing: Map<NodeId, Time> } | undefined;
-  /** When it gives up waiting for the leader or for a candidate. */
+  #state: ElectionState = { name: 'awaitingWinner' };
+  /** When it gives up waiting for the leader, for a winner or for promises. A leader goes by its majority instead. */
   #suspectAt: Time;
-  /** The timeout that this wait allows for. */
+  /** The election timeout that `#suspectAt` allows for. */
   #waitMs = Infinity;
+  /** The highest ballot that a peer has named. The next ballot of this server must exceed it, or it would be refused. */
   #highest: Ballot = noBallot;
   /** Peers that reach the leader through this server, and when they last probed. */
   readonly #dependents = new Map<NodeId, Time>();
@@ -54,14 +40,24 @@ export class Election {
     this.#suspectAt = context.now;
   }
 
+  /** The way to the leader, which may be this server. */
+  get route(): Route | undefined {
+    return 'route' in this.#state ? this.#state.route : undefined;
+  }
+
+  /** The work of the leader, while that is this server. */
+  get leader(): Leader | undefined {
+    return 'leader' in this.#state ? this.#state.leader : undefined;
+  }
+
   /** Whether this server is the leader or hears it. */
   get isDirect(): boolean {
-    return this.route !== undefined && this.route.via === this.route.ballot.server;
+    return this.#directBallot !== undefined;
   }
 
   /** Whether it neither has a leader nor expects one. */
   get isProbing(): boolean {
-    return this.#probing !== undefined;
+    return this.#state.name === 'probing';
   }
 
   get isVoter(): boolean {
@@ -71,13 +67,16 @@ export class Election {
   /** A leader was heard. Returns false, and informs it, if its ballot is outdated. */
   follow(ballot: Ballot): boolean {
     const { log, self } = this.#context;
-    const outdated = [log.promised, this.isDirect ? this.route!.ballot : noBallot].find(
-      (known) => compareBallots(ballot, known) < 0,
-    );
-    if (ballot.server === self) return outdated === undefined;
-    if (outdated) this.#context.send(ballot.server, { type: 'nack', promised: outdated });
-    else this.#wait({ ballot, via: ballot.server });
-    return outdated === undefined;
+    const known = [log.promised, this.#directBallot ?? noBallot];
+    const higher = known.find((each) => compareBallots(ballot, each) < 0);
+    // A leader gets its own proposals too, and does not follow itself.
+    if (ballot.server === self) return higher === undefined;
+    if (higher) {
+      this.#context.send(ballot.server, { type: 'nack', promised: higher });
+      return false;
+    }
+    this.#becomeFollower(ballot);
+    return true;
   }
 
   /** `isMember`: whether the sender's vote counts. */
@@ -88,41 +87,44 @@ export class Election {
   ): void {
     switch (message.type) {
       case 'probe':
-        if (this.isDirect && !this.leader) this.#dependents.set(from, this.#context.now);
+        // The sender does not hear the leader, and will learn from the answer that this server does.
+        if (this.#state.name === 'following') this.#dependents.set(from, this.#context.now);
         return this.#answerProbe(from, message.at);
       case 'stance':
         return this.#takeStance(from, message, isMember);
       case 'prepare':
-        return this.#promise(from, message.ballot);
+        return this.#answerPrepare(from, message.ballot);
       case 'promise':
-        if (isMember && this.#candidacy && sameBallot(message.ballot, this.#candidacy.ballot)) {
-          this.#candidacy.promises.set(from, message);
-        }
+        if (isMember) this.#takePromise(from, message);
         return;
       case 'nack':
-        return this.#refused(message.promised);
+        return this.#takeRefusal(message.promised);
     }
   }
 
-  /** The leader has stepped down in favour of this server. */
+  /** The leader has stepped down in favour of this server, which therefore needs no pre-vote. */
   takeOver(ballot: Ballot): void {
-    if (compareBallots(ballot, this.#context.log.promised) < 0 || !this.isVoter || this.retired) return;
-    this.#mayLose('handed-over');
-    if (!this.route || compareBallots(ballot, this.route.ballot) >= 0) this.#prepare(ballot);
+    if (compareBallots(ballot, this.#context.log.promised) < 0 || !this.isVoter || this.isRetired) return;
+    this.#noteLoss('handed-over');
+    const { route } = this;
+    const hasLaterLeader = route !== undefined && compareBallots(ballot, route.ballot) < 0;
+    if (!hasLaterLeader) this.#becomeCandidate(ballot);
   }
 
   link(peer: NodeId, up: boolean): void {
     if (up) {
-      if (this.#probing) this.#probe();
+      if (this.#preVote) this.#sendProbe();
       return;
     }
-    this.#probing?.willing.delete(peer);
+    const { leader } = this;
+    this.#preVote?.willing.delete(peer);
     this.#dependents.delete(peer);
-    this.leader?.linkDown(peer);
+    leader?.linkDown(peer);
+    // A closed link is certain, so there is no need to wait for the timeout.
     const awaited = this.route?.via ?? this.#context.log.promised.server;
-    if (peer === awaited || this.leader?.hasMajority === false) {
-      this.#mayLose(this.leader ? 'no-majority' : 'unreachable');
-      this.#suspect();
+    if (peer === awaited || leader?.hasMajority === false) {
+      this.#noteLoss(leader ? 'no-majority' : 'unreachable');
+      this.#beginProbing();
     }
   }
 
@@ -141,16 +143,20 @@ export class Election {
   tick(): void {
     this.backoff.tick();
     const { now, timeoutMs, tuning } = this.#context;
-    if (this.leader ? !this.leader.hasMajority : now >= this.#suspectAt) {
+    const { leader } = this;
+    const hasWaitEnded = leader ? !leader.hasMajority : now >= this.#suspectAt;
+    if (hasWaitEnded) {
       // A majority was willing just before, so its promises take longer than this.
       if (this.#candidacy) this.backoff.allowFor(timeoutMs);
-      this.#mayLose(this.leader ? 'no-majority' : 'silent');
-      return this.#suspect();
+      this.#noteLoss(leader ? 'no-majority' : 'silent');
+      return this.#beginProbing();
     }
-    this.leader?.tick();
+    leader?.tick();
     // Probes also measure the round trip, for as long as it may be slow.
-    if (this.#probing || this.leader?.isOverdue || timeoutMs > tuning.electionMs) this.#sendProbe();
-    if (this.#candidacy && now - this.#candidacy.at > tuning.heartbeatMs) this.#sendPrepare(this.#candidacy);
+    if (this.#preVote || leader?.isOverdue || timeoutMs > tuning.electionMs) this.#sendProbe();
+    // A prepare or its answer may have been lost.
+    const candidacy = this.#candidacy;
+    if (candidacy && now - candidacy.at > tuning.heartbeatMs) this.#sendPrepare(candidacy);
   }
 
   /** Passes the news of a commit on to the peers that do not hear the leader. */
@@ -164,71 +170,108 @@ export class Election {
   /** Acts on all that this step has changed. */
   review(): void {
     const { log, identity } = this.#context;
+    // A new disk may stand in for a lost one, whose promises it does not know.
     if (identity.isNew) return;
     const config = (this.leader ?? this.#candidacy)?.config;
     if (config && config !== log.head.config) {
-      this.#mayLose('members-changed');
+      this.#noteLoss('members-changed');
       // The majorities of the new members need not overlap with the one that promised.
-      if (this.isVoter && !this.retired) this.#prepare();
-      else this.#suspect();
+      if (this.isVoter && !this.isRetired) this.#becomeCandidate();
+      else this.#beginProbing();
     }
     const { leader } = this;
     if (leader?.successor !== undefined) {
-      this.#mayLose('handed-over');
+      this.#noteLoss('handed-over');
       this.#context.send(leader.successor, { type: 'takeover', ballot: leader.ballot });
-      this.#wait(undefined);
+      this.#awaitWinner();
     }
-    if (this.#mayPrepare()) this.#prepare();
+    if (this.#hasWonPreVote()) this.#becomeCandidate();
     if (this.#candidacy) this.#countPromises(this.#candidacy);
   }
 
+  get #preVote(): PreVote | undefined {
+    return 'preVote' in this.#state ? this.#state.preVote : undefined;
+  }
+
+  get #candidacy(): Candidacy | undefined {
+    return this.#state.name === 'candidate' ? this.#state.candidacy : undefined;
+  }
+
+  /** The ballot of the leader, if this server is that or hears it without a relay. */
+  get #directBallot(): Ballot | undefined {
+    return this.#state.name === 'relayed' ? undefined : this.route?.ballot;
+  }
+
+  /** A server backs the sender of a probe only if it neither hears another leader nor awaits another winner. */
   #answerProbe(to: NodeId, at: number): void {
     const { log, now } = this.#context;
-    const leader = this.isDirect ? this.route!.ballot : undefined;
-    const isElecting = !this.route && !this.#probing && now < this.#suspectAt;
+    const { name } = this.#state;
+    const leader = this.#directBallot;
+    const isElecting = (name === 'awaitingWinner' || name === 'candidate') && now < this.#suspectAt;
     const backed = leader?.server ?? (isElecting ? log.promised.server : to);
     this.#context.send(to, { type: 'stance', at, willing: backed === to, promised: log.promised, leader });
   }
 
+  /** Takes the answer to a probe. */
   #takeStance(from: NodeId, { at, willing, promised, leader }: Body<'stance'>, isMember: boolean): void {
-    const { self, now, timeoutMs } = this.#context;
-    const probing = this.#probing;
+    const preVote = this.#preVote;
     this.#see(promised);
     if (isMember) this.backoff.answered(from, at);
-    if (!probing || at < probing.since) return;
-    if (willing && isMember) probing.willing.set(from, now);
-    else probing.willing.delete(from);
-    if (this.leader) return;
-    const { route } = this;
-    if (!leader || leader.server === self) {
-      if (route?.via === from) this.route = undefined;
-      return;
-    }
-    if (leader.server === from) return; // its heartbeat is on the way
-    if (!route || compareBallots(leader, route.ballot) > 0) this.route = { ballot: leader, via: from };
-    if (this.route!.via === from) this.#suspectAt = now + timeoutMs;
+    if (!preVote || at < preVote.since) return;
+    if (willing && isMember) preVote.willing.set(from, this.#context.now);
+    else preVote.willing.delete(from);
+    if (this.#state.name !== 'contested') this.#considerRelay(from, leader, preVote);
   }
 
-  #promise(to: NodeId, ballot: Ballot): void {
+  /** `heard`: the ballot of the leader that the peer hears. */
+  #considerRelay(peer: NodeId, heard: Ballot | undefined, preVote: PreVote): void {
+    const { self, now, timeoutMs } = this.#context;
+    const { route } = this;
+    // A peer that names this server has yet to notice that it no longer leads.
+    if (!heard || heard.server === self) {
+      if (route?.via === peer) this.#enter({ name: 'probing', preVote });
+      return;
+    }
+    // The peer is the leader itself, and its heartbeat is on the way.
+    if (heard.server === peer) return;
+    const isLaterLeader = !route || compareBallots(heard, route.ballot) > 0;
+    if (isLaterLeader) this.#enter({ name: 'relayed', route: { ballot: heard, via: peer }, preVote });
+    if (this.route?.via === peer) this.#suspectAt = now + timeoutMs;
+  }
+
+  /** Phase 1b. The answer is sent only once the promise is durable. */
+  #answerPrepare(to: NodeId, ballot: Ballot): void {
     const { log } = this.#context;
     const isNews = compareBallots(ballot, log.promised) > 0;
     if (!log.promise(ballot)) return this.#context.send(to, { type: 'nack', promised: log.promised });
-    if (isNews) this.#mayLose('outvoted');
-    if (isNews && !(this.route && sameBallot(this.route.ballot, ballot))) this.#wait(undefined);
+    if (isNews) this.#noteLoss('outvoted');
+    // The heartbeat of the winner may have overtaken its prepare.
+    const followsIt = this.route !== undefined && sameBallot(this.route.ballot, ballot);
+    if (isNews && !followsIt) this.#awaitWinner();
     this.#context.send(to, { type: 'promise', ballot, accepted: log.accepted });
   }
 
-  #refused(promised: Ballot): void {
+  #takePromise(from: NodeId, promise: Message<'promise'>): void {
+    const candidacy = this.#candidacy;
+    if (candidacy && sameBallot(promise.ballot, candidacy.ballot)) candidacy.promises.set(from, promise);
+  }
+
+  /** A peer has promised this ballot, and refuses lower ones. */
+  #takeRefusal(promised: Ballot): void {
     this.#see(promised);
     const own = (this.leader ?? this.#candidacy)?.ballot;
     if (!own || compareBallots(promised, own) <= 0) return;
-    // A leader stays one. If the majority still follows it, the probe lets it take a higher ballot.
-    if (!this.leader) this.#wait(undefined);
-    else if (!this.#probing) this.#probe();
+    const state = this.#state;
+    if (state.name === 'candidate') return this.#awaitWinner();
+    // A leader stays one. If the majority still follows it, the pre-vote lets it take a higher ballot.
+    if (state.name === 'leading') {
+      this.#enter({ ...state, name: 'contested', preVote: this.#newPreVote() });
+      this.#sendProbe();
+    }
   }
 
   /** Notes the cause, in case this step ends the route. */
-  #mayLose(cause: LeaderLoss['cause']): void {
+  #noteLoss(cause: LeaderLoss['cause']): void {
     if (this.route) this.loss = { cause };
   }
 
@@ -236,26 +279,43 @@ export class Election {
     if (ballot.round > this.#highest.round) this.#highest = ballot;
   }
 
-  /** Becomes a follower: of a leader, or of the winner of the election that has begun. */
-  #wait(route: Route | undefined): void {
-    const { now, timeoutMs, options } = this.#context;
-    this.leader = this.#candidacy = this.#probing = undefined;
+  #enter(next: ElectionState): void {
+    const { name } = this.#state;
+    invariant(successors[name].includes(next.name), () => `a server that is ${name} may become ${next.name}`);
+    this.#state = next;
+  }
+
+  #becomeFollower(ballot: Ballot): void {
+    // Ticks come at random, which is enough to keep followers from suspecting the leader all at once.
+    this.#waitFor(1);
+    // Those who watch the route take another object for another leader.
+    const state = this.#state;
+    if (state.name === 'following' && sameBallot(ballot, state.route.ballot)) return;
+    this.#enter({ name: 'following', route: { ballot, via: ballot.server } });
+  }
+
+  #awaitWinner(): void {
+    // The random part keeps rivals from beginning their next elections together.
+    this.#waitFor(1 + this.#context.options.random() / 2);
+    this.#enter({ name: 'awaitingWinner' });
+  }
+
+  /** Sets the end of the present wait, in election timeouts from now. */
+  #waitFor(timeouts: number): void {
+    const { now, timeoutMs } = this.#context;
     this.#waitMs = timeoutMs;
-    // Ticks come at random, which is enough to set followers apart. Rivals in an election need more.
-    this.#suspectAt = now + timeoutMs * (route ? 1 : 1 + options.random() / 2);
-    if (route && this.isDirect && sameBallot(route.ballot, this.route!.ballot)) return;
-    this.route = route;
+    this.#suspectAt = now + timeoutMs * timeouts;
   }
 
-  #suspect(): void {
-    this.route = this.leader = this.#candidacy = undefined;
+  /** A pre-vote that is under way keeps its answers. */
+  #beginProbing(): void {
+    this.#enter({ name: 'probing', preVote: this.#preVote ?? this.#newPreVote() });
     this.#suspectAt = Infinity;
-    this.#probe();
+    this.#sendProbe();
   }
 
-  #probe(): void {
-    this.#probing ??= { since: Math.floor(this.#context.now), willing: new Map() };
-    this.#sendProbe();
+  #newPreVote(): PreVote {
+    return { since: Math.floor(this.#context.now), willing: new Map() };
   }
 
   #sendProbe(): void {
@@ -263,28 +323,33 @@ export class Election {
     if (!identity.isNew) this.#context.send(linked, { type: 'probe', at: Math.floor(now) });
   }
 
-  #mayPrepare(): boolean {
-    const probing = this.#probing;
-    if (!probing || this.retired || !this.isVoter) return false;
+  /** A willing peer counts once this server has all its blocks, because only then would its promise count. */
+  #hasWonPreVote(): boolean {
+    const preVote = this.#preVote;
+    if (!preVote || this.isRetired || !this.isVoter) return false;
     const { self, now, timeoutMs, log, peers, options } = this.#context;
     if (options.mayServe?.() === false) return false;
     return isMajority(log.head.config.members, (id) => {
       if (id === self) return true;
-      const isWilling = now - (probing.willing.get(id) ?? -Infinity) < timeoutMs;
+      const isWilling = now - (preVote.willing.get(id) ?? -Infinity) < timeoutMs;
       return isWilling && (peers.get(id)?.height ?? Infinity) <= log.head.height;
     });
   }
 
-  #prepare(above = noBallot): void {
-    const { self, log, now, timeoutMs } = this.#context;
+  /** Phase 1a, with a ballot above all that this server knows of. */
+  #becomeCandidate(above = noBallot): void {
+    const { self, log, now } = this.#context;
     const ballot = { round: Math.max(log.promised.round, this.#highest.round, above.round) + 1, server: self };
     log.promise(ballot); // durable before it is sent, so that no later start uses it again
-    this.#wait(undefined);
-    this.#suspectAt = now + 2 * timeoutMs;
-    this.#candidacy = { ballot, config: log.head.config, at: now, promises: new Map() };
-    this.#sendPrepare(this.#candidacy);
+    // Its own promise ends what it was before, like a promise to any other candidate.
+    this.#awaitWinner();
+    const candidacy: Candidacy = { ballot, config: log.head.config, at: now, promises: new Map() };
+    this.#enter({ name: 'candidate', candidacy });
+    this.#waitFor(2);
+    this.#sendPrepare(candidacy);
   }
 
+  /** Asks the voters whose promise is missing or does not count yet. */
   #sendPrepare({ ballot, config, promises }: Candidacy): void {
     const { self, log } = this.#context;
     const owes = (id: NodeId): boolean =>
@@ -305,8 +370,9 @@ export class Election {
       if (accepted?.block.height !== height + 1) continue;
       if (!inherited || compareBallots(accepted.ballot, inherited.ballot) > 0) inherited = accepted;
     }
-    this.#candidacy = undefined;
-    this.route = { ballot, via: self };
-    this.leader = new Leader(this.#context, ballot, usable.keys(), inherited?.block);
+    invariant(ballot.server === self, 'a server leads only with a ballot of its own');
+    invariant(compareBallots(log.promised, ballot) >= 0, 'a leader counts its own promise');
+    const leader = new Leader(this.#context, ballot, usable.keys(), inherited?.block);
+    this.#enter({ name: 'leading', route: { ballot, via: self }, leader });
   }
 }

@@ -48,7 +48,7 @@ export class Follower {
     const { config } = log.head;
     const isConnected = isMajority(config.members, (id) => id === self || linked.has(id));
     const lacksState = hasDiverged || (options.applied?.() ?? Infinity) < Math.max(config.height, snapshots.first - 1);
-    const isStopping = this.#election.retired || this.#presence.hasResigned;
+    const isStopping = this.#election.isRetired || this.#presence.hasResigned;
     const canLead = isConnected && !isStopping && (this.#election.isVoter || !lacksState);
     this.#context.send(to, { type: 'ack', ballot, round, delayMs: canLead ? Math.round(delayMs) : undefined });
   }

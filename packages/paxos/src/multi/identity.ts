@@ -1,4 +1,9 @@
-import { quorumSize, SynodError, type ClusterView, type NodeId } from '@synod/kernel';
+// Decides which disk may act under a server's id (docs/internals/disks.md).
+//
+// Paxos relies on an acceptor to remember its promises. A server that returns on an empty disk has forgotten them, so a vote must
+// be tied to a disk, and not only to an id. A founder's disk is admitted once a majority of the other founders has recorded it, so
+// that a second disk meets one that knows the first. Every other disk is admitted by a block that names it.
+import { invariant, quorumSize, SynodError, type ClusterView, type NodeId } from '@synod/kernel';
 import { newIdentity } from '../membership/disk-registration.js';
 import { endOfMember, notAMember, unknownDisk, type DiskEnd } from './disk-end.js';
 import type { Log } from './log.js';
@@ -19,17 +24,40 @@ const noFounders = '';
 export type Trust = 'member' | 'newer' | 'unadmitted' | 'former';
 
 /**
- * Decides which disk may act under a server's id (docs/internals/disks.md). A founder's disk is admitted once a majority
- * of the other founders has recorded it, so that a second disk meets one that knows the first. Every other disk is
- * admitted by a block that names it.
+ * How far a disk has come. The store holds that as the fields `founders` and `since`.
+ *
+ * - `newFounder`: the options list it among the founders, but too few of the others have recorded it. It takes no part in the log.
+ * - `applicant`: it waits for a block that names it. That is a server which joins or replaces another, or an empty instance.
+ * - `founder`: it has been a member from the beginning, which is height 0.
+ * - `laterMember`: the block at the height `since` has named it.
+ *
+ * In each of them the disk can also get its {@link Identity.end}, after which nothing changes any more.
  */
+export type Admission = 'newFounder' | 'applicant' | 'founder' | 'laterMember';
+
+/**
+ * The admissions that may follow each one while the server runs. None leads back, so a disk that may have voted never passes for
+ * a new one. Between two starts, `foundersAtStart` may turn a `newFounder` into an `applicant`, or the reverse.
+ *
+ * - `newFounder` to `founder`: a majority of the other founders has recorded it, or there is no other.
+ * - `applicant` to `founder`: empty instances have agreed to found a cluster.
+ * - Any to `laterMember`: a block names this disk, which the operator may also do for one that is a member already.
+ */
+const successors: Readonly<Record<Admission, readonly Admission[]>> = {
+  newFounder: ['founder', 'laterMember'],
+  applicant: ['founder', 'laterMember'],
+  founder: ['laterMember'],
+  laterMember: ['laterMember'],
+};
+
+/** This disk's place in the cluster, and what this server has recorded about the disks of the other founders. */
 export class Identity {
   readonly disk: string;
   /** The ids of the founders. Empty on a disk that a block must admit. */
   founders: string;
   /** Counts the starts on this disk. */
   readonly session: number;
-  /** See {@link Member.since}. Undefined while this disk is not admitted. */
+  /** The height at which this disk was admitted, if it was. See {@link Member.since}. */
   since: number | undefined;
   /** The newest membership that a peer has reported. The log may not have reached it yet. */
   reported: Config | undefined;
@@ -76,14 +104,25 @@ export class Identity {
     return this.#end && new SynodError(this.#end.code, this.#end.reason);
   }
 
+  /** @internal */
+  get admission(): Admission {
+    if (this.since === undefined) return this.#isFounder ? 'newFounder' : 'applicant';
+    return admissionAt(this.since);
+  }
+
+  /** @internal */
+  get isAdmitted(): boolean {
+    return this.since !== undefined;
+  }
+
   /** A founder that too few others have recorded. It may be an empty disk in place of a lost one, so it must not vote. */
   get isNew(): boolean {
-    return !this.#isAdmitted && this.#isFounder;
+    return this.admission === 'newFounder';
   }
 
   /** See `Machine.hasHistory`. A replacement fetches the log before it is admitted. */
   get hasHistory(): boolean {
-    return this.#isAdmitted || this.hasFetched;
+    return this.isAdmitted || this.hasFetched;
   }
 
   /** The newest membership that this server knows of. */
@@ -117,10 +156,17 @@ export class Identity {
    * lone disk of another history cannot fill it.
    */
   takes({ type }: Message): boolean {
-    if (this.#isAdmitted) return true;
-    if (this.isNew || this.#context.options.join) return false;
-    // A replacement fetches the log, in which it will find its admission. Until then it neither promises nor votes.
-    return type !== 'prepare' && type !== 'accept';
+    switch (this.admission) {
+      case 'newFounder':
+        return false;
+      case 'applicant':
+        if (this.#context.options.join) return false;
+        // A replacement fetches the log, in which it will find its admission. Until then it neither promises nor votes.
+        return type !== 'prepare' && type !== 'accept';
+      case 'founder':
+      case 'laterMember':
+        return true;
+    }
   }
 
   trust(from: NodeId, sender: Sender): Trust {
@@ -136,8 +182,8 @@ export class Identity {
   /** Records this start. */
   begin(): void {
     // A sole founder has nobody to record its disk.
-    if (this.isNew && this.founders === this.#context.self) this.since = 0;
-    this.#save();
+    if (this.isNew && this.founders === this.#context.self) this.#admit(0);
+    else this.#save();
   }
 
   /** @internal The instances on these disks, this one among them, have agreed to found the cluster. */
@@ -150,7 +196,7 @@ export class Identity {
   announce(): void {
     const { linked, options } = this.#context;
     if (this.#isFounder) this.#introduce();
-    else if (!this.#isAdmitted && options.join) this.#context.send(linked, { type: 'join', ...options.join });
+    else if (!this.isAdmitted && options.join) this.#context.send(linked, { type: 'join', ...options.join });
   }
 
   /** A founder asks this server to record its disk. */
@@ -194,7 +240,7 @@ export class Identity {
 
   /** A peer reports the membership, because this disk asked to be admitted or is no longer a member. */
   membersReported(from: NodeId, config: Config): void {
-    if (!this.#isAdmitted && !this.selfIn(config)) throw this.#refusal(from, config);
+    if (!this.isAdmitted && !this.selfIn(config)) throw this.#refusal(from, config);
     if (config.height > (this.reported?.height ?? 0)) this.reported = config;
     this.review(config, true);
   }
@@ -206,13 +252,15 @@ export class Identity {
 
   /** Follows a membership that admits this disk, or that has settled without it. */
   review(config: Config, settled: boolean): void {
+    // The step that has ended this disk may still bring a membership.
+    if (this.#end) return;
     const own = this.selfIn(config);
     if (own) return this.#followAdmission(own);
     // Until a removal has settled, this disk may be needed to choose it again.
     if (settled) this.#followRemoval(config);
   }
 
-  /** @internal Ends this disk for good. */
+  /** @internal Ends this disk permanently. */
   endWith(end: DiskEnd): void {
     this.#end = end;
     this.#save();
@@ -224,14 +272,10 @@ export class Identity {
     return this.founders !== noFounders;
   }
 
-  get #isAdmitted(): boolean {
-    return this.since !== undefined;
-  }
-
   get #role(): ClusterView['role'] {
     if (!this.hasHistory) return this.isNew ? 'empty founder' : 'empty joiner';
     if (this.config.height === 0 && this.founders === this.#context.self) return 'sole founder';
-    return this.#isAdmitted && this.selfIn(this.config)?.role === 'voter' ? 'voter' : 'other';
+    return this.isAdmitted && this.selfIn(this.config)?.role === 'voter' ? 'voter' : 'other';
   }
 
   /** Asks to be recorded by the founders that have not confirmed this disk since its start. */
@@ -275,13 +319,17 @@ export class Identity {
   }
 
   #followRemoval(config: Config): void {
-    if (this.#end) return;
     // While it catches up, a disk passes the memberships from before its admission.
     if (this.since === undefined || config.height <= this.since) return;
     this.endWith(endOfMember(this.#context.options, this.disk, config));
   }
 
   #admit(since: number): void {
+    const { admission } = this;
+    const next = admissionAt(since);
+    invariant(successors[admission].includes(next), () => `a disk that is ${admission} may become ${next}`);
+    invariant(since >= (this.since ?? 0), 'the height of an admission never falls');
+    invariant(!this.#end, 'a disk that has ended is not admitted again');
     this.since = since;
     this.#save();
   }
@@ -290,6 +338,11 @@ export class Identity {
     const { disk, founders, since, session } = this;
     this.#context.effects.put(multiKeys.identity, { type: 'identity', disk, founders, since, session, end: this.#end });
   }
+}
+
+/** No block has the height 0, so that stands for the founding. */
+function admissionAt(since: number): Admission {
+  return since === 0 ? 'founder' : 'laterMember';
 }
 
 /** Whether a member runs on this disk. A founder that no block has named runs on the one that the founders admitted. */

@@ -2,7 +2,8 @@ import type { Input, Machine, NodeId, SynodError, Time } from '@synod/kernel';
 import { CatchUp } from './catch-up.js';
 import { Commands } from './commands.js';
 import type { Context } from './context.js';
-import { Election, type LeaderLoss, type Route } from './election.js';
+import type { Route } from './election-state.js';
+import { Election, type LeaderLoss } from './election.js';
 import { Follower } from './follower.js';
 import { Founding } from './instances/founding.js';
 import { Inbox } from './inbox.js';
@@ -221,7 +222,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     this.#election.leader?.advanced();
     this.#election.committed();
     // A retired server is about to stop, so nothing may wait for a later write.
-    if (this.#election.retired) log.flush();
+    if (this.#election.isRetired) log.flush();
     this.#follower.advanced(head);
   }
 }

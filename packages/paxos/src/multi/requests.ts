@@ -2,7 +2,8 @@ import { SynodError, type NodeId, type OperationId, type Time } from '@synod/ker
 import { sameBallot, type Ballot } from '../ballot.js';
 import { membersAfter, unknownServer } from './changes.js';
 import type { Context } from './context.js';
-import type { Election, Route } from './election.js';
+import type { Route } from './election-state.js';
+import type { Election } from './election.js';
 import { isSettled, memberOf, type Batch, type Config } from './model.js';
 import { noPreviousBatch, type Body, type Change, type MultiProtocol } from './protocol.js';
 
@@ -46,7 +47,7 @@ export class Requests {
 
   /** Undefined while requests have nowhere to go. */
   get route(): Route | undefined {
-    return this.#context.identity.since === undefined ? undefined : this.#election.route;
+    return this.#context.identity.isAdmitted ? this.#election.route : undefined;
   }
 
   append(operation: OperationId, command: Extract<MultiProtocol['command'], { type: 'append' }>): void {

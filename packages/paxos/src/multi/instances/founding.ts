@@ -97,7 +97,7 @@ export class Founding {
   /** Whether this is an empty instance. A restored disk already knows its founders, who admit it. */
   get #isActive(): boolean {
     const { options, identity } = this.#context;
-    return options.instance !== undefined && identity.since === undefined && !identity.isNew;
+    return options.instance !== undefined && identity.admission === 'applicant';
   }
 
   /** This server, and all that it knows of. */
@@ -135,7 +135,7 @@ export class Founding {
     if (memberOf(config, to)?.disk === disk) {
       // The sender is a member and does not know it yet.
       context.send(to, { type: 'members', disk, config });
-    } else if (context.identity.since !== undefined) {
+    } else if (context.identity.isAdmitted) {
       // The header of any message shows the sender that a cluster exists.
       context.send(to, { type: 'probe', at: notForElection });
     }
