@@ -4,10 +4,10 @@
 const multi = (file) => `../paxos/src/multi/${file}.ts`;
 const discovery = (file) => `../server/src/internal/discovery/${file}.ts`;
 const discovering = (test) => ({ file: 'src/rules/discovery.test.ts', test });
-const leader = (test) => ({ file: 'src/leader.test.ts', test });
-const failover = (test) => ({ file: 'src/failover.test.ts', test });
-const membership = (test) => ({ file: 'src/membership.test.ts', test });
-const snapshots = (test) => ({ file: 'src/snapshots.test.ts', test });
+const leader = (test) => ({ file: 'src/tests/leader.test.ts', test });
+const failover = (test) => ({ file: 'src/tests/failover.test.ts', test });
+const membership = (test) => ({ file: 'src/tests/membership.test.ts', test });
+const snapshots = (test) => ({ file: 'src/tests/snapshots.test.ts', test });
 const voting = (test) => ({ file: 'src/rules/voting.test.ts', test });
 const members = (test) => ({ file: 'src/rules/members.test.ts', test });
 const compaction = (test) => ({ file: 'src/rules/compaction.test.ts', test });
@@ -17,8 +17,8 @@ const instances = (test) => ({ file: 'src/rules/instances.test.ts', test });
 const rejoining = (test) => ({ file: 'src/rules/rejoining.test.ts', test });
 const divergence = (test) => ({ file: 'src/rules/divergence.test.ts', test });
 const versions = (test) => ({ file: 'src/rules/versions.test.ts', test });
-const erring = { file: 'src/lifecycle-simulation.test.ts', test: 'no history loses a word' };
-const options = (test) => ({ file: 'src/options.test.ts', test });
+const erring = { file: 'src/tests/lifecycle-simulation.test.ts', test: 'no history loses a word' };
+const options = (test) => ({ file: 'src/tests/options.test.ts', test });
 
 export const mutants = [
   {
@@ -27,7 +27,7 @@ export const mutants = [
     file: multi('catch-up'),
     find: 'const leastPageBlocks = 4;',
     replace: 'const leastPageBlocks = 1;',
-    killedBy: { file: 'src/catching-up.test.ts', test: 'while every block is full' },
+    killedBy: { file: 'src/tests/catching-up.test.ts', test: 'while every block is full' },
   },
   {
     name: 'an empty founder that half of the others admit, in the search',
@@ -35,7 +35,7 @@ export const mutants = [
     file: '../paxos/src/multi/identity.ts',
     find: 'if (this.#confirmedBy.size >= quorumSize(otherFounders)) this.#admit(0);',
     replace: 'if (this.#confirmedBy.size >= otherFounders / 2) this.#admit(0);',
-    killedBy: { file: 'src/disk-search.test.ts', test: 'a replacement beside empty disks' },
+    killedBy: { file: 'src/tests/disk-search.test.ts', test: 'a replacement beside empty disks' },
   },
   {
     name: 'an instance that joins any member that dials it',
@@ -208,7 +208,7 @@ export const mutants = [
   {
     name: 'a read that sometimes fails without a cause',
     rule: 'a call fails only for a cause',
-    file: 'src/replica-node.ts',
+    file: 'src/node/replica-node.ts',
     find: "    this.#call({ type: 'sync' }, settle, options);",
     replace: `if (this.clock.now() % 10 < 1) return settle.reject(new SynodError('no_quorum', 'tired'));
       this.#call({ type: 'sync' }, settle, options);`,
@@ -281,7 +281,7 @@ export const mutants = [
   {
     name: 'a foreign state that a restart forgets',
     rule: 'a state that does not match the log never serves',
-    file: 'src/provenance.ts',
+    file: 'src/apply/provenance.ts',
     find: 'after === note.fields.foreignAfter',
     replace: 'false',
     killedBy: lifecycle('is found out without a call'),
@@ -289,7 +289,7 @@ export const mutants = [
   {
     name: 'old commands that the new version applies',
     rule: 'each command is applied by its own version',
-    file: 'src/provenance.ts',
+    file: 'src/apply/provenance.ts',
     find: 'this.#readers.get(tag);',
     replace: '[...this.#readers.values()].at(-1);',
     killedBy: lifecycle('commands that name no version'),
@@ -473,7 +473,7 @@ export const mutants = [
   {
     name: 'a snapshot without the ids',
     rule: 'an id is applied once, across snapshots',
-    file: 'src/applier.ts',
+    file: 'src/apply/applier.ts',
     find: 'this.#results.save(version, this.#library.saved)',
     replace: 'new Results().save(version, this.#library.saved)',
     killedBy: snapshots('an id is remembered across a snapshot'),
@@ -481,7 +481,7 @@ export const mutants = [
   {
     name: 'a command that has left and is called refused',
     rule: 'unknown outcomes are said to be so',
-    file: 'src/calls.ts',
+    file: 'src/calls/calls.ts',
     find: 'call.isSent ? outcomes.unknown : outcomes.nothingDone',
     replace: 'outcomes.nothingDone',
     killedBy: leader('ends as unknown without a majority'),
@@ -1349,7 +1349,7 @@ export const mutants = [
   {
     name: 'a block that is applied before it is written',
     rule: 'only what is durable is applied',
-    file: 'src/applier.ts',
+    file: 'src/apply/applier.ts',
     find: '? this.#head.height : this.#stored;',
     replace: '? log.head.height : this.#stored;',
     killedBy: applying('only once it is on disk'),
@@ -1357,7 +1357,7 @@ export const mutants = [
   {
     name: 'a block that is applied although the state includes it',
     rule: 'each command is applied once',
-    file: 'src/applier.ts',
+    file: 'src/apply/applier.ts',
     find: 'const isIncluded = height <= this.#after;',
     replace: 'const isIncluded = height < this.#after;',
     killedBy: applying('gets only the blocks above'),
@@ -1365,7 +1365,7 @@ export const mutants = [
   {
     name: 'a start that skips the ids below `after`',
     rule: 'an id is applied once, across restarts',
-    file: 'src/applier.ts',
+    file: 'src/apply/applier.ts',
     find: '!this.#head.hasIds && lastIncluded > next',
     replace: 'lastIncluded > next',
     killedBy: applying('gets only the blocks above'),
@@ -1381,7 +1381,7 @@ export const mutants = [
   {
     name: 'a repeated id that is applied',
     rule: 'an id is applied once',
-    file: 'src/results.ts',
+    file: 'src/apply/results.ts',
     find: '    if (this.#stored.has(id)) return false;\n',
     replace: '',
     killedBy: applying('with a known id gets the first result'),
@@ -1389,7 +1389,7 @@ export const mutants = [
   {
     name: 'a repeated id without the first result',
     rule: 'a repeat gets the first outcome',
-    file: 'src/applier.ts',
+    file: 'src/apply/applier.ts',
     find: '        if (id !== undefined) this.#results.set(id, outcome);\n',
     replace: '',
     killedBy: applying('with a known id gets the first result'),
@@ -1397,7 +1397,7 @@ export const mutants = [
   {
     name: 'ids that are forgotten too early',
     rule: 'the last 100,000 ids are remembered',
-    file: 'src/results.ts',
+    file: 'src/apply/results.ts',
     find: 'this.#ids.length > window',
     replace: 'this.#ids.length >= window',
     killedBy: applying('the order in which ids are forgotten'),
@@ -1405,7 +1405,7 @@ export const mutants = [
   {
     name: 'restored ids that are never forgotten',
     rule: 'every server forgets the same ids',
-    file: 'src/results.ts',
+    file: 'src/apply/results.ts',
     find: '    for (const id of this.#stored.keys()) this.#ids.push(id);\n',
     replace: '',
     killedBy: applying('the order in which ids are forgotten'),
@@ -1413,7 +1413,7 @@ export const mutants = [
   {
     name: 'a block whose last command is a repeat',
     rule: '`last` marks the last command that a block applies',
-    file: 'src/applier.ts',
+    file: 'src/apply/applier.ts',
     find: '    while (repeats.has(last)) last--;\n',
     replace: '',
     killedBy: applying('gets the position of each command'),
@@ -1421,7 +1421,7 @@ export const mutants = [
   {
     name: 'a throw that is answered before it is written',
     rule: 'a throw is on record before its caller hears of it',
-    file: 'src/applier.ts',
+    file: 'src/apply/applier.ts',
     find: 'if (call && outcome.threw) answers.hasRejection',
     replace: 'if (call && outcome.threw && count < 0) answers.hasRejection',
     killedBy: applying('learns of a throw only once'),
@@ -1429,7 +1429,7 @@ export const mutants = [
   {
     name: 'a new block that is applied during the start',
     rule: 'a first outcome does not depend on how far the start has come',
-    file: 'src/applier.ts',
+    file: 'src/apply/applier.ts',
     find: "this.#phase === 'live' ? this.#head.height : this.#stored",
     replace: 'this.#head.height',
     killedBy: applying('gets no new block until'),
@@ -1437,7 +1437,7 @@ export const mutants = [
   {
     name: 'a throw on replay that is accepted unasked',
     rule: 'a replay that throws where the first run returned is refused',
-    file: 'src/replay-check.ts',
+    file: 'src/apply/replay-check.ts',
     find: '      if (threw && !this.#acceptsChanges) throw error;\n',
     replace: '',
     killedBy: applying('ends the server if a command throws'),
@@ -1445,7 +1445,7 @@ export const mutants = [
   {
     name: 'a replay that has no first outcomes',
     rule: 'a replay that throws where the first run returned is refused',
-    file: 'src/replay-check.ts',
+    file: 'src/apply/replay-check.ts',
     find: "    if (height > this.#ports.context.log.applied) this.#ports.invoke({ type: 'applied', height });\n",
     replace: '',
     killedBy: applying('ends the server if a command throws'),
@@ -1453,7 +1453,7 @@ export const mutants = [
   {
     name: 'a throw that is not recorded',
     rule: 'a replay may throw where the first run did',
-    file: 'src/replay-check.ts',
+    file: 'src/apply/replay-check.ts',
     find: "if (text !== this.#note) this.#ports.invoke({ type: 'note', height, text });",
     replace: '',
     killedBy: applying('ends the server if a command throws'),
@@ -1463,7 +1463,7 @@ export const mutants = [
   {
     name: "a submit that a peer's batch answers",
     rule: 'a submit gets the result of its own command',
-    file: 'src/submissions.ts',
+    file: 'src/calls/submissions.ts',
     find: 'origin !== self || ',
     replace: '',
     killedBy: applying('the result of another server or of an earlier process'),
@@ -1471,7 +1471,7 @@ export const mutants = [
   {
     name: 'a submit that a batch of an earlier process answers',
     rule: 'a submit gets the result of its own command',
-    file: 'src/submissions.ts',
+    file: 'src/calls/submissions.ts',
     find: 'session !== identity.session || ',
     replace: '',
     killedBy: applying('the result of another server or of an earlier process'),
@@ -1479,7 +1479,7 @@ export const mutants = [
   {
     name: 'a submit that a batch of the old disk answers',
     rule: 'a submit gets the result of its own command',
-    file: 'src/submissions.ts',
+    file: 'src/calls/submissions.ts',
     find: ' || height <= (identity.since ?? Infinity)',
     replace: '',
     killedBy: applying('a result of the old disk'),
@@ -1487,7 +1487,7 @@ export const mutants = [
   {
     name: "a command that shares the codec's buffer",
     rule: 'the log gets the command that was submitted',
-    file: 'src/commands.ts',
+    file: 'src/encoding/commands.ts',
     find: 'withinLimit(Buffer.from(data), data.length)',
     replace: 'withinLimit(data, data.length)',
     killedBy: applying('if the codec reuses its buffer'),
@@ -1495,7 +1495,7 @@ export const mutants = [
   {
     name: 'a cancelled command that is sent',
     rule: 'a definite failure has no effect',
-    file: 'src/submissions.ts',
+    file: 'src/calls/submissions.ts',
     find: '      if (this.#givenUp > 0 && !this.#calls.isOpen(submission.call)) continue;\n',
     replace: '',
     killedBy: applying('cancelled while there is no leader'),
@@ -1503,7 +1503,7 @@ export const mutants = [
   {
     name: 'a cancelled change that is sent',
     rule: 'a definite failure has no effect',
-    file: 'src/submissions.ts',
+    file: 'src/calls/submissions.ts',
     find: 'if (this.#calls.isOpen(call)) then!();',
     replace: 'then?.();',
     killedBy: applying('a cancelled change is definite only'),
@@ -1511,7 +1511,7 @@ export const mutants = [
   {
     name: 'a change that has left and is called refused',
     rule: 'unknown outcomes are said to be so',
-    file: 'src/submissions.ts',
+    file: 'src/calls/submissions.ts',
     find: '      call.isSent = true;\n      call.onGiveUp = () =>',
     replace: '      call.onGiveUp = () =>',
     killedBy: applying('a cancelled change is definite only'),
@@ -1519,7 +1519,7 @@ export const mutants = [
   {
     name: 'a lost result that is called a refusal',
     rule: 'unknown outcomes are said to be so',
-    file: 'src/results.ts',
+    file: 'src/apply/results.ts',
     find: "'unavailable', message, { definite: false }",
     replace: "'unavailable', message",
     killedBy: applying('whose result is lost'),
@@ -1527,7 +1527,7 @@ export const mutants = [
   {
     name: 'a sync that does not wait for the state',
     rule: 'sync includes all that was answered',
-    file: 'src/submissions.ts',
+    file: 'src/calls/submissions.ts',
     find: 'result.height, () => {\n        for (const [call, then]',
     replace: '0, () => {\n        for (const [call, then]',
     killedBy: applying('ends only when the state includes'),
@@ -1535,7 +1535,7 @@ export const mutants = [
   {
     name: 'a sync that joins one in flight',
     rule: 'a sync is served by a request that was sent after it began',
-    file: 'src/submissions.ts',
+    file: 'src/calls/submissions.ts',
     find: 'covered.map((call) =>',
     replace: '[...this.#syncs.keys()].map((call) =>',
     killedBy: applying('does not share a request'),
@@ -1543,7 +1543,7 @@ export const mutants = [
   {
     name: 'a state of another log that is read',
     rule: 'a state that is ahead of the log is refused',
-    file: 'src/provenance.ts',
+    file: 'src/apply/provenance.ts',
     find: 'height >= this.#after) return false;',
     replace: 'height >= 0) return false;',
     killedBy: applying('claims more blocks than the log has'),
@@ -1553,7 +1553,7 @@ export const mutants = [
   {
     name: 'a snapshot of a state that moves on',
     rule: 'a snapshot holds the state of one height',
-    file: 'src/applier.ts',
+    file: 'src/apply/applier.ts',
     find: 'this.#isPaused = true;\n    this.#snapshots.take',
     replace: 'this.#snapshots.take',
     killedBy: applying('includes no later command'),
@@ -1561,7 +1561,7 @@ export const mutants = [
   {
     name: 'a snapshot of a state that is ahead of the log',
     rule: 'a snapshot holds the state of one height',
-    file: 'src/applier.ts',
+    file: 'src/apply/applier.ts',
     find: ' && this.height >= this.#after;',
     replace: ';',
     killedBy: applying('is not taken of a state that is ahead'),
@@ -1569,7 +1569,7 @@ export const mutants = [
   {
     name: 'a failed snapshot that is stored',
     rule: 'a snapshot is stored whole or not at all',
-    file: 'src/snapshot-writer.ts',
+    file: 'src/snapshots/snapshot-writer.ts',
     find: 'this.#seal(undefined);',
     replace: 'this.#seal(this.#job.head);',
     killedBy: applying('that fails half way'),
@@ -1577,7 +1577,7 @@ export const mutants = [
   {
     name: 'a snapshot without its last chunk',
     rule: 'a snapshot is stored whole or not at all',
-    file: 'src/snapshot-writer.ts',
+    file: 'src/snapshots/snapshot-writer.ts',
     find: '      if (this.#filled > 0) this.#full.push(this.#chunk.subarray(0, this.#filled));\n',
     replace: '',
     killedBy: applying('brings back the state and the ids'),
@@ -1585,7 +1585,7 @@ export const mutants = [
   {
     name: 'a restore without the ids',
     rule: 'an id is applied once, across snapshots',
-    file: 'src/applier.ts',
+    file: 'src/apply/applier.ts',
     find: 'this.#results.load(Buffer',
     replace: 'new Results().load(Buffer',
     killedBy: applying('brings back the state and the ids'),
@@ -1593,7 +1593,7 @@ export const mutants = [
   {
     name: 'a snapshot that is restored over a newer state',
     rule: 'each command is applied once',
-    file: 'src/applier.ts',
+    file: 'src/apply/applier.ts',
     find: 'const isIncluded = head.height <= this.#after;',
     replace: 'const isIncluded = false;',
     killedBy: applying('is not restored over a state'),
@@ -1601,7 +1601,7 @@ export const mutants = [
   {
     name: 'a read during a restore',
     rule: 'a read sees a whole state',
-    file: 'src/applier.ts',
+    file: 'src/apply/applier.ts',
     find: ' && !this.#isRestoring) done();',
     replace: ') done();',
     killedBy: applying('holds back commands and reads'),
@@ -1609,7 +1609,7 @@ export const mutants = [
   {
     name: 'a command during a restore',
     rule: 'commands follow the restored state',
-    file: 'src/applier.ts',
+    file: 'src/apply/applier.ts',
     find: 'this.#isPaused = this.#isRestoring = true;',
     replace: 'this.#isRestoring = true;',
     killedBy: applying('holds back commands and reads'),
@@ -1617,7 +1617,7 @@ export const mutants = [
   {
     name: 'a snapshot that is deleted while it is restored',
     rule: 'a snapshot is installed whole or not at all',
-    file: 'src/applier.ts',
+    file: 'src/apply/applier.ts',
     find: "    this.#ports.invoke({ type: 'pin', snapshot: id });\n",
     replace: '',
     killedBy: applying('keeps its snapshot although'),
@@ -1625,7 +1625,7 @@ export const mutants = [
   {
     name: 'a failed restore that is ignored',
     rule: 'a snapshot is installed whole or not at all',
-    file: 'src/applier.ts',
+    file: 'src/apply/applier.ts',
     find: '      if (failure) {',
     replace: '      if (failure && isIncluded) {',
     killedBy: applying('that fails ends the server'),
@@ -1633,7 +1633,7 @@ export const mutants = [
   {
     name: 'a restore that is still reading when commands go on',
     rule: 'commands follow the restored state',
-    file: 'src/restore-from.ts',
+    file: 'src/apply/restore-from.ts',
     find: 'if (isReading) throw',
     replace: 'if (isReading && !restore) throw',
     killedBy: options('does not wait for its own read'),
@@ -1641,7 +1641,7 @@ export const mutants = [
   {
     name: 'a sent write that a rejoined instance repeats',
     rule: 'a command is applied at most once',
-    file: 'src/calls.ts',
+    file: 'src/calls/calls.ts',
     find: "if (call.isSent) this.#giveUp(call, 'unavailable', reason, cause);",
     replace: "if (cause) call.isSent = false;\n      else this.#giveUp(call, 'unavailable', reason, cause);",
     killedBy: rejoining('never repeats a write that it has sent'),
@@ -1649,7 +1649,7 @@ export const mutants = [
   {
     name: 'a server of another version that takes part',
     rule: 'servers with different versions refuse each other',
-    file: 'src/log-application.ts',
+    file: 'src/server/log-application.ts',
     find: '`${format}, version ${showVersion(version)}`',
     replace: '`${format}, version none`',
     killedBy: options('a server with another `version` is refused'),
@@ -1769,23 +1769,23 @@ export const mutants = [
   {
     name: 'a header that older runtimes refuse',
     rule: 'stored bytes do not depend on the runtime',
-    file: 'src/serializer.ts',
+    file: 'src/encoding/serializer.ts',
     find: '  if (isPortable(bytes)) bytes.set(portableHeader);\n',
     replace: '',
-    killedBy: { file: 'src/runtimes.test.ts', test: 'is read on an older one' },
+    killedBy: { file: 'src/tests/runtimes.test.ts', test: 'is read on an older one' },
   },
   {
     name: 'a command that only another runtime applies',
     rule: 'no server skips a command',
-    file: 'src/serializer.ts',
+    file: 'src/encoding/serializer.ts',
     find: 'if (isReadable) return undefined;',
     replace: 'if (isReadable || own) return undefined;',
-    killedBy: { file: 'src/runtimes.test.ts', test: 'halts a server' },
+    killedBy: { file: 'src/tests/runtimes.test.ts', test: 'halts a server' },
   },
   {
     name: 'a halt that counts as an outcome',
     rule: 'nothing is applied after a halt',
-    file: 'src/results.ts',
+    file: 'src/apply/results.ts',
     find: '    if (error instanceof HaltError) throw error;\n',
     replace: '',
     killedBy: divergence('ends its server before the command'),
@@ -1793,7 +1793,7 @@ export const mutants = [
   {
     name: 'a command of the new version before the switch',
     rule: 'servers of two versions keep the same state',
-    file: 'src/held-commands.ts',
+    file: 'src/calls/held-commands.ts',
     find: "request.type !== 'submit' || !this.#versions.isWaiting",
     replace: "request.type !== 'submit' || Boolean(this.#versions)",
     killedBy: versions('its commands wait'),
@@ -1801,7 +1801,7 @@ export const mutants = [
   {
     name: 'a switch beside an old member',
     rule: 'servers of two versions keep the same state',
-    file: 'src/versions.ts',
+    file: 'src/versions/versions.ts',
     find: '!this.#ports.isLeader() || this.#lacking.length > 0',
     replace: '!this.#ports.isLeader()',
     killedBy: versions('waits for a connected learner'),
@@ -1809,7 +1809,7 @@ export const mutants = [
   {
     name: 'a switch while a link is down for a moment',
     rule: 'servers of two versions keep the same state',
-    file: 'src/versions.ts',
+    file: 'src/versions/versions.ts',
     find: 'isComplete || now - this.#readySince >= absentMs',
     replace: 'true',
     killedBy: versions('down for a moment'),
@@ -1817,7 +1817,7 @@ export const mutants = [
   {
     name: 'a late command that undoes the switch',
     rule: 'servers of two versions keep the same state',
-    file: 'src/versions.ts',
+    file: 'src/versions/versions.ts',
     find: ' && !past.includes(version)',
     replace: '',
     killedBy: versions('is not undone by a late command'),
@@ -1825,7 +1825,7 @@ export const mutants = [
   {
     name: 'a snapshot of the new version before the switch',
     rule: 'a deploy can be rolled back until the switch',
-    file: 'src/snapshot-taker.ts',
+    file: 'src/snapshots/snapshot-taker.ts',
     find: 'if (!this.#versions.isWaiting) return this.#machine.snapshot;',
     replace: 'if (this.#machine.snapshot) return this.#machine.snapshot;',
     killedBy: versions('a deploy can be rolled back'),

@@ -8,7 +8,7 @@ import { readOptions, SynodError, unknownOptionCheck, type OptionNames } from '@
 import type { MultiOptions } from '@synod/paxos/multi';
 import type { RunOptions } from '@synod/server/embed';
 import { runOptionNames } from '@synod/server/internal/run-option-names';
-import { isAddress } from './discover.js';
+import { isAddress } from './server/discover.js';
 import type { Discover, ExactOptions, GivenReplicaOptions, InstanceOptions } from './options.js';
 
 type OfInstance = Partial<Omit<InstanceOptions, 'id' | 'address'>>;

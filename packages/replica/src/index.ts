@@ -9,7 +9,7 @@
 export type { AccessConfig, ClientAccess } from '@synod/cluster';
 export { SynodError, type ErrorCode } from '@synod/kernel';
 export { DataDirectoryError, type Logger, type ServerCertificates, type ServerTlsOptions } from '@synod/server/embed';
-export { structuredCodec } from './commands.js';
+export { structuredCodec } from './encoding/commands.js';
 export { HaltError } from './halt-error.js';
 export type {
   CallOptions,

@@ -30,7 +30,7 @@ import {
   type MultiRecord,
 } from '@synod/paxos/multi';
 import type { StoreUpgrade } from '@synod/server/embed';
-import { packBatch } from './commands.js';
+import { packBatch } from './encoding/commands.js';
 
 type Founders = readonly Pick<Member, 'id' | 'address'>[];
 type OldRecord<K extends PaxosRecord<string>['kind']> = Extract<PaxosRecord<string>, { kind: K }>;

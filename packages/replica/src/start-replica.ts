@@ -1,7 +1,7 @@
 import { finishSettingAside, instanceIdIn } from '@synod/server/internal/instance-store';
 import { checkOptions, usableOptions } from './check-options.js';
 import type { GivenInstanceOptions, GivenReplicaOptions } from './options.js';
-import { ReplicaServer } from './replica-server.js';
+import { ReplicaServer } from './server/replica-server.js';
 import type { Replica } from './replica.js';
 
 /**

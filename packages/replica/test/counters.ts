@@ -1,5 +1,5 @@
 import type { Change } from '@synod/paxos/multi';
-import type { StateMachine } from '../src/applier.js';
+import type { StateMachine } from '../src/apply/applier.js';
 import { HaltError } from '../src/halt-error.js';
 import type { SubmitOptions } from '../src/options.js';
 import { orReject } from '../src/simulation/history.js';

@@ -1,7 +1,7 @@
 import type { Clock, MachineDefinition, NodeId, Observer, Random } from '@synod/kernel';
 import { multiKeys, type Change, type Member, type MultiProtocol } from '@synod/paxos/multi';
-import type { Records, SearchSubject, Servers, World } from '@synod/simulator/internal/testing/disk-search';
-import { ReplicaNode } from '../src/replica-node.js';
+import type { Records, SearchSubject, Servers, World } from '@synod/simulator/internal/disk-search';
+import { ReplicaNode } from '../src/node/replica-node.js';
 import { decode, restore, stored, wordsIn } from '../src/simulation/replica-lifecycle.js';
 
 const tuning = { heartbeatMs: 40, electionMs: 120 };

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { quorumSize, type NodeId } from '@synod/kernel';
 import { memberOf, type Config } from '@synod/paxos/multi';
-import type { VersionTag } from '../version-tag.js';
+import type { VersionTag } from '../encoding/version-tag.js';
 import { above, withGap } from './evidence.js';
 import type { Difference, Digest, Evidence, Range, Report, Witness } from './evidence.js';
 import { judge } from './judge.js';

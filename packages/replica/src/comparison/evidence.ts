@@ -1,6 +1,6 @@
 // What a server knows about its own state, in the form in which it is stored and sent.
 import type { NodeId } from '@synod/kernel';
-import type { VersionTag } from '../version-tag.js';
+import type { VersionTag } from '../encoding/version-tag.js';
 
 /** The blocks above `from`, up to and including `to`. */
 export interface Range {

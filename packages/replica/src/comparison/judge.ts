@@ -1,6 +1,6 @@
 // Decides from the reports in the log whether this server is right. It is a pure function.
 import type { NodeId } from '@synod/kernel';
-import type { VersionTag } from '../version-tag.js';
+import type { VersionTag } from '../encoding/version-tag.js';
 import { agree, differ, digestAt, outcomesAt } from './evidence.js';
 import type { Difference, Evidence, Observation, Witness } from './evidence.js';
 

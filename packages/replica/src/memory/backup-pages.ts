@@ -1,7 +1,7 @@
 import type { NodeId, Storage } from '@synod/kernel';
 import { alone } from '@synod/server/internal/alone';
 import { allKeys, pagesOf, type BackupPage } from '@synod/server/internal/backup';
-import { format } from '../format.js';
+import { format } from '../encoding/format.js';
 
 /** The store of a server in memory, as that of a server which runs alone. */
 export async function* backupPagesOf(storage: Storage, server: NodeId): AsyncGenerator<BackupPage> {

@@ -1,7 +1,7 @@
 import { invariant, quorumSize, type NodeId, type SynodError, type Time } from '@synod/kernel';
 import type { Member } from '@synod/paxos/multi';
 import { countExcuse } from '@synod/simulator/internal/excuses';
-import { commandErrors } from '../error-fields.js';
+import { commandErrors } from '../apply/error-fields.js';
 import type { History } from './history.js';
 import type { Wait } from './neighbours.js';
 import type { Programs } from './programs.js';

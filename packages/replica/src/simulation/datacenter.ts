@@ -3,7 +3,7 @@ import type { Config } from '@synod/paxos/multi';
 import { InstanceDiscovery } from '@synod/server/internal/discovery/instance-discovery';
 import type { DiscoveryPorts, OwnState, Profile, Reply } from '@synod/server/internal/discovery/model';
 import type { SimulationControls } from '@synod/simulator';
-import type { ReplicaNode } from '../replica-node.js';
+import type { ReplicaNode } from '../node/replica-node.js';
 import type { Topology } from './simulated-cluster.js';
 
 /** An address that swallows every question. At other free addresses, a question fails at once. */

@@ -1,7 +1,7 @@
 import { historyRecord, invariant, SynodError, type NodeId } from '@synod/kernel';
 import type { Head, Member, MultiOptions } from '@synod/paxos/multi';
-import { rejoinRecord } from '../rejoin.js';
-import type { ReplicaNode } from '../replica-node.js';
+import { rejoinRecord } from '../node/rejoin.js';
+import type { ReplicaNode } from '../node/replica-node.js';
 import { Datacenter, type DatacenterOptions } from './datacenter.js';
 import { orReject } from './history.js';
 import { SimulatedCluster, type SimulatedClusterOptions } from './simulated-cluster.js';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { invariant, SynodError, type Clock, type NodeId, type Random } from '@synod/kernel';
 import { drawIndex, seededRandom, type OperationDraw, type Timed } from '@synod/simulator';
-import type { StateMachine } from '../applier.js';
+import type { StateMachine } from '../apply/applier.js';
 import { HaltError } from '../halt-error.js';
 import type { FullPosition } from '../options.js';
 import type { History } from './history.js';

@@ -1,11 +1,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Clock, NodeId } from '@synod/kernel';
 import { drawIndex, faultPlan, nodesUpTo, scheduleFaults, type Fault, type Timed } from '@synod/simulator';
-import type { StateMachine as Hooks } from '../applier.js';
-import { encodeCommand } from '../commands.js';
+import type { StateMachine as Hooks } from '../apply/applier.js';
+import { encodeCommand } from '../encoding/commands.js';
 import type { Codec, FullPosition } from '../options.js';
 import { SimulatedCluster } from '../simulation/simulated-cluster.js';
-import { isPromise, iteratorOf } from '../snapshot-writer.js';
+import { isPromise, iteratorOf } from '../snapshots/snapshot-writer.js';
 import { Auditor } from './auditor.js';
 import { checked, readAll, type Instance } from './instance.js';
 import { createMachine, type StateMachine } from './state-machine.js';

@@ -16,7 +16,7 @@ import { MemoryServer } from '../memory/memory-server.js';
 import { checkLogger, memoryAddress, reportTo, tuning } from '../memory/settings.js';
 import type { ReplicaOptions } from '../options.js';
 import type { Replica } from '../replica.js';
-import { sleep } from '../sleep.js';
+import { sleep } from '../node/sleep.js';
 import {
   bound,
   createMachine,

@@ -1,0 +1,162 @@
+import type { Batch, Block } from '@synod/paxos/multi';
+import type { Decoded } from '../encoding/commands.js';
+import { Comparer, type ComparedMachine } from '../comparison/comparer.js';
+import type { Host } from '../ports/library-host.js';
+import type { Notice, NoticePort } from '../encoding/notices.js';
+import type { Ports } from '../ports/ports.js';
+import type { SavedLibraryState } from '../encoding/saved-library-state.js';
+import type { StoreNote } from './store-note.js';
+import type { VersionTag } from '../encoding/version-tag.js';
+import { Versions, type PeerVersions, type VersionedMachine } from '../versions/versions.js';
+
+export interface LibraryOwner extends NoticePort {
+  /** Whether the application's state includes every block that is committed here. */
+  isAtHead(): boolean;
+  readonly peerVersions: PeerVersions | undefined;
+  /** The version in force or a finding of the comparison has changed. */
+  onChange(): void;
+}
+
+/** A batch as the library's state sees it. */
+type ReadBatch = Pick<Decoded<never>, 'version' | 'notice'> & { readonly batch: Batch };
+
+/**
+ * What the library itself derives from the log: the version in force, and the comparison of states. It is saved in the
+ * store's note about once a second, and in every snapshot. So it takes each block once, even if the application's state
+ * is replayed or starts later.
+ */
+export class LibraryState implements Host {
+  height: number;
+  isLive = false;
+  hasEnded = false;
+  hasCaughtUp = false;
+  readonly comparer: Comparer;
+  readonly versions: Versions;
+  readonly #ports: Ports;
+  readonly #note: StoreNote;
+  readonly #owner: LibraryOwner;
+  /** The first height of the whole log that this process has learned. */
+  #catchUpTo: number | undefined;
+  #hasAsked = false;
+
+  constructor(ports: Ports, machine: ComparedMachine & VersionedMachine, note: StoreNote, owner: LibraryOwner) {
+    const saved = note.fields.library;
+    this.#ports = ports;
+    this.#note = note;
+    this.#owner = owner;
+    this.height = saved?.height ?? 0;
+    this.versions = new Versions(ports, machine, this, owner.peerVersions, saved?.versions);
+    this.comparer = new Comparer(ports, machine, this, saved?.comparison);
+    // The next start must know where this one may have skipped commands.
+    note.prepare({ library: this.saved });
+  }
+
+  get saved(): SavedLibraryState {
+    return { height: this.height, versions: this.versions.history, comparison: this.comparer.saved };
+  }
+
+  get isAtHead(): boolean {
+    return this.#owner.isAtHead();
+  }
+
+  goLive(): void {
+    this.isLive = true;
+    this.comparer.goLive();
+    this.versions.goLive();
+  }
+
+  end(): void {
+    this.isLive = false;
+    this.hasEnded = true;
+    this.comparer.end();
+    this.versions.end();
+  }
+
+  /** Call it before the commands of a block are applied. */
+  beforeBlock(block: Block): void {
+    if (block.height <= this.height || !this.comparer.beginsPeriod(block)) return;
+    this.comparer.endPeriod(block);
+    this.save();
+  }
+
+  /** Takes the block after `height`. `places`: those of the commands that threw at their first application. */
+  afterBlock(block: Block, batches: readonly ReadBatch[], places: readonly number[]): void {
+    const { height } = block;
+    const { history } = this.versions;
+    let hasReport = false;
+    this.height = height;
+    this.comparer.addBlock(block, places);
+    for (const { batch, version = this.#note.fields.unnamed ?? null, notice } of batches) {
+      if (batch.count > 0) this.versions.seeCommands(version);
+      if (notice?.type === 'switch') this.versions.seeSwitch(notice, version);
+      if (notice?.type !== 'report') continue;
+      this.comparer.hear(batch.origin, notice.report, height);
+      hasReport = true;
+    }
+    this.#checkCaughtUp();
+    if (hasReport || block.members) this.comparer.review();
+    if (this.versions.history !== history) this.#versionChanged();
+  }
+
+  /** `acceptChangedOutcomes` has replaced an outcome of this block. The retraction is stored with the new outcome. */
+  acceptChange(height: number): void {
+    this.comparer.acceptChange(height);
+    this.save();
+    this.comparer.review();
+  }
+
+  /**
+   * Goes on after a snapshot. `saved` is undefined if an earlier release took it.
+   *
+   * @param isRestored - It has replaced the application's state. Otherwise that included it already.
+   */
+  skipTo(height: number, version: VersionTag, saved: SavedLibraryState | undefined, isRestored: boolean): void {
+    if (height <= this.height) return;
+    this.height = height;
+    this.versions.history = saved?.versions ?? { inForce: version, past: [] };
+    this.comparer.skipTo(height, saved?.comparison, isRestored);
+    this.#checkCaughtUp();
+    this.comparer.review();
+    this.#versionChanged();
+  }
+
+  /** The whole log had this height. */
+  learnHeight(height: number): void {
+    this.#catchUpTo ??= height;
+    this.#checkCaughtUp();
+  }
+
+  catchUp(): void {
+    if (this.#catchUpTo !== undefined || this.#hasAsked) return;
+    this.#hasAsked = true;
+    this.#ports.invoke({ type: 'sync' }, (result) => {
+      if (result.type === 'done') this.learnHeight(result.height);
+    });
+  }
+
+  announce(notice: Notice, done: () => void, version = this.versions.common): (() => void) | undefined {
+    return this.#owner.announce(notice, version, done);
+  }
+
+  save(): void {
+    this.#note.write({ library: this.saved });
+  }
+
+  onChange(): void {
+    this.#owner.onChange();
+  }
+
+  #checkCaughtUp(): void {
+    if (this.hasCaughtUp || this.hasEnded || this.height < (this.#catchUpTo ?? Infinity)) return;
+    this.hasCaughtUp = true;
+    this.comparer.review();
+    this.versions.review();
+    this.onChange();
+  }
+
+  #versionChanged(): void {
+    this.save();
+    this.versions.review();
+    this.onChange();
+  }
+}

@@ -1,0 +1,123 @@
+import { SynodError } from '@synod/kernel';
+import type { ExactOptions } from '../options.js';
+import type { Ports } from '../ports/ports.js';
+import type { StoreNote } from './store-note.js';
+import { tagOf, type VersionTag } from '../encoding/version-tag.js';
+
+/** The application's state machine, as the applier drives it. */
+export interface StateMachine<Command> extends Pick<
+  ExactOptions<Command, unknown>,
+  | 'apply'
+  | 'snapshot'
+  | 'snapshotEvery'
+  | 'codec'
+  | 'version'
+  | 'after'
+  | 'acceptChangedOutcomes'
+  | 'digest'
+  | 'onDivergence'
+> {
+  readonly earlierVersions?:
+    | readonly (Reader<Command> & Pick<StateMachine<Command>, 'version' | 'snapshot'>)[]
+    | undefined;
+  /** Replaces the state. `done` gets a failure, if there is one. */
+  readonly restore?: ((chunks: Iterable<Uint8Array>, done: (failure?: { error: unknown }) => void) => void) | undefined;
+  /** The size of a snapshot's chunks. Default 512 KiB. */
+  readonly chunkBytes?: number;
+  /** Without `snapshotEvery`, the log grows by at least this much between snapshots. Default 4 MiB. */
+  readonly leastLogBytes?: number | undefined;
+}
+
+/** The functions that read the commands and snapshots of one version. */
+export type Reader<Command> = Pick<StateMachine<Command>, 'apply' | 'restore' | 'codec'>;
+
+/**
+ * Checks that the application's state and functions fit the log. Each command is applied by the version that submitted
+ * it, so all servers switch at one height, whichever snapshot they start from.
+ */
+export class Provenance<Command> {
+  /** Why the state that the application brought must not be used. */
+  mismatch: SynodError | undefined;
+  readonly #ports: Ports;
+  readonly #after: number;
+  readonly #readers: ReadonlyMap<VersionTag, Reader<Command>>;
+  readonly #oldest: VersionTag;
+  readonly #note: StoreNote;
+
+  constructor(ports: Ports, machine: StateMachine<Command>, note: StoreNote) {
+    const { after = 0 } = machine;
+    const { log, identity } = ports.context;
+    this.#ports = ports;
+    this.#after = after;
+    this.#readers = readersOf(machine);
+    const oldest = machine.earlierVersions?.[0] ?? machine;
+    this.#oldest = tagOf(oldest.version);
+    this.#note = note;
+    if (note.isNew)
+      note.prepare({ unnamed: this.#oldest, skipped: log.applied === 0 && after > 0 ? after : undefined });
+    const { height } = log.head;
+    if (identity.isNew && height > 0 && after > height) {
+      // A restored founder that is not admitted yet holds the whole log.
+      this.mismatch = this.#beyond(height);
+    } else if (after === note.fields.foreignAfter) {
+      // An earlier start has refused this state. The log may have grown past it since, which does not make it fit.
+      this.mismatch = this.#beyond(undefined);
+    } else {
+      note.prepare({ foreignAfter: undefined });
+    }
+  }
+
+  /** The blocks up to this height were first applied before this store existed. */
+  get skipped(): number {
+    return this.#note.fields.skipped ?? 0;
+  }
+
+  /** The version of a command or a snapshot, which names none if an earlier release wrote it. */
+  versionOf(named: VersionTag | undefined): VersionTag {
+    return named === undefined ? (this.#note.fields.unnamed ?? null) : named;
+  }
+
+  /** Whether this height of the whole cluster's log is the first proof that the state is foreign. Later starts know it. */
+  refutes(height: number): boolean {
+    if (this.mismatch || height >= this.#after) return false;
+    this.mismatch = this.#beyond(height);
+    this.#note.write({ foreignAfter: this.#after });
+    this.#ports.invoke({ type: 'flush' });
+    this.#ports.report('error', 'state-refused', this.mismatch.message);
+    return true;
+  }
+
+  /** Throws `SynodError` `config` if the options lack the functions of this version. `what` names the data. */
+  reader(named: VersionTag | undefined, what: () => string): Reader<Command> {
+    const tag = this.versionOf(named);
+    const reader = this.#readers.get(tag);
+    // A server that joins takes unnamed data for that of the first version in its options.
+    if (reader && (named !== undefined || tag === this.#oldest)) return reader;
+    const origin = tag === null ? 'without a version' : `by version ${tag}`;
+    const version = tag ?? 'undefined';
+    throw new SynodError(
+      'config',
+      `version: ${what()} was written ${origin}, and must be read by the same code on every server. Start with that ` +
+        `version again, or pass \`earlierVersions: [{ version: ${version}, apply, restore }]\` with its functions, oldest first`,
+    );
+  }
+
+  #beyond(height: number | undefined): SynodError {
+    const log = height === undefined ? 'the log had not reached it' : `the log ends at block ${height}`;
+    const message = `after: the state claims to include block ${this.#after}, but ${log}: the state does not belong to this log`;
+    const advice =
+      'Move the state aside, and start with an empty one or with a backup of it that is older than the log';
+    return new SynodError('config', `${message}. ${advice}`, { definite: false });
+  }
+}
+
+/** The functions of each version. An earlier version shares the present `restore` and `codec` unless it has its own. */
+function readersOf<Command>(machine: StateMachine<Command>): Map<VersionTag, Reader<Command>> {
+  const readers = new Map<VersionTag, Reader<Command>>();
+  for (const earlier of machine.earlierVersions ?? []) {
+    const { version, apply, restore = machine.restore, codec = machine.codec } = earlier;
+    readers.set(tagOf(version), { apply, restore, codec });
+  }
+  readers.set(tagOf(machine.version), machine);
+  return readers;
+}

@@ -1,0 +1,127 @@
+import { isNativeError } from 'node:util/types';
+import { deserialize } from 'node:v8';
+import { Fifo, SynodError } from '@synod/kernel';
+import type { Decoded } from '../encoding/commands.js';
+import { commandErrors } from './error-fields.js';
+import { HaltError } from '../halt-error.js';
+import type { ExactOptions, FullPosition } from '../options.js';
+import { readPrelude, writePrelude, type Prelude, type Primitive } from '../encoding/prelude.js';
+import type { SavedLibraryState } from '../encoding/saved-library-state.js';
+import { isPortable, serializePortably } from '../encoding/serializer.js';
+import { isPromise } from '../snapshots/snapshot-writer.js';
+import type { VersionTag } from '../encoding/version-tag.js';
+
+/** How many ids are remembered. Every server must forget the same ones, so this is not an option. */
+const window = 100_000;
+
+/** What `apply` returned or threw. */
+export interface Outcome {
+  readonly threw: boolean;
+  readonly value: unknown;
+}
+
+/** Decodes and applies one command of a batch. Only a `HaltError` passes, because it is no outcome. */
+export function applyCommand<Command>(
+  { apply, codec }: Pick<ExactOptions<Command, unknown>, 'apply' | 'codec'>,
+  command: Decoded<Command>['command'],
+  at: number,
+  position: FullPosition,
+): Outcome {
+  try {
+    const value = apply(command(at, codec), position);
+    if (!isPromise(value)) return { threw: false, value };
+    value.then(undefined, () => {}); // unhandled, a rejection would end every server, at every start
+    const message = '`apply` returned a promise: it must be done when it returns';
+    throw new SynodError('invalid_argument', message, { definite: false });
+  } catch (error) {
+    if (error instanceof HaltError) throw error;
+    return { threw: true, value: error };
+  }
+}
+
+/**
+ * A copy of an outcome, in a form that is cheap to keep and to put into a snapshot. A string starts with its kind:
+ * `s` a string, `v` a serialised result, `t` a thrown value, `e` the fields of a thrown error, `?` not known.
+ */
+type Stored = Primitive;
+
+/** The first outcomes of the last commands with ids. It is part of the replicated state. */
+export class Results {
+  #ids = new Fifo<string>();
+  #stored = new Map<string, Stored>();
+
+  /** Returns false if the id is known. Its outcome is unknown until it is set. */
+  add(id: string): boolean {
+    if (this.#stored.has(id)) return false;
+    this.#stored.set(id, '?');
+    this.#ids.push(id);
+    return true;
+  }
+
+  set(id: string, outcome: Outcome): void {
+    this.#stored.set(id, store(outcome));
+  }
+
+  /** A fresh copy of the first outcome, or an error that says that it is not known. */
+  get(id: string | undefined): Outcome {
+    const stored = id !== undefined && this.#stored.has(id) ? this.#stored.get(id) : '?';
+    if (typeof stored !== 'string') return { threw: false, value: stored };
+    const [kind, rest] = [stored[0], stored.slice(1)];
+    if (kind === 's') return { threw: false, value: rest };
+    if (kind === '?') return unknownOutcome();
+    let value: unknown;
+    try {
+      value = deserialize(Buffer.from(rest, 'latin1'));
+    } catch {
+      return unknownOutcome(); // a snapshot has brought it from another runtime
+    }
+    return { threw: kind !== 'v', value: kind === 'e' ? Object.assign(new Error(), value) : value };
+  }
+
+  /** Forgets the oldest ids. Called between blocks. */
+  trim(): void {
+    while (this.#ids.length > window) this.#stored.delete(this.#ids.shift()!);
+  }
+
+  /** The library's part of a snapshot. */
+  save(version: VersionTag = null, library?: SavedLibraryState): Uint8Array {
+    return writePrelude({ results: portableOf(this.#stored), version, library });
+  }
+
+  /** Returns what follows the results. */
+  load(saved: Uint8Array): Omit<Prelude, 'results'> {
+    const { results, version, library } = readPrelude(saved);
+    this.#stored = results;
+    this.#ids = new Fifo();
+    for (const id of this.#stored.keys()) this.#ids.push(id);
+    return { version, library };
+  }
+}
+
+function unknownOutcome(): Outcome {
+  const message = 'the command was applied, but its result is not known on this server';
+  const error = new SynodError('unavailable', message, { definite: false });
+  return { threw: true, value: commandErrors.with(error, { wasApplied: true }) };
+}
+
+/** Node cannot read what Bun has serialized, so such an outcome enters a snapshot as not known. */
+function portableOf(results: Map<string, Stored>): Map<string, Stored> {
+  if (isPortable(serializePortably(null))) return results;
+  const portable = new Map(results);
+  for (const [id, stored] of results) {
+    if (typeof stored !== 'string' || stored.startsWith('s')) continue;
+    if (!isPortable(Buffer.from(stored.slice(1), 'latin1'))) portable.set(id, '?');
+  }
+  return portable;
+}
+
+function store({ threw, value }: Outcome): Stored {
+  if (!threw && typeof value === 'string') return `s${value}`;
+  if (!threw && (value === null || !['object', 'function', 'symbol'].includes(typeof value))) return value as Stored;
+  try {
+    if (!threw || !isNativeError(value)) return (threw ? 't' : 'v') + serializePortably(value).toString('latin1');
+    return `e${serializePortably({ ...value, name: value.name, message: value.message }).toString('latin1')}`;
+  } catch {
+    return '?'; // it holds something that cannot be copied, such as a function
+  }
+}

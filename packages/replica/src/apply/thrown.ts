@@ -1,0 +1,57 @@
+import { inspect } from 'node:util';
+import type { Ports } from '../ports/ports.js';
+
+/** At most one line in this time. */
+const quietMs = 1_000;
+
+/**
+ * Logs the errors that `apply` throws. A throw can be a normal answer. But if `apply` throws on only one server, that
+ * server diverges, and this log line gives the cause.
+ */
+export class Thrown {
+  readonly #ports: Ports;
+  /** Kinds of warnings that are logged once for each start. */
+  readonly #warned = new Set<string>();
+  #loggedAt = -Infinity;
+  #suppressed = 0;
+
+  constructor(ports: Ports) {
+    this.#ports = ports;
+  }
+
+  log(height: number, error: unknown): void {
+    const now = this.#ports.clock.now();
+    if (now - this.#loggedAt < quietMs) {
+      this.#suppressed++;
+      return;
+    }
+    const before = this.#suppressed === 0 ? '' : `, and ${this.#suppressed} times since the last log line`;
+    const message = `apply threw for a command of block ${height}${before}: ${messageOf(error)}`;
+    this.#ports.report('warn', 'apply-threw', message, { height: String(height) });
+    this.#loggedAt = now;
+    this.#suppressed = 0;
+  }
+
+  /** A command threw on replay, and no first outcome is on record. */
+  unverified(height: number, error: unknown): void {
+    const message = `apply threw on replay of block ${height}, whose first outcome is unknown: ${messageOf(error)}`;
+    this.#warnOnce('replay-unverified', height, message);
+  }
+
+  /** A command ended differently on replay. `isAccepted`: the new outcome replaces the recorded one. */
+  changed(height: number, { message }: Error, isAccepted: boolean): void {
+    this.#warnOnce('replay-changed', height, isAccepted ? `accepted, like any that follow: ${message}` : message);
+  }
+
+  #warnOnce(kind: string, height: number, message: string): void {
+    if (this.#warned.has(kind)) return;
+    this.#warned.add(kind);
+    this.#ports.report('warn', kind, message, { height: String(height) });
+  }
+}
+
+/** Describes whatever was thrown. */
+export function messageOf(error: unknown): string {
+  if (error instanceof Error) return String(error.message);
+  return typeof error === 'string' ? error : inspect(error, { breakLength: Infinity });
+}

@@ -1,0 +1,111 @@
+// Reads the log in a backup, or in the copy of a data directory.
+import { createHash } from 'node:crypto';
+import { compareBallots, noBallot, sameBallot } from '@synod/paxos';
+import {
+  firstHead,
+  multiKeys,
+  multiRecordCodec as codec,
+  type Config,
+  type Head,
+  type MultiRecord,
+} from '@synod/paxos/multi';
+import { corrupt, recordsIn, type Image } from '@synod/server/internal/backup';
+import { diverged } from '../comparison/findings.js';
+import type { StoreNoteFields } from '../apply/store-note.js';
+
+/** The ends of one server's log. */
+export interface Log extends Omit<MultiRecord<'log'>, 'type'>, Pick<MultiRecord<'snapshots'>, 'current' | 'first'> {
+  readonly image: Image;
+}
+
+/** New disks count their sessions from 1, so all old batches move to session 0. */
+export function inSession0<T extends { readonly session: number }>(old: T): T {
+  return { ...old, session: 0 };
+}
+
+/** A head as the founders of a restored cluster have it. */
+export function renewed(head: Head, config: Config): Head {
+  return { ...head, config, watermarks: head.watermarks.map(inSession0) };
+}
+
+/** The blocks, their notes and the snapshot, checked as they pass. An accepted block is included: it may have been chosen. */
+export async function* recordsOf(log: Log): AsyncGenerator<[string, MultiRecord]> {
+  const { image, head, accepted, first, current } = log;
+  const last = head.height + (accepted ? 1 : 0);
+  if (first > (current?.head.height ?? 0) + 1) throw corrupt(`the log begins at block ${first}, without a snapshot`);
+  let next = first;
+  let previous = first === 1 ? noBallot : undefined;
+  for await (const [key, record] of recordsIn(image, 'log/', codec)) {
+    if (key < multiKeys.block(first) || key > multiKeys.block(last)) continue;
+    if (record.type !== 'block' || record.block.height !== next) break;
+    const { block } = record;
+    const isOtherHead = next === head.height && !sameBallot(block.ballot, head.ballot);
+    if (isOtherHead || !sameBallot(block.previous, previous ?? block.previous)) {
+      throw corrupt(`block ${next} does not continue the log`);
+    }
+    [next, previous] = [next + 1, block.ballot];
+    yield [key, record];
+  }
+  if (next <= last) throw corrupt(`block ${next} of ${last} is missing`);
+  for await (const entry of recordsIn(image, 'note/', codec)) {
+    // The note of block 0 is about the whole store.
+    if (entry[0] >= multiKeys.note(first) || entry[0] === multiKeys.note(0)) yield entry;
+  }
+  if (!current) return;
+  const hash = createHash('sha256');
+  for await (const [key, record] of recordsIn(image, multiKeys.chunk(current.id, 0).replace(/0+$/, ''), codec)) {
+    if (record.type === 'chunk') hash.update(record.data);
+    yield [key, record];
+  }
+  if (hash.digest('hex') !== current.checksum) {
+    throw corrupt(`the snapshot of block ${current.head.height} does not match its checksum`);
+  }
+}
+
+/** If several logs are equally long, it prefers one whose server has not diverged. */
+export async function longestLog(images: readonly Image[]): Promise<Log> {
+  const logs = await Promise.all(images.map(readLog));
+  logs.sort((a, b) => compareLength(b, a));
+  const [first] = logs as [Log];
+  for (const log of logs) {
+    if (compareLength(log, first) === 0 && (await divergenceIn(log)) === undefined) return log;
+  }
+  return first;
+}
+
+function compareLength(a: Log, b: Log): number {
+  return a.head.height - b.head.height || compareBallots(a.accepted ?? noBallot, b.accepted ?? noBallot);
+}
+
+/** What a majority has found against the state of this store's server, if anything. */
+export async function divergenceIn(log: Pick<Log, 'image'>): Promise<string | undefined> {
+  const note = await storeNoteOf(log);
+  const { verdict, isFinal } = note?.library?.comparison ?? {};
+  return verdict && isFinal ? diverged(log.image.server, verdict).message : undefined;
+}
+
+export async function readLog(image: Image): Promise<Log> {
+  const empty = { head: firstHead([]), promised: noBallot, accepted: undefined, applied: 0 };
+  let log: Log = { image, ...empty, current: undefined, first: 1 };
+  for await (const [, record] of recordsIn(image, multiKeys.live.from, codec)) {
+    if (record.type === 'log' || record.type === 'snapshots') log = { ...log, ...record };
+  }
+  return log;
+}
+
+/** The chunks of the log's snapshot, from `from` up to but excluding `to`. */
+export async function* chunksOf({ image, current }: Log, from: number, to: number): AsyncGenerator<Uint8Array> {
+  const range = { from: multiKeys.chunk(current!.id, from), to: multiKeys.chunk(current!.id, to) };
+  for await (const [key, bytes] of image.scan(range)) {
+    const record = codec.decode(key, bytes);
+    if (record.type === 'chunk') yield record.data;
+  }
+}
+
+/** The note about the whole store. Releases up to 0.2.0 wrote none. */
+export async function storeNoteOf({ image }: Pick<Log, 'image'>): Promise<StoreNoteFields | undefined> {
+  for await (const [, record] of recordsIn(image, multiKeys.note(0), codec)) {
+    if (record.type === 'note') return JSON.parse(record.text) as StoreNoteFields;
+  }
+  return undefined;
+}

@@ -1,0 +1,215 @@
+import { Alarm, invariant, SynodError, type Clock, type Time } from '@synod/kernel';
+import { nothingDone, outcomeError, outcomes } from '@synod/kernel/internal/error-fields';
+import type { Change } from '@synod/paxos/multi';
+import type { Encoded } from '../encoding/commands.js';
+import type { CallOptions } from '../options.js';
+import type { Settle } from '../ports/ports.js';
+import type { Outcome } from '../apply/results.js';
+import type { VersionTag } from '../encoding/version-tag.js';
+
+/** Deadlines are checked at most this often, because a check looks at every open call. */
+const sweepMs = 10;
+
+/** What a call asks for. */
+export type CallRequest =
+  | ({ readonly type: 'submit'; readonly sufficientVersion?: VersionTag | undefined } & Encoded)
+  | { readonly type: 'sync' }
+  | { readonly type: 'snapshot' }
+  | { readonly type: 'change'; readonly change: Change };
+
+/** A `submit`, `sync`, `snapshot` or change of membership that has not ended. */
+export interface Call {
+  readonly request: CallRequest;
+  readonly settle: Settle<never>;
+  readonly openedAt: Time;
+  readonly deadline: Time;
+  /** The caller's own time limit, if it gave one. */
+  readonly timeoutMs: number | undefined;
+  readonly signal: AbortSignal | undefined;
+  /** Whether it has left this server, and so may take effect even if the call fails. */
+  isSent: boolean;
+  /** Called if it ends before its result. */
+  onGiveUp: (() => void) | undefined;
+  stopListening: (() => void) | undefined;
+}
+
+/** Receives how a call ended, and how long it took. */
+export type CallListener = (threw: boolean, ms: number) => void;
+
+/** The open calls of a replica. Ends each at its deadline or signal, with an error that says what may have happened. */
+export class Calls {
+  readonly #open = new Set<Call>();
+  readonly #clock: Clock;
+  readonly #quorumTimeoutMs: number;
+  readonly #whyNotReady: (call: Call) => string | undefined;
+  readonly #whyNoAnswer: () => string;
+  readonly #onSubmitted: CallListener | undefined;
+  readonly #alarm: Alarm;
+  #alarmAt: Time = Infinity;
+  #refusal: SynodError | undefined;
+
+  /** `onSubmitted` is called when a `submit` ends, however it does. */
+  constructor(
+    clock: Clock,
+    quorumTimeoutMs: number,
+    whyNotReady: (call: Call) => string | undefined,
+    whyNoAnswer: () => string,
+    onSubmitted?: CallListener,
+  ) {
+    this.#clock = clock;
+    this.#quorumTimeoutMs = quorumTimeoutMs;
+    this.#whyNotReady = whyNotReady;
+    this.#whyNoAnswer = whyNoAnswer;
+    this.#onSubmitted = onSubmitted;
+    this.#alarm = new Alarm(clock, () => this.#sweep());
+  }
+
+  get size(): number {
+    return this.#open.size;
+  }
+
+  isOpen(call: Call): boolean {
+    return this.#open.has(call);
+  }
+
+  /** Throws `SynodError` if an option is invalid, the signal has fired, or the replica is stopping. */
+  open<T>(request: CallRequest, settle: Settle<T>, { signal, timeoutMs }: CallOptions): Call {
+    if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
+      throw new SynodError('invalid_argument', `timeoutMs: must be a positive number, got ${String(timeoutMs)}`);
+    }
+    if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
+      throw new SynodError('invalid_argument', 'signal: must be an AbortSignal');
+    }
+    if (this.#refusal) throw this.#refusal;
+    if (signal?.aborted) throw nothingDone('cancelled', 'cancelled', { cause: signal.reason });
+    const openedAt = this.#clock.now();
+    const deadline = openedAt + (timeoutMs ?? this.#quorumTimeoutMs);
+    const call: Call = {
+      request,
+      settle,
+      openedAt,
+      deadline,
+      timeoutMs,
+      signal,
+      isSent: false,
+      onGiveUp: undefined,
+      stopListening: undefined,
+    };
+    this.#add(call);
+    return call;
+  }
+
+  /** Moves the open calls of a removed server here, with their deadlines and signals. Returns them, oldest first. */
+  takeOver(previous: Calls): Call[] {
+    // A call that is overdue must not be sent just because its timer is late.
+    previous.#sweep();
+    previous.#alarm.set(undefined);
+    // In the simulator, each server's clock begins at 0.
+    const shiftMs = this.#clock === previous.#clock ? 0 : this.#clock.now() - previous.#clock.now();
+    const calls: Call[] = [];
+    for (const old of previous.#open) {
+      invariant(!old.isSent, 'a call that may have been sent is not repeated');
+      old.stopListening?.();
+      const call = { ...old, openedAt: old.openedAt + shiftMs, deadline: old.deadline + shiftMs, onGiveUp: undefined };
+      this.#add(call);
+      calls.push(call);
+    }
+    previous.#open.clear();
+    return calls;
+  }
+
+  /** Ends a call, unless it has ended. */
+  settle(call: Call, { threw, value }: Outcome): void {
+    if (!this.#open.delete(call)) return;
+    call.stopListening?.();
+    if (call.request.type === 'submit') this.#onSubmitted?.(threw, this.#clock.now() - call.openedAt);
+    if (threw) call.settle.reject(value);
+    else call.settle.resolve(value as never);
+  }
+
+  /** Refuses new calls. */
+  close(refusal: SynodError): void {
+    this.#refusal = refusal;
+  }
+
+  /** Fails all open and later calls with one error. */
+  refuse(error: SynodError): void {
+    this.close(error);
+    for (const call of this.#open) {
+      this.settle(call, { threw: true, value: error });
+      call.onGiveUp?.();
+    }
+  }
+
+  /** Ends all open calls, and takes new ones. */
+  failAll(code: SynodError['code'], reason: string): void {
+    for (const call of this.#open) this.#giveUp(call, code, reason);
+  }
+
+  /** Ends all open calls. */
+  end(reason: string, cause: Error | undefined): void {
+    for (const call of this.#open) this.#giveUp(call, 'unavailable', reason, cause);
+    this.#alarm.set(undefined);
+  }
+
+  /** Ends the calls that may have taken effect. The others stay open. */
+  endSent(reason: string, cause: Error | undefined): void {
+    for (const call of this.#open) {
+      if (call.isSent) this.#giveUp(call, 'unavailable', reason, cause);
+    }
+  }
+
+  #add(call: Call): void {
+    const { deadline, signal } = call;
+    this.#open.add(call);
+    if (deadline < this.#alarmAt) {
+      this.#alarmAt = deadline;
+      this.#alarm.set(deadline);
+    }
+    call.stopListening =
+      signal && addAbortListener(signal, () => this.#giveUp(call, 'cancelled', 'cancelled', signal.reason));
+  }
+
+  #sweep(): void {
+    const now = this.#clock.now();
+    this.#alarmAt = Infinity;
+    let next = Infinity;
+    for (const call of this.#open) {
+      if (call.deadline > now) next = Math.min(next, call.deadline);
+      else this.#expire(call);
+    }
+    if (next < this.#alarmAt) this.#alarm.set((this.#alarmAt = Math.max(next, now + sweepMs)));
+  }
+
+  #expire(call: Call): void {
+    const why = this.#whyNotReady(call);
+    if (call.timeoutMs !== undefined) {
+      const cause = why === undefined ? '' : ` (${why})`;
+      return this.#giveUp(call, 'deadline', `no answer within ${call.timeoutMs} ms${cause}`);
+    }
+    if (why === undefined) return this.#giveUp(call, 'no_quorum', this.#whyNoAnswer());
+    this.settle(call, { threw: true, value: new SynodError('not_ready', why) });
+    call.onGiveUp?.();
+  }
+
+  #giveUp(call: Call, code: SynodError['code'], reason: string, cause?: unknown): void {
+    const outcome = call.isSent ? outcomes.unknown : outcomes.nothingDone;
+    const error = outcomeError(code, reason, outcome, { cause });
+    this.settle(call, { threw: true, value: error });
+    call.onGiveUp?.();
+  }
+}
+
+/** The calls that wait on each signal. They share one listener, because Node warns of more than ten. */
+const waiting = new WeakMap<AbortSignal, Set<() => void>>();
+
+/** Returns the function that removes the listener. */
+function addAbortListener(signal: AbortSignal, listener: () => void): () => void {
+  const listeners = waiting.get(signal) ?? new Set();
+  if (!waiting.has(signal)) {
+    waiting.set(signal, listeners);
+    signal.addEventListener('abort', () => listeners.forEach((each) => each()), { once: true });
+  }
+  listeners.add(listener);
+  return () => void listeners.delete(listener);
+}

@@ -1,0 +1,232 @@
+import type { Batch, Change } from '@synod/paxos/multi';
+import type { Call, Calls } from './calls.js';
+import { packBatch, packNotice, type Encoded } from '../encoding/commands.js';
+import type { Notice, NoticePort } from '../encoding/notices.js';
+import type { Ports } from '../ports/ports.js';
+import type { Outcome } from '../apply/results.js';
+import type { VersionTag } from '../encoding/version-tag.js';
+
+/** A batch is full at this size, and no further one is sent while `window` bytes are in flight. */
+const limits = { batchBytes: 512 << 10, commandOverhead: 16, window: 4 << 20 };
+
+/** A submitted command. */
+export interface Submission extends Encoded {
+  readonly call: Call;
+  /** The version that is to apply it. */
+  readonly version: VersionTag;
+}
+
+/** What the submissions need to know about the applier. */
+export interface Progress {
+  /** Calls `done` once the state includes this height. */
+  when(height: number, done: () => void): void;
+  /** The outcome of a command that a snapshot includes. */
+  skipped(id: string | undefined): Outcome;
+  /** The whole log had this height. If the state claims to hold more, all calls fail. */
+  checkHeight(height: number): void;
+  /** Calls `done` once a snapshot of the present state is stored, or has failed. */
+  takeSnapshot(done: (outcome: Outcome) => void): void;
+}
+
+/** What the submissions need to know about their server. */
+export interface Sender {
+  readonly isInstance: boolean;
+  /** Whether it runs, is ready and has a leader. */
+  canSend(): boolean;
+  /** Whether the error is its removal, after which it joins afresh. */
+  rejoinsAfter(error: Error): boolean;
+}
+
+/**
+ * Passes calls to the machine, those of one turn together. They wait here while there is no leader, so that a call
+ * which ends meanwhile has certainly had no effect.
+ */
+export class Submissions implements NoticePort {
+  readonly #ports: Ports;
+  readonly #calls: Calls;
+  readonly #progress: Progress;
+  readonly #sender: Sender;
+  readonly #version: VersionTag;
+  #queue: Submission[] = [];
+  /** How many calls in the queue have ended. */
+  #givenUp = 0;
+  readonly #sent = new Map<number, readonly Submission[]>();
+  #bytesInFlight = 0;
+  #lastTicket = 0;
+  readonly #syncs = new Map<Call, () => void>();
+  #isSyncing = false;
+  #isScheduled = false;
+  /**
+   * An instance that had no leader may have been removed meanwhile, and may hear the leader before it learns of that.
+   * Its writes would all end as unknown, so they wait for a sync, which only a member gets an answer to.
+   */
+  #mayBeRemoved = false;
+
+  constructor(ports: Ports, calls: Calls, progress: Progress, sender: Sender, version: VersionTag) {
+    this.#version = version;
+    this.#ports = ports;
+    this.#calls = calls;
+    this.#progress = progress;
+    this.#sender = sender;
+  }
+
+  /** Sends an open call as soon as that is possible. */
+  add(call: Call): void {
+    const { request } = call;
+    switch (request.type) {
+      case 'submit':
+        return this.submit({ data: request.data, id: request.id, version: this.#version, call });
+      case 'sync':
+        return this.#sync(call, () => this.#calls.settle(call, { threw: false, value: undefined }));
+      case 'snapshot':
+        return this.#progress.takeSnapshot((outcome) => this.#calls.settle(call, outcome));
+      case 'change':
+        return this.#change(call, request.change);
+    }
+  }
+
+  announce(notice: Notice, version: VersionTag, done: () => void): (() => void) | undefined {
+    if (!this.#sender.canSend()) return undefined;
+    const ticket = ++this.#lastTicket;
+    this.#ports.invoke({ type: 'append', ticket, ...packNotice(notice, version) }, (result) => {
+      if (result.type === 'error') done();
+      else this.#progress.when(result.height, done);
+    });
+    return () => this.#ports.invoke({ type: 'abandon', ticket });
+  }
+
+  submit(submission: Submission): void {
+    submission.call.onGiveUp = this.#dropGivenUp;
+    this.#queue.push(submission);
+    this.wake();
+  }
+
+  /** Calls `then` once the state is current. */
+  #sync(call: Call, then: () => void): void {
+    call.onGiveUp = () => this.#syncs.delete(call);
+    this.#syncs.set(call, then);
+    this.wake();
+  }
+
+  /** Syncs first, so that the change is judged by the current membership. */
+  #change(call: Call, change: Change): void {
+    this.#sync(call, () => {
+      const ticket = ++this.#lastTicket;
+      call.isSent = true;
+      call.onGiveUp = () => this.#ports.invoke({ type: 'abandon', ticket });
+      this.#ports.invoke({ type: 'change', ticket, change }, (result) => {
+        const threw = result.type === 'error';
+        if (threw && this.#sender.rejoinsAfter(result.error)) return takeBack(call);
+        this.#calls.settle(call, { threw, value: threw ? result.error : result.height });
+      });
+    });
+  }
+
+  /** Removes the calls of a committed batch, if this process sent it. */
+  take({ origin, session, sequence }: Batch, height: number): readonly Submission[] | undefined {
+    const { self, identity } = this.#ports.context;
+    if (origin !== self || session !== identity.session || height <= (identity.since ?? Infinity)) return undefined;
+    const submissions = this.#sent.get(sequence);
+    this.#sent.delete(sequence);
+    return submissions;
+  }
+
+  /** Sends what is waiting, at the end of this turn, or earlier on a busy event loop. */
+  wake(): void {
+    if (this.#isScheduled || (this.#queue.length === 0 && this.#syncs.size === 0)) return;
+    this.#isScheduled = true;
+    const { clock } = this.#ports;
+    if (!clock.hurry?.(this.#sendWaiting)) clock.soon(this.#sendWaiting);
+  }
+
+  readonly #sendWaiting = (): void => {
+    this.#isScheduled = false;
+    if (!this.#sender.canSend()) {
+      this.#mayBeRemoved = this.#sender.isInstance;
+      return;
+    }
+    if (this.#mayBeRemoved) {
+      if (!this.#isSyncing) this.#sendSync();
+      return;
+    }
+    while (this.#queue.length > 0 && this.#bytesInFlight < limits.window) this.#sendBatch();
+    if (this.#syncs.size > 0 && !this.#isSyncing) this.#sendSync();
+  };
+
+  readonly #dropGivenUp = (): void => {
+    if (++this.#givenUp * 2 < this.#queue.length) return;
+    this.#queue = this.#queue.filter(({ call }) => this.#calls.isOpen(call));
+    this.#givenUp = 0;
+  };
+
+  #sendBatch(): void {
+    const submissions: Submission[] = [];
+    let [taken, bytes] = [0, 0];
+    for (; taken < this.#queue.length && bytes < limits.batchBytes; taken++) {
+      const submission = this.#queue[taken]!;
+      if (this.#givenUp > 0 && !this.#calls.isOpen(submission.call)) continue;
+      // A batch names one version.
+      if (submissions.length > 0 && submission.version !== submissions[0]!.version) break;
+      submissions.push(submission);
+      bytes += submission.data.length + limits.commandOverhead;
+    }
+    this.#queue = this.#queue.slice(taken);
+    if (this.#queue.length === 0) this.#givenUp = 0;
+    if (submissions.length === 0) return;
+    const ticket = ++this.#lastTicket;
+    let open = submissions.length;
+    const onGiveUp = (): void => {
+      if (--open > 0) return;
+      this.#sent.delete(ticket);
+      this.#ports.invoke({ type: 'abandon', ticket });
+    };
+    for (const { call } of submissions) {
+      call.isSent = true;
+      call.onGiveUp = onGiveUp;
+    }
+    this.#sent.set(ticket, submissions);
+    this.#bytesInFlight += bytes;
+    this.#ports.invoke({ type: 'append', ticket, ...packBatch(submissions, submissions[0]!.version) }, (result) => {
+      this.#bytesInFlight -= bytes;
+      this.wake();
+      if (result.type === 'error' && this.#sender.rejoinsAfter(result.error)) {
+        this.#sent.delete(ticket);
+        for (const { call } of submissions) takeBack(call);
+        return;
+      }
+      const settle = (outcome: (id: string | undefined) => Outcome): void => {
+        if (this.#sent.delete(ticket)) for (const { call, id } of submissions) this.#calls.settle(call, outcome(id));
+      };
+      if (result.type === 'error') return settle(() => ({ threw: true, value: result.error }));
+      this.#progress.checkHeight(result.height - 1);
+      // If the applier has not met the batch by then, it came in a snapshot.
+      this.#progress.when(result.height, () => settle((id) => this.#progress.skipped(id)));
+    });
+  }
+
+  #sendSync(): void {
+    const covered = [...this.#syncs.keys()];
+    this.#isSyncing = true;
+    this.#ports.invoke({ type: 'sync' }, (result) => {
+      if (result.type === 'error') return; // the replica is ending
+      this.#isSyncing = false;
+      this.#mayBeRemoved = false;
+      const waiting = covered.map((call) => [call, this.#syncs.get(call)] as const);
+      for (const call of covered) this.#syncs.delete(call);
+      this.wake();
+      this.#progress.checkHeight(result.height);
+      this.#progress.when(result.height, () => {
+        for (const [call, then] of waiting) if (this.#calls.isOpen(call)) then!();
+      });
+    });
+  }
+}
+
+/**
+ * Keeps a call for the next server. The machine answers with `removed` only if it knew of its removal before it got the
+ * request, so nothing has left this server.
+ */
+function takeBack(call: Call): void {
+  call.isSent = false;
+  call.onGiveUp = undefined;
+}

@@ -1,0 +1,29 @@
+// The library's state as the store's note and every snapshot hold it.
+import type { Block } from '@synod/paxos/multi';
+import type { SavedComparison } from '../comparison/comparison.js';
+import type { VersionTag } from './version-tag.js';
+
+export interface SavedLibraryState {
+  /** The last block that it includes. */
+  readonly height: number;
+  readonly versions: VersionHistory;
+  readonly comparison: SavedComparer;
+}
+
+/** The versions that a log has had. */
+export interface VersionHistory {
+  /** Absent until the first command or switch. */
+  readonly inForce?: VersionTag | undefined;
+  readonly past: readonly VersionTag[];
+}
+
+/** The height and the time of the last block with commands. The height is 0 if that is not known. */
+export type LastChange = Pick<Block, 'height' | 'time'>;
+
+export interface SavedComparer extends SavedComparison {
+  /** The disk that has computed all this. */
+  readonly disk: string;
+  readonly lastChange: LastChange;
+  /** A difference has lasted without a majority to decide it. */
+  readonly isDisputed?: boolean;
+}

@@ -1,0 +1,194 @@
+import type { Input, Time } from '@synod/kernel';
+import { isMajority, type Config, type Head, type MultiPaxos, type MultiProtocol } from '@synod/paxos/multi';
+import type { Ports } from '../ports/ports.js';
+import { soleVoterWarning, whyNotReady } from './problems.js';
+import { ServiceLog } from './service-log.js';
+import type { ReplicaEventName, ReplicaStatus } from '../status.js';
+
+/** An instance's problem is logged when it has lasted this long. */
+const problemMs = 3_000;
+
+/** The last block and the last command that the application's state includes, and what follows from the log up to there. */
+type Applied = Pick<ReplicaStatus, 'height' | 'index' | 'version' | 'divergence'> & {
+  readonly whyDiverged: string | undefined;
+};
+
+export interface StatusOwner extends Pick<Ports, 'clock' | 'report'> {
+  readonly isStopping: () => boolean;
+  readonly hasEnded: () => boolean;
+  /** Called when the leader or the way to it changes. */
+  readonly onRoute: () => void;
+  /** Receives the events of each change of status. */
+  readonly onChange: (events: readonly ReplicaEventName[], status: ReplicaStatus) => void;
+  /** Called at recovery, and when the membership changes or this disk is admitted. */
+  readonly onMembership?: (
+    config: Config,
+    disk: { readonly identity: string; readonly since: number | undefined },
+  ) => void;
+}
+
+/** Computes a replica's status, and turns its changes into events, log lines and counts. */
+export class StatusTracker {
+  /** The head of the last step that was released. */
+  head: Head;
+  /** For metrics: elections that this server started, changes of leader that it saw, and snapshots that it stored. */
+  readonly counts = { rounds: 0, leaderChanges: 0, snapshots: 0 };
+  /** What was wrong when `discover` was last asked. */
+  discoveryProblem: string | undefined;
+  /** When the present problem is to be logged. */
+  #problemDueAt: Time;
+  #promised: Head['ballot'];
+  #hasWarnedOfOneDisk = false;
+  #lastLeader: string | undefined;
+  readonly #log: MultiPaxos;
+  readonly #applier: Applied;
+  readonly #owner: StatusOwner;
+  readonly #serviceLog: ServiceLog;
+  /** What the last check for changes saw. */
+  #seen: { config: Config; since: number | undefined; status: ReplicaStatus };
+  #announcedRoute: MultiPaxos['route'];
+  /** When this server last lost its leader. */
+  #leaderLostAt: Time = -Infinity;
+
+  constructor(log: MultiPaxos, applier: Applied, owner: StatusOwner) {
+    this.#log = log;
+    this.#applier = applier;
+    this.#owner = owner;
+    this.#serviceLog = new ServiceLog(log, owner);
+    this.#problemDueAt = owner.clock.now() + problemMs;
+    this.head = log.context.log.head;
+    this.#promised = log.context.log.promised;
+    this.#seen = { config: this.#config, since: log.context.identity.since, status: this.status() };
+  }
+
+  /** Looks for changes after a step with this kind of input. */
+  released(kind: Input<MultiProtocol>['kind']): void {
+    const { route, context } = this.#log;
+    if (context.log.promised !== this.#promised) this.#countRound(context.log.promised);
+    const seen = this.#seen;
+    const hasNewMembership = this.#config !== seen.config || context.identity.since !== seen.since;
+    if (hasNewMembership) this.announceMembership();
+    if (hasNewMembership || route !== this.#announcedRoute || kind === 'wake' || kind === 'link') this.announceStatus();
+  }
+
+  status(): ReplicaStatus {
+    const { context, route } = this.#log;
+    const { self, linked, peers, snapshots, tuning } = context;
+    const { height } = this.head;
+    const leader = this.#owner.hasEnded() ? undefined : route?.ballot.server;
+    const isConnected = (id: string): boolean => id === self || linked.has(id);
+    const members = this.#config.members.map(({ id, address, role }) => {
+      const reached = id === self ? height : peers.get(id)?.height;
+      const lag = leader === self && reached !== undefined ? Math.max(0, height - reached) : undefined;
+      return { id, address, role, connected: isConnected(id), lag };
+    });
+    // The log loses its leader in a step, but that is announced only once the step is on disk.
+    const isLossUnannounced = this.#announcedRoute !== undefined && route === undefined;
+    const isLossRecent = isLossUnannounced || this.#owner.clock.now() - this.#leaderLostAt < tuning.electionMs;
+    const isElecting = !this.#owner.hasEnded() && isLossRecent;
+    const { current } = snapshots;
+    const { version, divergence, whyDiverged } = this.#applier;
+    const hasMajority = leader !== undefined || (isElecting && isMajority(this.#config.members, isConnected));
+    const ready = hasMajority && this.#log.isReady && whyDiverged === undefined;
+    return {
+      id: self,
+      leader,
+      hasMajority,
+      ...(context.options.instance && {
+        ready,
+        problem: ready ? undefined : (whyDiverged ?? whyNotReady(this.#log, hasMajority, this.discoveryProblem)),
+      }),
+      members,
+      height,
+      index: this.#applier.index,
+      lag: Math.max(height, ...[...peers.values()].map((peer) => peer.height)) - this.#applier.height,
+      firstHeight: snapshots.first,
+      snapshot: current && { height: current.head.height, index: current.head.index, bytes: current.bytes },
+      ...(version !== undefined && { version }),
+      ...(divergence && { divergence }),
+    };
+  }
+
+  announceMembership(): void {
+    const { disk: identity, since } = this.#log.context.identity;
+    this.#seen = { ...this.#seen, config: this.#config, since };
+    this.#owner.onMembership?.(this.#config, { identity, since });
+  }
+
+  /** Logs and announces how the status differs from the last one. */
+  announceStatus(): void {
+    const { route } = this.#log;
+    if (route !== this.#announcedRoute) this.#owner.onRoute();
+    if (!route && this.#announcedRoute) this.#leaderLostAt = this.#owner.clock.now();
+    this.#announcedRoute = route;
+    const [before, status] = [this.#seen.status, this.status()];
+    this.#seen = { ...this.#seen, status };
+    const [members, height] = [describeMembers(status), String(status.height)];
+    const { report } = this.#owner;
+    const events: ReplicaEventName[] = [];
+    this.#serviceLog.follow(before, status);
+    if (status.leader !== before.leader) {
+      events.push('leader');
+      if (status.leader && this.#lastLeader && status.leader !== this.#lastLeader) this.counts.leaderChanges++;
+      this.#lastLeader = status.leader ?? this.#lastLeader;
+      if (status.leader) report('info', 'leader-changed', `${status.leader} leads`, { leader: status.leader, height });
+    }
+    if (members !== describeMembers(before)) {
+      events.push('members');
+      report('info', 'members-changed', `the members are ${members}`, { height });
+    }
+    if (status.hasMajority !== before.hasMajority) events.push('majority');
+    if (status.lag !== before.lag) events.push('lag');
+    if (status.version !== before.version) events.push('version');
+    if (status.divergence !== before.divergence) events.push('divergence');
+    if (status.snapshot && status.snapshot.height !== before.snapshot?.height) {
+      events.push('snapshot');
+      this.counts.snapshots++;
+      const fields = { height: String(status.snapshot.height), bytes: String(status.snapshot.bytes) };
+      report('info', 'snapshot-stored', `stored the snapshot of block ${fields.height}, ${fields.bytes} bytes`, fields);
+    }
+    const linksChanged = status.members.some(({ connected }, i) => connected !== before.members[i]?.connected);
+    if (status.ready !== undefined) this.#followReadiness(before, status);
+    this.#followSoleVoter(status);
+    if (events.length > 0 || linksChanged || status.ready !== before.ready)
+      this.#owner.onChange([...events, 'status'], status);
+  }
+
+  /** Warns once each time that the instance is left as the only voter. */
+  #followSoleVoter({ ready }: ReplicaStatus): void {
+    const warning = soleVoterWarning(this.#log.context);
+    if (warning === undefined) {
+      this.#hasWarnedOfOneDisk = false;
+    } else if (ready && !this.#hasWarnedOfOneDisk) {
+      this.#hasWarnedOfOneDisk = true;
+      this.#owner.report('warn', 'sole-voter', warning);
+    }
+  }
+
+  #followReadiness(before: ReplicaStatus, { id, ready, problem }: ReplicaStatus): void {
+    const { clock, report, onRoute } = this.#owner;
+    if (ready && !before.ready) {
+      report('info', 'instance-ready', `${id} is ready`);
+      onRoute();
+    }
+    if (problem !== before.problem) this.#problemDueAt = clock.now() + problemMs;
+    if (problem === undefined || clock.now() < this.#problemDueAt) return;
+    this.#problemDueAt = Infinity;
+    report('warn', 'instance-not-ready', problem);
+  }
+
+  /** The newest membership that this server knows of. */
+  get #config(): Config {
+    const { reported } = this.#log.context.identity;
+    return reported && reported.height > this.head.config.height ? reported : this.head.config;
+  }
+
+  #countRound(promised: Head['ballot']): void {
+    if (promised.server === this.#log.context.self && promised.round > this.#promised.round) this.counts.rounds++;
+    this.#promised = promised;
+  }
+}
+
+function describeMembers({ members }: ReplicaStatus): string {
+  return members.map(({ id, address, role }) => `${id} (${role}, ${address})`).join(', ');
+}

@@ -1,0 +1,247 @@
+import { SynodError, systemClock, type ServerEvent } from '@synod/kernel';
+import { nothingDone } from '@synod/kernel/internal/error-fields';
+import { realTime } from '@synod/kernel/internal/real-time';
+import { multiMessageCodec, multiMessageTypes, type Config, type MultiProtocol } from '@synod/paxos/multi';
+import { DataDirectoryError, replicaService, RequestGate, systemRandom } from '@synod/server/embed';
+import type { Application, Instruments } from '@synod/server/embed';
+import { isAlone, whenDamagedAlone } from '@synod/server/internal/alone';
+import { gaugeSources } from '@synod/server/internal/gauges';
+import { oldestLinkVersions } from '@synod/server/internal/oldest-link-versions';
+import type { CheckedOptions } from '../check-options.js';
+import { addressesOf, hostOf } from './discover.js';
+import { format } from '../encoding/format.js';
+import { fromReplica1 } from '../migration.js';
+import type { ExactOptions } from '../options.js';
+import { progressOf } from './progress.js';
+import { ReplicaNode } from '../node/replica-node.js';
+import type { Replica } from '../replica.js';
+import { restoreFrom } from '../apply/restore-from.js';
+import { tagOf, type VersionTag } from '../encoding/version-tag.js';
+
+/** So many of the last events are searched for why peers refuse this server. */
+const refusalsAmong = 1_000;
+/** How long a stop waits for another server to take the leadership. */
+const handOverMs = 500;
+
+interface Owner<Command, Result> {
+  readonly onFatal: (error: Error) => void;
+  /** Undefined until the start has ended. */
+  readonly replica: () => Replica<Command, Result> | undefined;
+}
+
+/** Makes a server the server of a replica. */
+export function logApplication<Command, Result>(
+  options: ExactOptions<Command, Result>,
+  { cluster, quorumTimeoutMs, instance }: CheckedOptions,
+  instruments: Instruments,
+  owner: Owner<Command, Result>,
+): { readonly application: Application<MultiProtocol>; readonly node: ReplicaNode<Command, Result> } {
+  const { id: self, join = instance && [], replacement, learner = false, version } = options;
+  const { members, events, metrics } = instruments;
+  const founders = join ? [] : cluster.servers;
+  const node: ReplicaNode<Command, Result> = new ReplicaNode({
+    log: {
+      self,
+      founders,
+      join: join && !replacement ? { address: cluster.servers[0]!.address, learner } : undefined,
+      replacement,
+      instance,
+      random: systemRandom,
+      wallClock: Date.now,
+    },
+    machine: {
+      ...options,
+      restore: restoreFrom(options.restore),
+      earlierVersions: options.earlierVersions?.map((earlier) => ({
+        version: earlier.version,
+        codec: earlier.codec,
+        apply: earlier.apply.bind(earlier),
+        restore: restoreFrom(earlier.restore?.bind(earlier)),
+        snapshot: typeof earlier.snapshot === 'function' ? earlier.snapshot.bind(earlier) : undefined,
+      })),
+    },
+    quorumTimeoutMs,
+    clock: systemClock,
+    invoke: (command, done) => door.pass(command, done),
+    report: (level, kind, message, fields) => events.add(level, kind, message, fields),
+    onFatal: owner.onFatal,
+    startError: ({ code, message }) => new DataDirectoryError(code, message),
+    onMembership(config, { identity, since }) {
+      members.setDisk({ identity, since: since ?? 0, waits: replacement === true && since === undefined });
+      link(config, members, instance !== undefined);
+    },
+    onSubmitted: (threw, ms) => metrics.decided('', threw ? 'failed' : 'applied', ms),
+    peerVersions: (peer, tag) => members.fingerprintsOf(peer).includes(fingerprintOf(tag)),
+    onVersions: ([running, ...others]) => members.setFingerprint(fingerprintOf(running!), others.map(fingerprintOf)),
+    refusals: () => refusalsIn(events.last(refusalsAmong)),
+  });
+  const door: ReplicaGate = new ReplicaGate(instruments, node);
+  const started = (): Replica<Command, Result> => {
+    const replica = owner.replica();
+    if (!replica) throw nothingDone('not_ready', `${self} is starting`);
+    return replica;
+  };
+  const ownVersion = showVersion(tagOf(version));
+  const application: Application<MultiProtocol> = {
+    fingerprint: fingerprintOf(tagOf(version)),
+    explainFingerprint(theirs, peer) {
+      const theirVersion = /^replica-2, version (.*)$/s.exec(theirs)?.[1];
+      return theirVersion === undefined
+        ? `${peer} runs another release of Synod or another system than ${self}: stop all servers to upgrade`
+        : `the application's \`version\` differs: ${self} has ${ownVersion}, ${peer} has ${theirVersion}`;
+    },
+    oldestLinkVersion() {
+      const replica = owner.replica();
+      return replica && oldestLinkVersions.get(replica)?.();
+    },
+    dynamic: {
+      join: join ?? [],
+      instances: instance && {
+        name: typeof instance.discover === 'string' ? hostOf(instance.discover) : undefined,
+        addresses: () => addressesOf(instance.discover, cluster.servers[0]!.address, options.listen),
+        isNeeded: () => node.needsDiscovery,
+        found: (result, findings) => node.discovered(result, findings),
+        log: () => node.logState,
+      },
+    },
+    store: {
+      format,
+      // The machine compares the founders, because it knows whether the membership has changed since.
+      configuration: format,
+      difference: () => undefined,
+      sequential: true,
+      upgrade: fromReplica1(self, founders, (height) => {
+        const message = `upgraded the store to the format ${format}, with ${height} blocks`;
+        events.add('info', 'store-upgraded', message, { format, height: String(height) });
+      }),
+      whenDamaged: isAlone({ cluster }) ? whenDamagedAlone : whenDamagedInCluster(instance !== undefined),
+    },
+    definition: node.definition,
+    observer: { released: node.released },
+    codec: multiMessageCodec,
+    subjectOf: ({ sender }) => `height ${sender.height}`,
+    failpointTypes: multiMessageTypes,
+    door,
+    services: [
+      replicaService({
+        status: () => started().status(),
+        addServer: (server) => started().addServer(server),
+        removeServer: (id) => started().removeServer(id),
+      }),
+    ],
+    async replace({ server: id, disk, address }) {
+      started();
+      if (!/^[0-9a-f]{16}$/.test(disk)) {
+        throw new SynodError('invalid_argument', `disk: expected 16 hexadecimal digits, got ${JSON.stringify(disk)}`);
+      }
+      if (address === '') throw new SynodError('invalid_argument', 'address: is empty: write host:port');
+      const height = await new Promise<number>((resolve, reject) => {
+        node.change({ type: 'replace', id, disk, address }, {}, { resolve, reject });
+      });
+      return { type: 'block', height, sequence: 0 };
+    },
+    backup: {
+      replicaSets: [],
+      // The last block may be stored only as accepted. A restore keeps that block too.
+      barrier: () => started().sync(),
+      isEmpty: async () => !door.refusal && !node.isAdmitted && node.status().height === 0,
+    },
+    logsReadiness: true,
+    ready: async () => !door.refusal && node.isAdmitted && node.isReady,
+    progress(responds) {
+      started();
+      return progressOf(node, responds);
+    },
+    gauges() {
+      const replica = owner.replica();
+      const read = replica && gaugeSources.get(replica);
+      return read?.() ?? [];
+    },
+    async recovered() {
+      const { height } = node.status();
+      return { text: `block ${height}`, fields: { height: String(height) } };
+    },
+  };
+  return { application, node };
+}
+
+function fingerprintOf(version: VersionTag): string {
+  return `${format}, version ${showVersion(version)}`;
+}
+
+function showVersion(version: VersionTag): string {
+  return version === null ? 'none' : JSON.stringify(version);
+}
+
+type GatedNode = Pick<ReplicaNode<never, never>, 'inFlight' | 'close' | 'resign' | 'retire' | 'end'>;
+
+/** Lets the server's stop reach the replica, whose calls wait outside the loop. */
+class ReplicaGate extends RequestGate<MultiProtocol> {
+  readonly #node: GatedNode;
+  #isOpen = false;
+
+  constructor(instruments: Instruments, node: GatedNode) {
+    super(instruments);
+    this.#node = node;
+  }
+
+  /** The replica's own commands pass while the server stops, too. */
+  pass(command: MultiProtocol['command'], done: (result: MultiProtocol['result']) => void): void {
+    if (this.#isOpen) this.invokeWithin(command, done);
+  }
+
+  override open(loop: Parameters<RequestGate<MultiProtocol>['open']>[0]): void {
+    super.open(loop);
+    this.#isOpen = true;
+  }
+
+  override close(cause?: Error): void {
+    super.close(cause);
+    if (cause) this.#node.end(cause);
+    else this.#node.close(this.refusal!);
+  }
+
+  override get underWay(): number {
+    return this.#node.inFlight;
+  }
+
+  override async drained(timeoutMs: number): Promise<void> {
+    await Promise.all([super.drained(timeoutMs), new Promise<void>((resolve) => this.#node.resign(resolve))]);
+    await new Promise<void>((resolve) => {
+      const timer = realTime.setTimeout(resolve, handOverMs);
+      this.#node.retire(() => resolve(realTime.clearTimeout(timer)));
+    });
+  }
+
+  override abandon(cause?: Error): void {
+    this.#node.end(cause);
+    super.abandon(cause);
+  }
+}
+
+function whenDamagedInCluster(isInstance: boolean): string {
+  const start = isInstance
+    ? 'Start the instance with an empty data directory.'
+    : 'Remove the server (`synod cluster remove`) and start it with `join` and an empty data directory.';
+  const recover = 'If a majority of the disks is lost, use `synod recover` or `synod restore`.';
+  return `${start} Keep this one until the server is back. ${recover}`;
+}
+
+function link(config: Config, members: Instruments['members'], isInstance: boolean): void {
+  if (config.members.length === 0) return; // a new disk, which has yet to learn them
+  members.setPeers(config.members);
+  for (const { id, since, disk, address, replaces } of config.members) {
+    // The links would refuse every later disk under this id.
+    if (replaces && !isInstance) members.setMember(id, { since, disk, address });
+  }
+}
+
+/** The last refusal by each peer that has not accepted this server since. */
+function refusalsIn(events: readonly ServerEvent[]): string[] {
+  const refusals = new Map<string | undefined, string>();
+  for (const { kind, fields, message } of events) {
+    if (kind === 'link-refused') refusals.set(fields['peer'], message);
+    if (kind === 'link-up') refusals.delete(fields['peer']);
+  }
+  return [...refusals.values()];
+}

@@ -1,0 +1,33 @@
+import type { NodeId } from '@synod/kernel';
+import type { Progress } from '@synod/server/embed';
+import type { ReplicaNode } from '../node/replica-node.js';
+import { maxReadyLag } from '../node/service-log.js';
+
+/** What a replica reports to its server's probes and metrics. */
+export function progressOf(
+  node: Pick<ReplicaNode<never, never>, 'status' | 'counts' | 'mismatch' | 'whyDiverged'>,
+  responds: (member: NodeId) => boolean,
+): Progress {
+  const { id, leader, hasMajority, members, height, lag, snapshot, problem, divergence } = node.status();
+  const { rounds, leaderChanges, snapshots } = node.counts;
+  const roles = { voter: 0, joining: 0, learner: 0 };
+  for (const { role } of members) roles[role]++;
+  return {
+    // A follower may hear a leader that does not hear it.
+    hasMajority: hasMajority && (leader === undefined || responds(leader)),
+    problem:
+      node.mismatch?.message ??
+      node.whyDiverged ??
+      problem ??
+      (lag > maxReadyLag ? `${id} is catching up: it is ${lag} blocks behind` : undefined),
+    warning: node.whyDiverged === undefined ? divergence?.message : undefined,
+    divergence: divergence ?? { verdict: 'none' },
+    height,
+    lag,
+    rounds,
+    leader: { id: leader, changes: leaderChanges },
+    isLearner: members.some((member) => member.id === id && member.role !== 'voter'),
+    members: roles,
+    snapshots: { count: snapshots, height: snapshot?.height ?? 0, bytes: snapshot?.bytes ?? 0 },
+  };
+}

@@ -1,0 +1,117 @@
+import { Alarm, type NodeId, type Time } from '@synod/kernel';
+import type { Head } from '@synod/paxos/multi';
+import type { Host } from '../ports/library-host.js';
+import type { SnapshotNotice } from '../encoding/notices.js';
+import type { Ports } from '../ports/ports.js';
+
+/** A server repeats its notice this often, for as long as it waits for its turn or takes its snapshot. */
+const repeatMs = 3_000;
+/** A server that has not repeated it for so long is taken to have stopped, and loses its place. */
+const silenceMs = 10_000;
+
+interface Place {
+  /** The height that orders the queue. Each repetition names it, so that a server which has missed notices gets the same order. */
+  readonly since: number;
+  readonly heardAt: Time;
+}
+
+/**
+ * Keeps a majority of the voters from taking snapshots at once, so that one which commits at full speed always remains.
+ * They queue through notices in the log. No safety depends on it: a server that has just started does not know the queue,
+ * and a server of 0.4.0 does not wait.
+ */
+export class SnapshotTurns {
+  readonly #ports: Ports;
+  readonly #host: Pick<Host, 'announce'>;
+  readonly #onChange: () => void;
+  /** The servers that wait or take a snapshot. */
+  readonly #queue = new Map<NodeId, Place>();
+  readonly #alarm: Alarm;
+  /** Since when this server has wanted a turn, until it gives that up. */
+  #wantedSince: Time | undefined;
+  #isAnnouncing = false;
+
+  /** `onChange`: the turn may have come by the passing of time. */
+  constructor(ports: Ports, host: Pick<Host, 'announce'>, onChange: () => void) {
+    this.#ports = ports;
+    this.#host = host;
+    this.#onChange = onChange;
+    this.#alarm = new Alarm(ports.clock, () => this.#repeat());
+  }
+
+  /**
+   * Takes a place in the queue, unless this server has one. Returns whether it may begin. Each `patienceMs` of waiting passes
+   * one server ahead, so those behind a snapshot that hangs still go one at a time.
+   */
+  ask({ config }: Head, patienceMs: number): boolean {
+    const { clock, context } = this.#ports;
+    const voters = config.members.filter(({ role }) => role === 'voter').map(({ id }) => id);
+    const needsTurn = voters.length > 1 && voters.includes(context.self);
+    if (!needsTurn) return true;
+    if (this.#wantedSince === undefined) {
+      this.#wantedSince = clock.now();
+      this.#announceWish();
+    }
+    // Of two voters, both are needed. They take turns all the same, because they may share a machine.
+    const mostAtOnce = Math.max(1, Math.floor((voters.length - 1) / 2));
+    const passed = Math.floor((clock.now() - this.#wantedSince) / patienceMs);
+    const ahead = this.#countAhead() ?? voters.length - 1;
+    return ahead - passed < mostAtOnce;
+  }
+
+  /** Gives up the turn, or the place in the queue. */
+  leave(): void {
+    if (this.#wantedSince === undefined) return;
+    this.end();
+    this.#queue.delete(this.#ports.context.self);
+    this.#host.announce({ type: 'snapshot', isWanted: false }, () => {});
+  }
+
+  hear(server: NodeId, notice: SnapshotNotice, height: number): void {
+    if (!notice.isWanted) {
+      this.#queue.delete(server);
+      return;
+    }
+    const since = notice.since ?? this.#placeOf(server)?.since ?? height;
+    this.#queue.set(server, { since, heardAt: this.#ports.clock.now() });
+  }
+
+  end(): void {
+    this.#wantedSince = undefined;
+    this.#alarm.set(undefined);
+  }
+
+  #placeOf(server: NodeId): Place | undefined {
+    const place = this.#queue.get(server);
+    const isSilent = place !== undefined && this.#ports.clock.now() - place.heardAt >= silenceMs;
+    return isSilent ? undefined : place;
+  }
+
+  /** Undefined while this server has no place. */
+  #countAhead(): number | undefined {
+    const { self } = this.#ports.context;
+    const own = this.#placeOf(self);
+    if (!own) return undefined;
+    const isAhead = (server: NodeId): boolean => {
+      const since = this.#placeOf(server)?.since ?? Infinity;
+      return since === own.since ? server < self : since < own.since;
+    };
+    return [...this.#queue.keys()].filter(isAhead).length;
+  }
+
+  #repeat(): void {
+    this.#announceWish();
+    this.#onChange();
+  }
+
+  /** One that finds no leader, or fails, is made up for by the next. */
+  #announceWish(): void {
+    this.#alarm.set(this.#ports.clock.now() + repeatMs);
+    if (this.#isAnnouncing) return;
+    const done = (): void => {
+      this.#isAnnouncing = false;
+    };
+    const since = this.#placeOf(this.#ports.context.self)?.since;
+    this.#isAnnouncing = this.#host.announce({ type: 'snapshot', isWanted: true, since }, done) !== undefined;
+  }
+}

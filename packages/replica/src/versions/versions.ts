@@ -1,0 +1,202 @@
+import { Alarm, type NodeId, type Time } from '@synod/kernel';
+import { isMajority } from '@synod/paxos/multi';
+import type { Host } from '../ports/library-host.js';
+import type { SwitchNotice } from '../encoding/notices.js';
+import type { Ports } from '../ports/ports.js';
+import type { StateMachine } from '../apply/provenance.js';
+import type { VersionHistory } from '../encoding/saved-library-state.js';
+import { tagOf, type VersionTag } from '../encoding/version-tag.js';
+
+/** A server that waits for its version looks this often whether it leads, and may switch. */
+const pollMs = 100;
+/** A member counts as absent only after this time, because links take a moment after a start or an election. */
+const absentMs = 1_000;
+/** So many earlier versions are remembered, so that a late command of one does not put it in force again. */
+const maxPast = 16;
+
+/** Whether the process of a linked peer can run a version. */
+export type PeerVersions = (peer: NodeId, version: VersionTag) => boolean;
+
+type Versioned = Pick<StateMachine<never>, 'version'>;
+
+export interface VersionedMachine extends Versioned {
+  readonly earlierVersions?: readonly Versioned[] | undefined;
+}
+
+/**
+ * Follows which `version` is in force. Each command is applied by the version that it names, so servers of two versions
+ * keep the same state for as long as none names the newer one. The leader ends that with a switch in the log.
+ */
+export class Versions {
+  history: VersionHistory;
+  readonly own: VersionTag;
+  readonly #ports: Ports;
+  readonly #machine: VersionedMachine;
+  readonly #host: Host;
+  readonly #peerHas: PeerVersions;
+  /** Oldest first. */
+  readonly #earlier: readonly VersionTag[];
+  readonly #alarm: Alarm;
+  /** Since when this server has led, with no linked member that lacks its version. */
+  #readySince: Time | undefined;
+  #stopSwitch: (() => void) | undefined;
+  #hasLoggedWait = false;
+
+  constructor(ports: Ports, machine: VersionedMachine, host: Host, peerHas?: PeerVersions, history?: VersionHistory) {
+    this.history = history ?? { past: [] };
+    this.own = tagOf(machine.version);
+    this.#ports = ports;
+    this.#machine = machine;
+    this.#host = host;
+    this.#peerHas = peerHas ?? (() => true);
+    const earlier = machine.earlierVersions?.map(({ version }) => tagOf(version)) ?? [];
+    this.#earlier = earlier.filter((version) => version !== this.own);
+    this.#alarm = new Alarm(ports.clock, () => this.#poll());
+  }
+
+  /** The version in force as the options spell it. Undefined if that is none, or if the log has none yet. */
+  get shown(): string | number | undefined {
+    const { inForce } = this.history;
+    if (inForce === undefined || inForce === null) return undefined;
+    const given = [this.#machine, ...(this.#machine.earlierVersions ?? [])];
+    return given.find(({ version }) => tagOf(version) === inForce)?.version ?? inForce;
+  }
+
+  /** Whether commands of this server's own version must wait, because older servers may be running. */
+  get isWaiting(): boolean {
+    const { inForce } = this.history;
+    if (inForce === this.own || this.#earlier.length === 0) return false;
+    if (inForce === undefined || !this.#host.hasCaughtUp) return true;
+    // A server that cannot run the version in force has no links to its servers.
+    return this.#earlier.includes(inForce);
+  }
+
+  /** The version that every running member has. Snapshots and reports name it. */
+  get common(): VersionTag {
+    if (!this.isWaiting) return this.own;
+    const { inForce } = this.history;
+    return inForce === undefined ? this.#earlier.at(-1)! : inForce;
+  }
+
+  /** The versions with whose servers this one may link. The first is the one that it runs now. */
+  get runnable(): VersionTag[] {
+    const { inForce } = this.history;
+    if (inForce === this.own) return [this.own];
+    const place = inForce === undefined ? -1 : this.#earlier.indexOf(inForce);
+    if (place < 0) return [this.own, ...this.#earlier];
+    return [...this.#earlier.slice(place), this.own];
+  }
+
+  /** The version under which a command can be sent now, although the own one is waiting. Undefined if there is none. */
+  satisfying(sufficient: VersionTag): VersionTag | undefined {
+    const { inForce } = this.history;
+    const place = this.#earlier.indexOf(sufficient);
+    // The version that a server knows before it has caught up may be gone from the others.
+    if (place < 0 || !this.#host.hasCaughtUp) return undefined;
+    if (inForce === undefined) return this.common;
+    return this.#earlier.indexOf(inForce) >= place ? inForce : undefined;
+  }
+
+  /** Why the own version is not in force. */
+  get problem(): string {
+    const lacking = this.#lacking;
+    const reason =
+      lacking.length > 0 ? `it is missing on ${lacking.join(', ')}` : 'a majority of the voters must run it';
+    return `${this.#ports.context.self} waits for version ${show(this.own)} to come into force: ${reason}`;
+  }
+
+  /** Releases up to 0.4.0 log no switch, so the first command of a new version is one. */
+  seeCommands(version: VersionTag): void {
+    const { inForce, past } = this.history;
+    if (version !== inForce && !past.includes(version)) this.#switchTo(version, []);
+  }
+
+  seeSwitch({ from, earlier }: SwitchNotice, version: VersionTag): void {
+    if (from === this.history.inForce) this.#switchTo(version, earlier);
+  }
+
+  goLive(): void {
+    if (!this.#needsSwitch) return;
+    this.#host.catchUp();
+    this.#poll();
+  }
+
+  /** The version in force has changed, or the server has caught up. */
+  review(): void {
+    if (!this.#host.isLive || !this.#needsSwitch) return;
+    this.#host.catchUp();
+    this.#alarm.set(this.#ports.clock.now());
+  }
+
+  end(): void {
+    this.#alarm.set(undefined);
+  }
+
+  #switchTo(version: VersionTag, earlier: readonly VersionTag[]): void {
+    const { inForce, past } = this.history;
+    const all = new Set([...past, ...earlier]);
+    if (inForce !== undefined) all.add(inForce);
+    all.delete(version);
+    this.history = { inForce: version, past: [...all].slice(-maxPast) };
+    const isNews = this.#host.isLive && (inForce !== undefined || earlier.length > 0);
+    if (!isNews) return;
+    const height = String(this.#host.height);
+    const message = `version ${show(version)} is in force from block ${height}`;
+    this.#ports.report('info', 'version-changed', message, { version: show(version), height });
+  }
+
+  #poll(): void {
+    const now = this.#ports.clock.now();
+    if (!this.#needsSwitch) return;
+    this.#alarm.set(now + pollMs);
+    if (!this.#host.hasCaughtUp) return;
+    if (!this.#hasLoggedWait && this.#lacking.length > 0) {
+      this.#hasLoggedWait = true;
+      this.#ports.report('info', 'version-waiting', this.problem);
+    }
+    if (!this.#maySwitch) {
+      this.#readySince = undefined;
+      this.#stopSwitch?.();
+      return;
+    }
+    this.#readySince ??= now;
+    const { members } = this.#ports.context.log.head.config;
+    const isComplete = members.every(({ id }) => this.#isLinked(id));
+    if (isComplete || now - this.#readySince >= absentMs) this.#proposeSwitch();
+  }
+
+  #proposeSwitch(): void {
+    if (this.#stopSwitch || !this.#host.isAtHead) return;
+    const notice = { type: 'switch', from: this.history.inForce, earlier: this.#earlier } as const;
+    this.#stopSwitch = this.#host.announce(notice, () => (this.#stopSwitch = undefined), this.own);
+  }
+
+  /** A version without predecessors comes into force with its first command. */
+  get #needsSwitch(): boolean {
+    const { inForce } = this.history;
+    return inForce === undefined ? this.#earlier.length > 0 : inForce !== this.own;
+  }
+
+  /** Only the leader decides, because every member keeps a link to it. */
+  get #maySwitch(): boolean {
+    const { members } = this.#ports.context.log.head.config;
+    if (!this.#ports.isLeader() || this.#lacking.length > 0) return false;
+    return isMajority(members, (id) => this.#isLinked(id));
+  }
+
+  /** The linked members that cannot run the own version. */
+  get #lacking(): NodeId[] {
+    const { self, linked, log } = this.#ports.context;
+    const peers = log.head.config.members.map(({ id }) => id).filter((id) => id !== self && linked.has(id));
+    return peers.filter((id) => !this.#peerHas(id, this.own));
+  }
+
+  #isLinked(id: NodeId): boolean {
+    const { self, linked } = this.#ports.context;
+    return id === self || linked.has(id);
+  }
+}
+
+function show(version: VersionTag): string {
+  return version ?? 'none';
+}
