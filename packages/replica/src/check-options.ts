@@ -8,8 +8,8 @@ import { readOptions, SynodError, unknownOptionCheck, type OptionNames } from '@
 import type { MultiOptions } from '@synod/paxos/multi';
 import type { RunOptions } from '@synod/server/embed';
 import { runOptionNames } from '@synod/server/internal/run-option-names';
-import { isAddress } from './server/discover.js';
 import type { Discover, ExactOptions, GivenReplicaOptions, InstanceOptions } from './options.js';
+import { isAddress } from './server/discover.js';
 
 type OfInstance = Partial<Omit<InstanceOptions, 'id' | 'address'>>;
 type Options = ExactOptions<never, unknown> & OfInstance;

@@ -4,9 +4,9 @@ import { checkServer } from '@synod/cluster/internal/check-server';
 import { SynodError, type EventLevel, type NodeId } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { Change } from '@synod/paxos/multi';
-import type { CallOptions, SubmitOptions } from './options.js';
 import type { ReplicaNode } from './node/replica-node.js';
 import { sleep } from './node/sleep.js';
+import type { CallOptions, SubmitOptions } from './options.js';
 import { eventNames, type ReplicaEventName, type ReplicaStatus } from './status.js';
 
 /** `addServer` looks this often whether the server has its vote, and takes one without a link for `absentMs` as not started. */

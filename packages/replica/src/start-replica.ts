@@ -1,8 +1,8 @@
 import { finishSettingAside, instanceIdIn } from '@synod/server/internal/instance-store';
 import { checkOptions, usableOptions } from './check-options.js';
 import type { GivenInstanceOptions, GivenReplicaOptions } from './options.js';
-import { ReplicaServer } from './server/replica-server.js';
 import type { Replica } from './replica.js';
+import { ReplicaServer } from './server/replica-server.js';
 
 /**
  * Starts one server of a replicated state machine. Resolves once the server is listening and has restored the snapshot

@@ -1,7 +1,7 @@
 import type { Change } from '@synod/paxos/multi';
-import type { StateMachine } from '../src/apply/applier.js';
 import { HaltError } from '../src/halt-error.js';
 import type { SubmitOptions } from '../src/options.js';
+import type { StateMachine } from '../src/ports/state-machine.js';
 import { orReject } from '../src/simulation/history.js';
 import type { SimulatedClusterOptions } from '../src/simulation/simulated-cluster.js';
 import { Scenario } from './scenario.js';

@@ -4,10 +4,10 @@ import type { Ballot } from '@synod/paxos';
 import { memberOf, multiKeys, multiRecordCodec } from '@synod/paxos/multi';
 import type { Batch, Block, Member, Message, MultiOptions, MultiPaxos, MultiProtocol } from '@synod/paxos/multi';
 import { nodesUpTo, seededRandom } from '@synod/simulator';
-import type { StateMachine } from '../src/apply/applier.js';
 import { packBatch } from '../src/encoding/commands.js';
-import type { Settle } from '../src/ports/ports.js';
 import { ReplicaNode } from '../src/node/replica-node.js';
+import type { Settle } from '../src/ports/ports.js';
+import type { StateMachine } from '../src/ports/state-machine.js';
 
 type Type = Message['type'];
 type Body = { [T in Type]: Omit<Message<T>, 'sender'> }[Type];

@@ -1,8 +1,8 @@
 import type { SynodError } from '@synod/kernel';
 import type { Change } from '@synod/paxos/multi';
 import { nodesUpTo } from '@synod/simulator';
-import type { StateMachine } from '../src/apply/applier.js';
 import type { Settle } from '../src/ports/ports.js';
+import type { StateMachine } from '../src/ports/state-machine.js';
 import { History } from '../src/simulation/history.js';
 import { SimulatedCluster, type SimulatedClusterOptions } from '../src/simulation/simulated-cluster.js';
 

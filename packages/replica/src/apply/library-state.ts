@@ -1,13 +1,13 @@
 import type { Batch, Block } from '@synod/paxos/multi';
-import type { Decoded } from '../encoding/commands.js';
 import { Comparer, type ComparedMachine } from '../comparison/comparer.js';
-import type { Host } from '../ports/library-host.js';
+import type { Decoded } from '../encoding/commands.js';
 import type { Notice, NoticePort } from '../encoding/notices.js';
-import type { Ports } from '../ports/ports.js';
 import type { SavedLibraryState } from '../encoding/saved-library-state.js';
-import type { StoreNote } from './store-note.js';
 import type { VersionTag } from '../encoding/version-tag.js';
+import type { Host } from '../ports/library-host.js';
+import type { Ports } from '../ports/ports.js';
 import { Versions, type PeerVersions, type VersionedMachine } from '../versions/versions.js';
+import type { StoreNote } from './store-note.js';
 
 export interface LibraryOwner extends NoticePort {
   /** Whether the application's state includes every block that is committed here. */

@@ -1,35 +1,8 @@
 import { SynodError } from '@synod/kernel';
-import type { ExactOptions } from '../options.js';
-import type { Ports } from '../ports/ports.js';
-import type { StoreNote } from './store-note.js';
 import { tagOf, type VersionTag } from '../encoding/version-tag.js';
-
-/** The application's state machine, as the applier drives it. */
-export interface StateMachine<Command> extends Pick<
-  ExactOptions<Command, unknown>,
-  | 'apply'
-  | 'snapshot'
-  | 'snapshotEvery'
-  | 'codec'
-  | 'version'
-  | 'after'
-  | 'acceptChangedOutcomes'
-  | 'digest'
-  | 'onDivergence'
-> {
-  readonly earlierVersions?:
-    | readonly (Reader<Command> & Pick<StateMachine<Command>, 'version' | 'snapshot'>)[]
-    | undefined;
-  /** Replaces the state. `done` gets a failure, if there is one. */
-  readonly restore?: ((chunks: Iterable<Uint8Array>, done: (failure?: { error: unknown }) => void) => void) | undefined;
-  /** The size of a snapshot's chunks. Default 512 KiB. */
-  readonly chunkBytes?: number;
-  /** Without `snapshotEvery`, the log grows by at least this much between snapshots. Default 4 MiB. */
-  readonly leastLogBytes?: number | undefined;
-}
-
-/** The functions that read the commands and snapshots of one version. */
-export type Reader<Command> = Pick<StateMachine<Command>, 'apply' | 'restore' | 'codec'>;
+import type { Ports } from '../ports/ports.js';
+import type { Reader, StateMachine } from '../ports/state-machine.js';
+import type { StoreNote } from './store-note.js';
 
 /**
  * Checks that the application's state and functions fit the log. Each command is applied by the version that submitted

@@ -1,6 +1,6 @@
 import { realTime } from '@synod/kernel/internal/real-time';
-import type { StateMachine } from './applier.js';
 import type { ReplicaOptions } from '../options.js';
+import type { StateMachine } from '../ports/state-machine.js';
 
 /**
  * Adapts an application's `restore` to the applier. It begins in a later turn, so that a read after a `sync` that

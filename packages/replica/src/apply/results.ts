@@ -2,23 +2,18 @@ import { isNativeError } from 'node:util/types';
 import { deserialize } from 'node:v8';
 import { Fifo, SynodError } from '@synod/kernel';
 import type { Decoded } from '../encoding/commands.js';
-import { commandErrors } from './error-fields.js';
-import { HaltError } from '../halt-error.js';
-import type { ExactOptions, FullPosition } from '../options.js';
 import { readPrelude, writePrelude, type Prelude, type Primitive } from '../encoding/prelude.js';
 import type { SavedLibraryState } from '../encoding/saved-library-state.js';
 import { isPortable, serializePortably } from '../encoding/serializer.js';
-import { isPromise } from '../snapshots/snapshot-writer.js';
 import type { VersionTag } from '../encoding/version-tag.js';
+import { HaltError } from '../halt-error.js';
+import type { ExactOptions, FullPosition } from '../options.js';
+import type { Outcome } from '../ports/state-machine.js';
+import { isPromise } from '../snapshots/snapshot-writer.js';
+import { commandErrors } from './error-fields.js';
 
 /** How many ids are remembered. Every server must forget the same ones, so this is not an option. */
 const window = 100_000;
-
-/** What `apply` returned or threw. */
-export interface Outcome {
-  readonly threw: boolean;
-  readonly value: unknown;
-}
 
 /** Decodes and applies one command of a batch. Only a `HaltError` passes, because it is no outcome. */
 export function applyCommand<Command>(

@@ -1,6 +1,6 @@
-import type { Ports } from '../ports/ports.js';
 import type { SavedLibraryState } from '../encoding/saved-library-state.js';
 import type { VersionTag } from '../encoding/version-tag.js';
+import type { Ports } from '../ports/ports.js';
 
 /** What a store notes about itself. Earlier releases keep the fields that they do not know. */
 export interface StoreNoteFields {

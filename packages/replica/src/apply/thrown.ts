@@ -1,4 +1,4 @@
-import { inspect } from 'node:util';
+import { messageOf } from '../encoding/message-of.js';
 import type { Ports } from '../ports/ports.js';
 
 /** At most one line in this time. */
@@ -48,10 +48,4 @@ export class Thrown {
     this.#warned.add(kind);
     this.#ports.report('warn', kind, message, { height: String(height) });
   }
-}
-
-/** Describes whatever was thrown. */
-export function messageOf(error: unknown): string {
-  if (error instanceof Error) return String(error.message);
-  return typeof error === 'string' ? error : inspect(error, { breakLength: Infinity });
 }

@@ -10,8 +10,8 @@ import {
   type MultiRecord,
 } from '@synod/paxos/multi';
 import { corrupt, recordsIn, type Image } from '@synod/server/internal/backup';
-import { diverged } from '../comparison/findings.js';
 import type { StoreNoteFields } from '../apply/store-note.js';
+import { diverged } from '../comparison/findings.js';
 
 /** The ends of one server's log. */
 export interface Log extends Omit<MultiRecord<'log'>, 'type'>, Pick<MultiRecord<'snapshots'>, 'current' | 'first'> {

@@ -4,11 +4,11 @@ import type { ClusterServer } from '@synod/cluster';
 import { SynodError } from '@synod/kernel';
 import { advance, firstHead, multiKeys, type Head, type MultiRecord } from '@synod/paxos/multi';
 import type { Image, NewStore } from '@synod/server/internal/backup';
-import { chunksOf, longestLog, recordsOf, renewed, storeNoteOf, type Log } from './backup-log.js';
-import { unpackBatch } from '../encoding/commands.js';
-import type { Codec } from '../options.js';
 import { Results } from '../apply/results.js';
+import { unpackBatch } from '../encoding/commands.js';
 import type { VersionTag } from '../encoding/version-tag.js';
+import type { Codec } from '../options.js';
+import { chunksOf, longestLog, recordsOf, renewed, storeNoteOf, type Log } from './backup-log.js';
 
 const chunkBytes = 512 << 10;
 const snapshotId = 1;

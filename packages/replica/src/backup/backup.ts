@@ -2,6 +2,7 @@ import { loadCluster, type Cluster, type ClusterServer } from '@synod/cluster';
 import { SynodError } from '@synod/kernel';
 import { advance, firstHead, multiKeys, multiRecordCodec as codec, type MultiRecord } from '@synod/paxos/multi';
 import { counted, type Image, type NewCluster, type NewStore, type System } from '@synod/server/internal/backup';
+import { format } from '../encoding/format.js';
 import {
   divergenceIn,
   inSession0,
@@ -13,7 +14,6 @@ import {
   type Log,
 } from './backup-log.js';
 import { fillWithState, type Snapshot } from './backup-state.js';
-import { format } from '../encoding/format.js';
 
 export { divergenceIn } from './backup-log.js';
 export { replayInto, versionIn, type Snapshot } from './backup-state.js';

@@ -2,10 +2,10 @@ import { Alarm, invariant, SynodError, type Clock, type Time } from '@synod/kern
 import { nothingDone, outcomeError, outcomes } from '@synod/kernel/internal/error-fields';
 import type { Change } from '@synod/paxos/multi';
 import type { Encoded } from '../encoding/commands.js';
+import type { VersionTag } from '../encoding/version-tag.js';
 import type { CallOptions } from '../options.js';
 import type { Settle } from '../ports/ports.js';
-import type { Outcome } from '../apply/results.js';
-import type { VersionTag } from '../encoding/version-tag.js';
+import type { Outcome } from '../ports/state-machine.js';
 
 /** Deadlines are checked at most this often, because a check looks at every open call. */
 const sweepMs = 10;

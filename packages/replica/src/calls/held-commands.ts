@@ -1,11 +1,11 @@
 import { SynodError } from '@synod/kernel';
-import type { Call, Calls } from './calls.js';
 import { encodeCommand, type Encoded } from '../encoding/commands.js';
-import type { Codec } from '../options.js';
-import type { StateMachine } from '../apply/provenance.js';
-import type { Submissions } from './submissions.js';
 import { tagOf, type VersionTag } from '../encoding/version-tag.js';
+import type { Codec } from '../options.js';
+import type { StateMachine } from '../ports/state-machine.js';
 import type { Versions } from '../versions/versions.js';
+import type { Call, Calls } from './calls.js';
+import type { Submissions } from './submissions.js';
 
 /** Holds the commands of a new `version` back until that is in force, unless an older version is sufficient for them. */
 export class HeldCommands<Command> {

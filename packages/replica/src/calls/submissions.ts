@@ -1,10 +1,10 @@
 import type { Batch, Change } from '@synod/paxos/multi';
-import type { Call, Calls } from './calls.js';
 import { packBatch, packNotice, type Encoded } from '../encoding/commands.js';
 import type { Notice, NoticePort } from '../encoding/notices.js';
-import type { Ports } from '../ports/ports.js';
-import type { Outcome } from '../apply/results.js';
 import type { VersionTag } from '../encoding/version-tag.js';
+import type { Ports } from '../ports/ports.js';
+import type { Outcome } from '../ports/state-machine.js';
+import type { Call, Calls } from './calls.js';
 
 /** A batch is full at this size, and no further one is sent while `window` bytes are in flight. */
 const limits = { batchBytes: 512 << 10, commandOverhead: 16, window: 4 << 20 };

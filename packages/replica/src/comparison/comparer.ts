@@ -1,15 +1,15 @@
 import { isUint8Array } from 'node:util/types';
 import { Alarm, type NodeId, type Time } from '@synod/kernel';
 import type { Block } from '@synod/paxos/multi';
+import { messageOf } from '../encoding/message-of.js';
+import type { Range, Report } from '../encoding/report.js';
+import type { LastChange, SavedComparer } from '../encoding/saved-library-state.js';
+import { tagOf } from '../encoding/version-tag.js';
 import type { Host } from '../ports/library-host.js';
 import type { Ports } from '../ports/ports.js';
-import type { StateMachine } from '../apply/provenance.js';
-import type { LastChange, SavedComparer } from '../encoding/saved-library-state.js';
+import type { StateMachine } from '../ports/state-machine.js';
 import type { Divergence } from '../status.js';
-import { messageOf } from '../apply/thrown.js';
-import { tagOf } from '../encoding/version-tag.js';
 import { Comparison, comparisonFrom, type Self } from './comparison.js';
-import type { Range, Report } from './evidence.js';
 import { disputed, diverged } from './findings.js';
 
 /** A report waits this long for more evidence. */
@@ -21,7 +21,10 @@ const behindMs = 10_000;
 /** A difference is a dispute if the other voters have not decided it within this time. */
 const disputeMs = 3_000;
 
-export type ComparedMachine = Pick<StateMachine<never>, 'digest' | 'version' | 'after' | 'acceptChangedOutcomes'>;
+export type ComparedMachine = Pick<
+  StateMachine<never>,
+  'digest' | 'version' | 'after' | 'acceptChangedOutcomes' | 'onDivergence'
+>;
 
 /**
  * Runs the comparison of a replica: it decides which outcomes are evidence, takes digests at heights that all servers
@@ -78,6 +81,13 @@ export class Comparer {
   get saved(): SavedComparer {
     const isDisputed = this.finding?.verdict === 'disputed';
     return { ...this.#comparison.saved, disk: this.#self.disk, lastChange: this.#lastChange, isDisputed };
+  }
+
+  /** Why the state must not be served or copied. */
+  get whyDiverged(): string | undefined {
+    const { finding } = this;
+    const isRefusing = finding?.verdict === 'diverged' && this.#machine.onDivergence !== 'warn';
+    return isRefusing ? finding.message : undefined;
   }
 
   /** Whether this server knows of a difference that no majority has decided, however new it is. */

@@ -1,27 +1,16 @@
 import { createHash } from 'node:crypto';
 import { quorumSize, type NodeId } from '@synod/kernel';
 import { memberOf, type Config } from '@synod/paxos/multi';
+import type { Difference, Digest, Evidence, Range, Report, Witness } from '../encoding/report.js';
+import type { SavedComparison } from '../encoding/saved-library-state.js';
 import type { VersionTag } from '../encoding/version-tag.js';
 import { above, withGap } from './evidence.js';
-import type { Difference, Digest, Evidence, Range, Report, Witness } from './evidence.js';
 import { judge } from './judge.js';
 
 /** Bounds of what is kept while no majority answers. The oldest goes first. */
 const limits = { throws: 1_024, digests: 8, witnesses: 32 };
 /** So many blocks with throws are reported without a pause, so that none is dropped before it has been compared. */
 const urgentThrows = limits.throws / 8;
-
-/** What a comparison keeps in the store and in snapshots. */
-export interface SavedComparison {
-  readonly own: Evidence;
-  readonly witnesses: readonly Witness[];
-  /** See `Case.matchedAt`. */
-  readonly matchedAt: number;
-  /** See `Report.retractedUpTo`. */
-  readonly retractedUpTo: number;
-  readonly verdict?: Difference | undefined;
-  readonly isFinal?: boolean;
-}
 
 /** A difference that no majority has decided, and the members that it is known from. */
 export interface Dispute {

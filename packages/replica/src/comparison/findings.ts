@@ -1,8 +1,8 @@
 // What a comparison has found, in words for the operator.
 import type { NodeId } from '@synod/kernel';
+import type { Difference } from '../encoding/report.js';
 import type { Divergence } from '../status.js';
 import type { Dispute } from './comparison.js';
-import type { Difference } from './evidence.js';
 
 const manual = 'docs/operating/divergence.md';
 

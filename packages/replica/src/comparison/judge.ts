@@ -1,8 +1,9 @@
 // Decides from the reports in the log whether this server is right. It is a pure function.
 import type { NodeId } from '@synod/kernel';
+import type { Difference, Evidence, Witness } from '../encoding/report.js';
 import type { VersionTag } from '../encoding/version-tag.js';
 import { agree, differ, digestAt, outcomesAt } from './evidence.js';
-import type { Difference, Evidence, Observation, Witness } from './evidence.js';
+import type { Observation } from './evidence.js';
 
 export interface Case {
   readonly self: NodeId;

@@ -1,10 +1,10 @@
 import { isUint8Array } from 'node:util/types';
 import { ByteReader, ByteWriter, SynodError } from '@synod/kernel';
 import type { Batch } from '@synod/paxos/multi';
-import type { Notice } from './notices.js';
 import type { Codec } from '../options.js';
+import { messageOf } from './message-of.js';
+import type { Notice } from './notices.js';
 import { deserializeOrHalt, haltForRefusedHeader, isPortable, serializePortably } from './serializer.js';
-import { messageOf } from '../apply/thrown.js';
 import type { VersionTag } from './version-tag.js';
 
 const maxCommandBytes = 1.5 * 2 ** 20;

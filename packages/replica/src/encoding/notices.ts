@@ -1,6 +1,6 @@
 // Notices are the library's own entries in the log. Each is a batch without commands, so `apply` never sees one, and
 // releases up to 0.4.0 skip it.
-import type { Report } from '../comparison/evidence.js';
+import type { Report } from './report.js';
 import type { VersionTag } from './version-tag.js';
 
 /** What a server has computed, for the others to compare. */

@@ -1,6 +1,6 @@
 // The library's state as the store's note and every snapshot hold it.
 import type { Block } from '@synod/paxos/multi';
-import type { SavedComparison } from '../comparison/comparison.js';
+import type { Difference, Evidence, Witness } from './report.js';
 import type { VersionTag } from './version-tag.js';
 
 export interface SavedLibraryState {
@@ -19,6 +19,18 @@ export interface VersionHistory {
 
 /** The height and the time of the last block with commands. The height is 0 if that is not known. */
 export type LastChange = Pick<Block, 'height' | 'time'>;
+
+/** What a comparison keeps in the store and in snapshots. */
+export interface SavedComparison {
+  readonly own: Evidence;
+  readonly witnesses: readonly Witness[];
+  /** The last height at which a majority had this server's digest. */
+  readonly matchedAt: number;
+  /** See `Report.retractedUpTo`. */
+  readonly retractedUpTo: number;
+  readonly verdict?: Difference | undefined;
+  readonly isFinal?: boolean;
+}
 
 export interface SavedComparer extends SavedComparison {
   /** The disk that has computed all this. */

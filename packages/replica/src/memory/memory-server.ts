@@ -1,11 +1,11 @@
 import { MemoryStorage, NodeLoop, SynodError, type MemoryNetwork } from '@synod/kernel';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import type { MultiOptions, MultiProtocol } from '@synod/paxos/multi';
-import { ReplicaNode, type ReplicaNodeOptions } from '../node/replica-node.js';
 import { restoreFrom } from '../apply/restore-from.js';
-import { Replica } from '../replica.js';
-import type { ReplicaOptions } from '../options.js';
+import { ReplicaNode, type ReplicaNodeOptions } from '../node/replica-node.js';
 import { sleep } from '../node/sleep.js';
+import type { ReplicaOptions } from '../options.js';
+import { Replica } from '../replica.js';
 
 /** How long `stop` waits for open calls, and then for another server to take the lead. */
 const stopStepMs = 500;

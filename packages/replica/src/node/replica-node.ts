@@ -3,20 +3,24 @@ import { nothingDone } from '@synod/kernel/internal/error-fields';
 import { multiPaxos } from '@synod/paxos/multi';
 import type { Change, MultiOptions, MultiOutput, MultiPaxos, MultiProtocol } from '@synod/paxos/multi';
 import type { Findings, LogState } from '@synod/server/internal/discovery/model';
-import { Applier, type StateMachine } from '../apply/applier.js';
+import { Applier } from '../apply/applier.js';
+import { LibraryState } from '../apply/library-state.js';
+import { Provenance } from '../apply/provenance.js';
+import { StoreNote } from '../apply/store-note.js';
 import { Calls, type Call, type CallListener, type CallRequest } from '../calls/calls.js';
-import { encodeCommand } from '../encoding/commands.js';
 import { HeldCommands } from '../calls/held-commands.js';
+import { Submissions, type Sender } from '../calls/submissions.js';
+import { encodeCommand } from '../encoding/commands.js';
+import { tagOf, type VersionTag } from '../encoding/version-tag.js';
 import type { CallOptions, SubmitOptions } from '../options.js';
 import type { Ports, Settle } from '../ports/ports.js';
+import type { StateMachine } from '../ports/state-machine.js';
+import type { ReplicaStatus } from '../status.js';
+import type { PeerVersions } from '../versions/versions.js';
 import { overridden } from './overridden.js';
 import { isSoleVoter, neededVoteWarning } from './problems.js';
 import { isRemoval } from './rejoin.js';
 import { StatusTracker, type StatusOwner } from './status-tracker.js';
-import type { ReplicaStatus } from '../status.js';
-import { Submissions, type Sender } from '../calls/submissions.js';
-import { tagOf, type VersionTag } from '../encoding/version-tag.js';
-import type { PeerVersions } from '../versions/versions.js';
 
 const maxIdLength = 256;
 /** How long an instance tries to hand over its vote. */
@@ -58,6 +62,9 @@ export class ReplicaNode<Command, Result> {
   readonly #calls: Calls;
   #log!: MultiPaxos;
   #ports!: Ports;
+  #note!: StoreNote;
+  #provenance!: Provenance<Command>;
+  #library!: LibraryState;
   #applier!: Applier<Command>;
   #submissions!: Submissions;
   #held!: HeldCommands<Command>;
@@ -80,7 +87,7 @@ export class ReplicaNode<Command, Result> {
       options.onSubmitted,
     );
     const applied = (): number => (this.mismatch ? 0 : this.#applier.height);
-    const storeNote = (): string => this.#applier.storeNote;
+    const storeNote = (): string => this.#note.text;
     this.#mayServe = options.log.instance === undefined;
     const mayServe = (): boolean => this.#mayServe;
     const hasDiverged = (): boolean => this.whyDiverged !== undefined;
@@ -114,17 +121,17 @@ export class ReplicaNode<Command, Result> {
 
   /** Whether another server can go on from the application's state. */
   get isStateWhole(): boolean {
-    return this.included !== undefined && !this.mismatch && this.#applier.divergence?.verdict !== 'diverged';
+    return this.included !== undefined && !this.mismatch && this.#library.comparer.finding?.verdict !== 'diverged';
   }
 
   /** Why it refuses calls, snapshots and backups, if a majority has contradicted its state. */
   get whyDiverged(): string | undefined {
-    return this.#applier.whyDiverged;
+    return this.#library.comparer.whyDiverged;
   }
 
   /** The versions with whose servers this one may link. The first is the one that it runs now. */
   get runnableVersions(): readonly VersionTag[] {
-    return this.#applier.versions.runnable;
+    return this.#library.versions.runnable;
   }
 
   /** False until an instance has caught up and taken any vacant vote. Calls wait for that. */
@@ -139,7 +146,7 @@ export class ReplicaNode<Command, Result> {
 
   /** Why the state that the application brought must not be used. */
   get mismatch(): SynodError | undefined {
-    return this.#applier.mismatch;
+    return this.#provenance.mismatch;
   }
 
   get quorumTimeoutMs(): number {
@@ -366,14 +373,21 @@ export class ReplicaNode<Command, Result> {
     this.#log = log;
     const isLeader = (): boolean => log.route?.ballot.server === context.self;
     this.#ports = { clock, context, report, isLeader, invoke: (command, done) => this.#invoke(command, done) };
+    this.#note = new StoreNote(this.#ports);
+    this.#provenance = new Provenance(this.#ports, machine, this.#note);
+    this.#library = new LibraryState(this.#ports, machine, this.#note, {
+      isAtHead: () => this.#applier.isAtHead,
+      announce: (notice, version, done) => this.#submissions.announce(notice, version, done),
+      peerVersions: this.#options.peerVersions,
+      onChange: () => this.#libraryChanged(),
+    });
     this.#applier = new Applier(this.#ports, machine, {
+      provenance: this.#provenance,
+      library: this.#library,
       submissionsOf: (batch, height) => this.#submissions.take(batch, height),
       settle: (call, outcome) => this.#calls.settle(call, outcome),
       fail: onFatal,
       refuse: (error) => this.#calls.refuse(error),
-      announce: (notice, version, done) => this.#submissions.announce(notice, version, done),
-      peerVersions: this.#options.peerVersions,
-      onChange: () => this.#libraryChanged(),
     });
     if (this.mismatch) throw this.#options.startError?.(this.mismatch) ?? this.mismatch;
     const sender: Sender = {
@@ -382,10 +396,10 @@ export class ReplicaNode<Command, Result> {
       rejoinsAfter: (error) => this.#rejoinsAfter(error),
     };
     this.#submissions = new Submissions(this.#ports, this.#calls, this.#applier, sender, tagOf(machine.version));
-    this.#held = new HeldCommands(machine, this.#applier.versions, this.#calls, this.#submissions);
+    this.#held = new HeldCommands(machine, this.#library.versions, this.#calls, this.#submissions);
     this.#options.onVersions?.(this.runnableVersions);
     for (const message of overridden(context)) report('warn', 'option-overridden', message);
-    this.#tracker = new StatusTracker(log, this.#applier, {
+    this.#tracker = new StatusTracker(log, this.#applier, this.#library, {
       clock,
       report,
       isStopping: () => this.#isStopping || this.#hasEnded,
@@ -411,7 +425,7 @@ export class ReplicaNode<Command, Result> {
   #whyWaiting(call: Call): string | undefined {
     if (call.request.type === 'snapshot') return 'the snapshot is not stored yet';
     const isHeld = this.#held.has(call) && this.#log.route !== undefined;
-    return this.#whyNotReady() ?? (isHeld ? this.#applier.versions.problem : undefined);
+    return this.#whyNotReady() ?? (isHeld ? this.#library.versions.problem : undefined);
   }
 
   /** A server is one block behind its leader most of the time, so only a greater lag is the cause. */

@@ -2,8 +2,8 @@
 import type { Time } from '@synod/kernel';
 import type { MultiPaxos } from '@synod/paxos/multi';
 import type { Ports } from '../ports/ports.js';
-import { whyNoMajority } from './problems.js';
 import type { ReplicaStatus } from '../status.js';
+import { whyNoMajority } from './problems.js';
 
 /** A start that has found no majority after this time is logged. */
 const awaitedMs = 3_000;

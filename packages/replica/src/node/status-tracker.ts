@@ -1,17 +1,16 @@
 import type { Input, Time } from '@synod/kernel';
 import { isMajority, type Config, type Head, type MultiPaxos, type MultiProtocol } from '@synod/paxos/multi';
+import type { LibraryState } from '../apply/library-state.js';
 import type { Ports } from '../ports/ports.js';
+import type { ReplicaEventName, ReplicaStatus } from '../status.js';
 import { soleVoterWarning, whyNotReady } from './problems.js';
 import { ServiceLog } from './service-log.js';
-import type { ReplicaEventName, ReplicaStatus } from '../status.js';
 
 /** An instance's problem is logged when it has lasted this long. */
 const problemMs = 3_000;
 
-/** The last block and the last command that the application's state includes, and what follows from the log up to there. */
-type Applied = Pick<ReplicaStatus, 'height' | 'index' | 'version' | 'divergence'> & {
-  readonly whyDiverged: string | undefined;
-};
+/** The last block and the last command that the application's state includes. */
+type Applied = Pick<ReplicaStatus, 'height' | 'index'>;
 
 export interface StatusOwner extends Pick<Ports, 'clock' | 'report'> {
   readonly isStopping: () => boolean;
@@ -42,6 +41,7 @@ export class StatusTracker {
   #lastLeader: string | undefined;
   readonly #log: MultiPaxos;
   readonly #applier: Applied;
+  readonly #library: LibraryState;
   readonly #owner: StatusOwner;
   readonly #serviceLog: ServiceLog;
   /** What the last check for changes saw. */
@@ -50,9 +50,10 @@ export class StatusTracker {
   /** When this server last lost its leader. */
   #leaderLostAt: Time = -Infinity;
 
-  constructor(log: MultiPaxos, applier: Applied, owner: StatusOwner) {
+  constructor(log: MultiPaxos, applier: Applied, library: LibraryState, owner: StatusOwner) {
     this.#log = log;
     this.#applier = applier;
+    this.#library = library;
     this.#owner = owner;
     this.#serviceLog = new ServiceLog(log, owner);
     this.#problemDueAt = owner.clock.now() + problemMs;
@@ -87,7 +88,8 @@ export class StatusTracker {
     const isLossRecent = isLossUnannounced || this.#owner.clock.now() - this.#leaderLostAt < tuning.electionMs;
     const isElecting = !this.#owner.hasEnded() && isLossRecent;
     const { current } = snapshots;
-    const { version, divergence, whyDiverged } = this.#applier;
+    const version = this.#library.versions.shown;
+    const { finding: divergence, whyDiverged } = this.#library.comparer;
     const hasMajority = leader !== undefined || (isElecting && isMajority(this.#config.members, isConnected));
     const ready = hasMajority && this.#log.isReady && whyDiverged === undefined;
     return {

@@ -1,9 +1,9 @@
 // The safety rules between the log and the application: what is applied when, and what a caller gets.
 import { describe, expect, test } from '@jest/globals';
 import { batch, LoneServer } from '../../test/lone-server.js';
-import type { StateMachine } from '../apply/applier.js';
-import type { Position, SubmitOptions } from '../options.js';
 import { Results } from '../apply/results.js';
+import type { Position, SubmitOptions } from '../options.js';
+import type { StateMachine } from '../ports/state-machine.js';
 
 interface WordList {
   words: string[];

@@ -2,7 +2,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { batch, LoneServer } from '../../test/lone-server.js';
 import { Scenario } from '../../test/scenario.js';
-import type { StateMachine } from '../apply/applier.js';
+import type { StateMachine } from '../ports/state-machine.js';
 
 /** Starts a server again with a list of words, as a follower of S2. */
 function restart(s: LoneServer, options: Partial<StateMachine<string>>) {

@@ -2,10 +2,10 @@
 import { describe, expect, test } from '@jest/globals';
 import { historyRecord, SynodError } from '@synod/kernel';
 import { nodesUpTo } from '@synod/simulator';
-import type { SubmitOptions } from '../options.js';
-import type { Settle } from '../ports/ports.js';
 import { rejoinRecord } from '../node/rejoin.js';
 import type { ReplicaNode } from '../node/replica-node.js';
+import type { SubmitOptions } from '../options.js';
+import type { Settle } from '../ports/ports.js';
 import { Fleet } from '../simulation/fleet.js';
 import { History } from '../simulation/history.js';
 

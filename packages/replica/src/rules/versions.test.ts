@@ -2,8 +2,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { Counters, type Counter } from '../../test/counters.js';
 import { batch, LoneServer } from '../../test/lone-server.js';
-import type { StateMachine } from '../apply/applier.js';
 import { packBatch, packNotice } from '../encoding/commands.js';
+import type { StateMachine } from '../ports/state-machine.js';
 
 type Machine = StateMachine<string>;
 

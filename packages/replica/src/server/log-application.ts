@@ -7,16 +7,16 @@ import type { Application, Instruments } from '@synod/server/embed';
 import { isAlone, whenDamagedAlone } from '@synod/server/internal/alone';
 import { gaugeSources } from '@synod/server/internal/gauges';
 import { oldestLinkVersions } from '@synod/server/internal/oldest-link-versions';
-import type { CheckedOptions } from '../check-options.js';
-import { addressesOf, hostOf } from './discover.js';
-import { format } from '../encoding/format.js';
-import { fromReplica1 } from '../migration.js';
-import type { ExactOptions } from '../options.js';
-import { progressOf } from './progress.js';
-import { ReplicaNode } from '../node/replica-node.js';
-import type { Replica } from '../replica.js';
 import { restoreFrom } from '../apply/restore-from.js';
+import type { CheckedOptions } from '../check-options.js';
+import { format } from '../encoding/format.js';
 import { tagOf, type VersionTag } from '../encoding/version-tag.js';
+import { fromReplica1 } from '../migration.js';
+import { ReplicaNode } from '../node/replica-node.js';
+import type { ExactOptions } from '../options.js';
+import type { Replica } from '../replica.js';
+import { addressesOf, hostOf } from './discover.js';
+import { progressOf } from './progress.js';
 
 /** So many of the last events are searched for why peers refuse this server. */
 const refusalsAmong = 1_000;

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { progressOf } from './progress.js';
 import type { ReplicaStatus } from '../status.js';
+import { progressOf } from './progress.js';
 
 const log = { height: 5, index: 9, lag: 0, firstHeight: 1, snapshot: undefined };
 const follower: ReplicaStatus = { id: 'S2', leader: 'S1', hasMajority: true, members: [], ...log };

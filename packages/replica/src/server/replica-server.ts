@@ -6,12 +6,12 @@ import { startServer, type RunningServer, type StoreConfiguration } from '@synod
 import { backupSources } from '@synod/server/internal/backup';
 import { setStoreAside } from '@synod/server/internal/instance-store';
 import type { CheckedOptions } from '../check-options.js';
-import { logApplication } from './log-application.js';
-import type { ExactOptions } from '../options.js';
 import { isRemoval, rejoinRecord } from '../node/rejoin.js';
 import type { ReplicaNode } from '../node/replica-node.js';
-import { Replica, type ReplicaParts } from '../replica.js';
 import { sleep } from '../node/sleep.js';
+import type { ExactOptions } from '../options.js';
+import { Replica, type ReplicaParts } from '../replica.js';
+import { logApplication } from './log-application.js';
 
 /** The pause before a disk that was refused is replaced with another. */
 const retryMs = 1_000;

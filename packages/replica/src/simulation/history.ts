@@ -1,8 +1,8 @@
 import { invariant, SynodError, type Clock, type NodeId, type Random } from '@synod/kernel';
-import type { StateMachine } from '../apply/applier.js';
 import { commandErrors } from '../apply/error-fields.js';
-import type { Position } from '../options.js';
 import type { ReplicaNode } from '../node/replica-node.js';
+import type { Position } from '../options.js';
+import type { StateMachine } from '../ports/state-machine.js';
 
 type Replica = ReplicaNode<string, number>;
 

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { invariant, SynodError, type Clock, type NodeId, type Random } from '@synod/kernel';
 import { drawIndex, seededRandom, type OperationDraw, type Timed } from '@synod/simulator';
-import type { StateMachine } from '../apply/applier.js';
 import { HaltError } from '../halt-error.js';
 import type { FullPosition } from '../options.js';
+import type { StateMachine } from '../ports/state-machine.js';
 import type { History } from './history.js';
 import type { Wait } from './neighbours.js';
 import { restartNow, type SimulatedCluster } from './simulated-cluster.js';

@@ -2,12 +2,12 @@ import { ByteWriter, SynodError, type Clock, type NodeId, type Random } from '@s
 import { firstHead, isMajority, multiKeys, multiRecordCodec } from '@synod/paxos/multi';
 import type { Change, Head, Member, MultiProtocol, MultiRecord } from '@synod/paxos/multi';
 import { lifecycleSystem, type LifecycleSubject, type System } from '@synod/simulator';
-import type { StateMachine } from '../apply/applier.js';
 import { unpackBatch } from '../encoding/commands.js';
 import { HaltError } from '../halt-error.js';
 import { ReplicaNode } from '../node/replica-node.js';
-import { restartNow } from './simulated-cluster.js';
+import type { StateMachine } from '../ports/state-machine.js';
 import { replicaSystem } from './replica-system.js';
+import { restartNow } from './simulated-cluster.js';
 
 type Subject = LifecycleSubject<MultiProtocol>;
 type World = Parameters<Subject['create']>[0];

@@ -12,9 +12,9 @@ import type {
 } from '@synod/paxos/multi';
 import { Simulation, type SimulationControls, type SimulationOptions } from '@synod/simulator';
 import { Disturbances } from '@synod/simulator/internal/excuses';
-import type { StateMachine } from '../apply/applier.js';
 import { HaltError } from '../halt-error.js';
 import { ReplicaNode } from '../node/replica-node.js';
+import type { StateMachine } from '../ports/state-machine.js';
 import { Replica } from '../replica.js';
 import { Agreement } from './agreement.js';
 

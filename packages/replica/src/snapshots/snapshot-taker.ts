@@ -1,13 +1,17 @@
-import { Alarm, SynodError } from '@synod/kernel';
+// Decides when a snapshot is taken, and by which version's function. `SnapshotWriter` takes it.
+//
+// By default a snapshot is due when the log has grown by the size of the last one. Taking snapshots then costs no more than
+// writing the log, and the log is never much larger than the state.
+import { Alarm, invariant, SynodError } from '@synod/kernel';
 import type { Head } from '@synod/paxos/multi';
+import type { Comparer } from '../comparison/comparer.js';
+import { tagOf, type VersionTag } from '../encoding/version-tag.js';
 import type { Host } from '../ports/library-host.js';
 import type { Ports } from '../ports/ports.js';
-import type { StateMachine } from '../apply/provenance.js';
-import type { Outcome } from '../apply/results.js';
+import type { StateMachine, Outcome } from '../ports/state-machine.js';
+import type { Versions } from '../versions/versions.js';
 import { SnapshotTurns } from './snapshot-turns.js';
 import { SnapshotWriter, type SnapshotFunction } from './snapshot-writer.js';
-import { tagOf, type VersionTag } from '../encoding/version-tag.js';
-import type { Versions } from '../versions/versions.js';
 
 const defaultLeastLogBytes = 4 << 20;
 /** A peer whose snapshot hangs must not fill this disk. After so long, and so many times the usual log, it is passed. */
@@ -24,7 +28,13 @@ type Machine = Pick<StateMachine<never>, 'snapshot' | 'snapshotEvery' | 'chunkBy
   readonly earlierVersions?: readonly Pick<StateMachine<never>, 'version' | 'snapshot'>[] | undefined;
 };
 
-interface Owner extends Pick<Host, 'announce'> {
+/** What it needs of the library's state. */
+interface Library extends Pick<Host, 'announce'> {
+  readonly versions: Versions;
+  readonly comparer: Pick<Comparer, 'whyDiverged' | 'hasOpenDifference'>;
+}
+
+interface Owner {
   /** The library's part of a snapshot of the present state. */
   prelude(version: VersionTag): Uint8Array;
   /** The state may change again. */
@@ -39,12 +49,13 @@ interface Request {
   readonly done: (outcome: Outcome) => void;
 }
 
-/** Decides when a snapshot is taken, and by which version. It takes one at a time. */
+/** Takes one snapshot at a time. It counts the log from the last one, which is never ahead of the state. */
 export class SnapshotTaker {
   readonly turns: SnapshotTurns;
   readonly #ports: Ports;
   readonly #machine: Machine;
   readonly #versions: Versions;
+  readonly #comparer: Library['comparer'];
   readonly #owner: Owner;
   /**
    * A block is applied before its commit is written. A durable state whose `apply` skips may therefore include the block that
@@ -58,12 +69,13 @@ export class SnapshotTaker {
   #index = 0;
   #logBytes = 0;
 
-  constructor(ports: Ports, machine: Machine, versions: Versions, owner: Owner) {
+  constructor(ports: Ports, machine: Machine, library: Library, owner: Owner) {
     this.#ports = ports;
     this.#machine = machine;
-    this.#versions = versions;
+    this.#versions = library.versions;
+    this.#comparer = library.comparer;
     this.#owner = owner;
-    this.turns = new SnapshotTurns(ports, owner, () => owner.onChange());
+    this.turns = new SnapshotTurns(ports, library, () => owner.onChange());
     this.#slowAlarm = new Alarm(ports.clock, () => this.#reportSlow());
     this.#mayIncludeUpTo = ports.context.log.accepted?.block.height ?? 0;
   }
@@ -72,7 +84,8 @@ export class SnapshotTaker {
     this.#logBytes += bytes;
   }
 
-  restored({ index }: Head): void {
+  /** The log is counted anew from this head, at which a snapshot was begun or restored. */
+  countFrom({ index }: Head): void {
     this.#index = index;
     this.#logBytes = 0;
   }
@@ -82,11 +95,16 @@ export class SnapshotTaker {
   }
 
   /** Also answers the requests that need no snapshot, or cannot get one. */
-  isDue(head: Head, isDisputed: boolean): boolean {
+  isDue(head: Head): boolean {
+    // A wrong state must not be stored, where a peer could copy it.
+    if (this.#comparer.whyDiverged !== undefined) {
+      this.turns.leave();
+      return false;
+    }
     if (this.#writer) return false;
     if (this.#requests.length > 0) this.#answerRequests();
     if (this.#requests.length > 0) return true;
-    const keepsLog = isDisputed && this.#logBytes < disputedLogBytes;
+    const keepsLog = this.#comparer.hasOpenDifference && this.#logBytes < disputedLogBytes;
     const isPossible = this.#function !== undefined && head.height >= this.#mayIncludeUpTo && !keepsLog;
     const { snapshotEvery, leastLogBytes = defaultLeastLogBytes } = this.#machine;
     if (snapshotEvery !== undefined) return isPossible && head.index - this.#index >= snapshotEvery;
@@ -100,7 +118,9 @@ export class SnapshotTaker {
 
   /** Nothing may be applied until `onRead`. */
   take(head: Head): void {
-    this.restored(head);
+    invariant(!this.#writer, 'one snapshot is taken at a time');
+    invariant(head.index >= this.#index, 'a snapshot includes the one before it');
+    this.countFrom(head);
     this.#slowAlarm.set(this.#ports.clock.now() + slowMs);
     this.#writer = new SnapshotWriter(this.#ports, {
       snapshot: this.#function!,
@@ -123,6 +143,11 @@ export class SnapshotTaker {
   cancel(): void {
     this.#slowAlarm.set(undefined);
     this.#writer?.cancel();
+  }
+
+  end(): void {
+    this.turns.end();
+    this.cancel();
   }
 
   #reportSlow(): void {

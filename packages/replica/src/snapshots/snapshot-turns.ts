@@ -1,7 +1,7 @@
 import { Alarm, type NodeId, type Time } from '@synod/kernel';
 import type { Head } from '@synod/paxos/multi';
-import type { Host } from '../ports/library-host.js';
 import type { SnapshotNotice } from '../encoding/notices.js';
+import type { Host } from '../ports/library-host.js';
 import type { Ports } from '../ports/ports.js';
 
 /** A server repeats its notice this often, for as long as it waits for its turn or takes its snapshot. */

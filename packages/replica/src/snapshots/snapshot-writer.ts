@@ -1,9 +1,9 @@
 import { isUint8Array } from 'node:util/types';
 import type { Time } from '@synod/kernel';
 import type { Head } from '@synod/paxos/multi';
+import { messageOf } from '../encoding/message-of.js';
 import type { ReplicaOptions } from '../options.js';
 import type { Ports } from '../ports/ports.js';
-import { messageOf } from '../apply/thrown.js';
 
 export type SnapshotFunction = NonNullable<ReplicaOptions<never, never>['snapshot']>;
 type Step = IteratorResult<unknown>;

@@ -1,8 +1,8 @@
 import { inspect } from 'node:util';
 import { SynodError } from '@synod/kernel';
+import { messageOf } from '../encoding/message-of.js';
 import type { FullPosition } from '../options.js';
 import { isPromise } from '../snapshots/snapshot-writer.js';
-import { messageOf } from '../apply/thrown.js';
 import { differences, type Observation } from './contents.js';
 import { Instance, type Subject } from './instance.js';
 import { StateMachineError } from './state-machine-error.js';

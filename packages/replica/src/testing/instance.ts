@@ -1,8 +1,8 @@
 import { isUint8Array } from 'node:util/types';
-import type { FullPosition } from '../options.js';
 import { restoreFrom } from '../apply/restore-from.js';
+import { messageOf } from '../encoding/message-of.js';
+import type { FullPosition } from '../options.js';
 import { iteratorOf } from '../snapshots/snapshot-writer.js';
-import { messageOf } from '../apply/thrown.js';
 import { contentsOf, type Observation } from './contents.js';
 import { StateMachineError } from './state-machine-error.js';
 import type { StateMachine } from './state-machine.js';

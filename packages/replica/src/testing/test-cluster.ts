@@ -14,9 +14,9 @@ import {
 import type { MultiOptions, MultiProtocol } from '@synod/paxos/multi';
 import { MemoryServer } from '../memory/memory-server.js';
 import { checkLogger, memoryAddress, reportTo, tuning } from '../memory/settings.js';
+import { sleep } from '../node/sleep.js';
 import type { ReplicaOptions } from '../options.js';
 import type { Replica } from '../replica.js';
-import { sleep } from '../node/sleep.js';
 import {
   bound,
   createMachine,

@@ -3,9 +3,9 @@ import { inspect } from 'node:util';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
-import { structuredCodec, type ReplicaOptions } from '../index.js';
-import { Results } from '../apply/results.js';
 import { WordCluster } from '../../test/words.js';
+import { Results } from '../apply/results.js';
+import { structuredCodec, type ReplicaOptions } from '../index.js';
 
 let cluster: WordCluster;
 afterEach(() => cluster.close());

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { AdminConnection, NodeConnection } from '@synod/rpc/client';
-import { SynodError, type ReplicaOptions } from '../index.js';
 import { WordCluster } from '../../test/words.js';
+import { SynodError, type ReplicaOptions } from '../index.js';
 
 let cluster: WordCluster;
 beforeEach(async () => {

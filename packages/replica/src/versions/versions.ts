@@ -1,11 +1,11 @@
 import { Alarm, type NodeId, type Time } from '@synod/kernel';
 import { isMajority } from '@synod/paxos/multi';
-import type { Host } from '../ports/library-host.js';
 import type { SwitchNotice } from '../encoding/notices.js';
-import type { Ports } from '../ports/ports.js';
-import type { StateMachine } from '../apply/provenance.js';
 import type { VersionHistory } from '../encoding/saved-library-state.js';
 import { tagOf, type VersionTag } from '../encoding/version-tag.js';
+import type { Host } from '../ports/library-host.js';
+import type { Ports } from '../ports/ports.js';
+import type { StateMachine } from '../ports/state-machine.js';
 
 /** A server that waits for its version looks this often whether it leads, and may switch. */
 const pollMs = 100;

@@ -1,0 +1,111 @@
+// Decides when a caller may hear of its command's outcome.
+//
+// A result is given at once, because its block is durable on a majority. A throw is different. A replay is checked against this
+// server's record of what threw (see `ReplayCheck`), so a caller must not hear of a throw that a crash could still erase from that
+// record. The answer therefore waits for one write. All later answers wait behind it, so that calls settle in the order of the log.
+import { invariant } from '@synod/kernel';
+import type { Call } from '../calls/calls.js';
+import type { Ports } from '../ports/ports.js';
+import type { Outcome } from '../ports/state-machine.js';
+
+interface Answer {
+  readonly call: Call;
+  readonly outcome: Outcome;
+}
+
+/** The answers of one block that cannot be given yet. */
+interface DelayedBlock {
+  readonly height: number;
+  readonly answers: readonly Answer[];
+  /** Whether its own throws are on disk. It then waits only for the blocks before it. */
+  isRecorded: boolean;
+}
+
+/** Something that waits until all calls up to a height are answered, such as a `sync`. */
+interface Waiter {
+  readonly height: number;
+  readonly done: () => void;
+}
+
+export interface AnswersOwner {
+  settle(call: Call, outcome: Outcome): void;
+  /** Delayed answers have been given, so {@link Answers.wakeWaiters} may have work. */
+  onGiven(): void;
+}
+
+/** The answers to this server's callers. Its heights are in the order `answeredUpTo` ≤ delayed blocks ≤ `#appliedUpTo`. */
+export class Answers {
+  readonly #ports: Ports;
+  readonly #owner: AnswersOwner;
+  /** The last block that has ended. */
+  #appliedUpTo = 0;
+  /** The delayed answers of the block that is being applied, and whether a throw is among them. */
+  #current: Answer[] = [];
+  #hasThrow = false;
+  /** Oldest first. */
+  readonly #delayed: DelayedBlock[] = [];
+  #waiters: Waiter[] = [];
+
+  constructor(ports: Ports, owner: AnswersOwner) {
+    this.#ports = ports;
+    this.#owner = owner;
+  }
+
+  /** The last block whose calls have all been answered. */
+  get answeredUpTo(): number {
+    const oldest = this.#delayed[0];
+    return oldest ? oldest.height - 1 : this.#appliedUpTo;
+  }
+
+  /** Takes the outcome of a command that has just been applied. */
+  add(call: Call, outcome: Outcome): void {
+    if (outcome.threw) this.#hasThrow = true;
+    this.#giveInOrder(call, outcome);
+  }
+
+  /** Takes the first outcome of a command whose id was known. If that was a throw, its own block has recorded it. */
+  addRepeat(call: Call, outcome: Outcome): void {
+    this.#giveInOrder(call, outcome);
+  }
+
+  /** The state has reached this height, by a block or by a snapshot. The record of the block's throws is on its way. */
+  reach(height: number): void {
+    invariant(height >= this.#appliedUpTo, 'answers follow the order of the log');
+    this.#appliedUpTo = height;
+    if (this.#current.length === 0) return;
+    const block: DelayedBlock = { height, answers: this.#current, isRecorded: !this.#hasThrow };
+    this.#delayed.push(block);
+    this.#current = [];
+    this.#hasThrow = false;
+    if (!block.isRecorded) this.#ports.invoke({ type: 'flush' }, () => this.#recorded(block));
+  }
+
+  /** `done` is called by the first {@link Answers.wakeWaiters} after all calls up to this height are answered. */
+  addWaiter(height: number, done: () => void): void {
+    this.#waiters.push({ height, done });
+  }
+
+  /** Call it only between blocks, because those who wait go on to read the state. */
+  wakeWaiters(): void {
+    const { answeredUpTo } = this;
+    const due = this.#waiters.filter(({ height }) => height <= answeredUpTo);
+    if (due.length === 0) return;
+    this.#waiters = this.#waiters.filter(({ height }) => height > answeredUpTo);
+    for (const { done } of due) done();
+  }
+
+  #giveInOrder(call: Call, outcome: Outcome): void {
+    const mustWait = this.#hasThrow || this.#delayed.length > 0;
+    if (mustWait) this.#current.push({ call, outcome });
+    else this.#owner.settle(call, outcome);
+  }
+
+  #recorded(block: DelayedBlock): void {
+    block.isRecorded = true;
+    while (this.#delayed[0]?.isRecorded) {
+      const { answers } = this.#delayed.shift()!;
+      for (const { call, outcome } of answers) this.#owner.settle(call, outcome);
+    }
+    if (this.#waiters.length > 0) this.#owner.onGiven();
+  }
+}

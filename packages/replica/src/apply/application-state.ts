@@ -1,0 +1,185 @@
+// Applies one block to the application's state.
+//
+// The state itself is the application's, and out of sight. This file keeps what belongs to it: how far it has come, and the
+// results of the last commands with an id. It passes each command to the `apply` of its version, holds the outcome to the record of
+// an earlier start, and hands it to the caller, if that is in this process. `Applier` decides which block comes next, and when.
+import { invariant, SynodError } from '@synod/kernel';
+import type { Batch, Block, Head } from '@synod/paxos/multi';
+import type { Submission } from '../calls/submissions.js';
+import { unpackBatch, type Decoded } from '../encoding/commands.js';
+import type { HaltError } from '../halt-error.js';
+import type { FullPosition } from '../options.js';
+import type { Ports } from '../ports/ports.js';
+import type { Outcome, Reader, StateMachine } from '../ports/state-machine.js';
+import type { Answers } from './answers.js';
+import type { LibraryState } from './library-state.js';
+import type { Provenance } from './provenance.js';
+import { ReplayCheck } from './replay-check.js';
+import { applyCommand, Results } from './results.js';
+
+export type UnpackedBatch<Command> = Decoded<Command> & { readonly batch: Batch };
+
+/** A block whose commands are about to be applied. */
+interface OpenBlock<Command> {
+  readonly block: Block;
+  readonly batches: readonly UnpackedBatch<Command>[];
+  /** One for each batch. A notice may have none. */
+  readonly readers: readonly (Reader<Command> | undefined)[];
+  /** The number of its commands, and the places of those that repeat an id. */
+  readonly count: number;
+  readonly repeats: ReadonlySet<number>;
+}
+
+export interface ApplicationStateParts<Command> {
+  readonly provenance: Provenance<Command>;
+  readonly library: LibraryState;
+  readonly answers: Answers;
+  /** The calls that wait for a batch, if this process sent it. */
+  submissionsOf(batch: Batch, height: number): readonly Submission[] | undefined;
+  /** Receives the batches of each block once the state includes it. */
+  onApplied(batches: readonly UnpackedBatch<Command>[], height: number): void;
+}
+
+/**
+ * The application's state, as far as the library knows it. `height` starts at 0 and only rises. Up to `after` it passes the blocks
+ * without applying them, and only there may it leave some out.
+ */
+export class ApplicationState<Command> {
+  /** The last block that has been applied or passed, and the index of its last command. */
+  height = 0;
+  index = 0;
+  /** The state included the blocks up to this height when the server started. */
+  readonly after: number;
+  readonly results: Results = new Results();
+  readonly #ports: Ports;
+  readonly #parts: ApplicationStateParts<Command>;
+  readonly #check: ReplayCheck;
+
+  constructor(ports: Ports, machine: StateMachine<Command>, parts: ApplicationStateParts<Command>) {
+    this.#ports = ports;
+    this.#parts = parts;
+    this.after = machine.after ?? 0;
+    this.#check = new ReplayCheck(ports, {
+      acceptsChanges: machine.acceptChangedOutcomes ?? false,
+      unrecordedUpTo: parts.provenance.skipped,
+      onAccepted: (height) => parts.library.acceptChange(height),
+    });
+  }
+
+  /** The state, the library's state and the record of outcomes all include the blocks up to this height. */
+  get knownUpTo(): number {
+    return Math.min(this.after, this.#parts.library.height, this.#check.recordedUpTo);
+  }
+
+  /**
+   * Takes the next block. Throws if this server cannot go on.
+   *
+   * @param isReplay - It was on disk at the start, so an earlier start may have applied it.
+   */
+  apply(block: Block, isReplay: boolean): void {
+    const { library, answers } = this.#parts;
+    const { height } = block;
+    const isIncluded = height <= this.after;
+    invariant(height > this.height, 'each block is applied once');
+    invariant(height === this.height + 1 || isIncluded, 'only blocks that the state includes are left out');
+    const batches = block.batches.map((batch) => ({ batch, ...unpackBatch<Command>(batch) }));
+    // A batch that this server cannot read must end it before anything of the block has taken effect.
+    const readers = isIncluded ? [] : batches.map((batch) => this.#readerOf(batch, height));
+    const count = batches.reduce((sum, { batch }) => sum + batch.count, 0);
+
+    library.beforeBlock(block);
+    const repeats = this.#rememberIds(batches);
+    if (isIncluded) {
+      this.#check.skip(height, count);
+    } else {
+      this.#check.begin(height, isReplay);
+      this.#applyCommands({ block, batches, readers, count, repeats });
+      this.#check.end();
+    }
+    this.results.trim();
+    this.height = height;
+    this.index = block.index + count;
+
+    this.#parts.onApplied(batches, height);
+    answers.reach(height);
+    // The library's state is saved by itself, so a replay brings blocks that it has already.
+    if (height > library.height) library.afterBlock(block, batches, this.#check.firstThrows(height));
+  }
+
+  /** The state is now that of a snapshot. */
+  skipTo({ height, index }: Head): void {
+    invariant(height >= this.height, 'a snapshot never takes the state back');
+    this.height = height;
+    this.index = index;
+    this.#parts.answers.reach(height);
+  }
+
+  /** Undefined for a notice that any version can take. A switch ends a server that lacks its version. */
+  #readerOf({ version, notice, needsCodec }: Decoded<Command>, height: number): Reader<Command> | undefined {
+    const { library, provenance } = this.#parts;
+    const isAnyVersion = notice !== undefined && (notice.type !== 'switch' || height <= library.height);
+    if (isAnyVersion) return undefined;
+    const reader = provenance.reader(version, () => `block ${height}`);
+    if (reader.codec || !needsCodec) return reader;
+    throw new SynodError('config', 'codec: is missing, but the log holds commands that a codec has encoded');
+  }
+
+  /** Returns the places in the block of the commands whose id was known already. */
+  #rememberIds(batches: readonly UnpackedBatch<Command>[]): Set<number> {
+    const repeats = new Set<number>();
+    let firstPlace = 0;
+    for (const { batch, ids } of batches) {
+      // The array has holes for the commands without an id, which `forEach` leaves out.
+      ids.forEach((id, at) => {
+        const isNew = this.results.add(id!);
+        if (!isNew) repeats.add(firstPlace + at);
+      });
+      firstPlace += batch.count;
+    }
+    return repeats;
+  }
+
+  /** A command's `place` counts through the whole block, and `at` through its batch. */
+  #applyCommands({ block, batches, readers, count, repeats }: OpenBlock<Command>): void {
+    const { answers } = this.#parts;
+    const { height, time } = block;
+    // `position.last` marks the last command that `apply` sees, which a repeat never is.
+    let last = count - 1;
+    while (repeats.has(last)) last--;
+    let place = 0;
+    for (const [i, { batch, ids, command }] of batches.entries()) {
+      const submissions = this.#parts.submissionsOf(batch, height);
+      for (let at = 0; at < batch.count; at++, place++) {
+        const id = ids[at];
+        const call = submissions?.[at]!.call;
+        if (repeats.has(place)) {
+          if (call) answers.addRepeat(call, this.results.get(id));
+          continue;
+        }
+        const position = { height, last: place === last, index: block.index + place + 1, origin: batch.origin, time };
+        const outcome = this.#applyCommand(readers[i]!, command, at, position);
+        this.#check.check(place, outcome);
+        if (id !== undefined) this.results.set(id, outcome);
+        if (call) answers.add(call, outcome);
+      }
+    }
+  }
+
+  /** Whatever `apply` throws is an outcome, except a `HaltError`. That is logged, and ends the server. */
+  #applyCommand(
+    reader: Reader<Command>,
+    command: Decoded<Command>['command'],
+    at: number,
+    position: FullPosition,
+  ): Outcome {
+    try {
+      return applyCommand(reader, command, at, position);
+    } catch (error) {
+      const { height, index } = position;
+      const message = `apply halted this server at command ${index} in block ${height}: ${(error as HaltError).message}`;
+      const fields = { height: String(height), index: String(index) };
+      this.#ports.report('error', 'apply-halted', `${message}. Remove the cause, and start it again`, fields);
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,102 @@
+// Brings the application's state up to a stored snapshot: at a start, and when the blocks that it needs next have been deleted.
+//
+// A snapshot has two parts. The prelude is the library's: the results of commands with an id, the version that wrote the snapshot,
+// and the library's own state. The rest is what the application's `snapshot` returned, and goes to its `restore`.
+import { invariant, SynodError } from '@synod/kernel';
+import type { Manifest } from '@synod/paxos/multi';
+import { messageOf } from '../encoding/message-of.js';
+import type { Prelude } from '../encoding/prelude.js';
+import type { Ports } from '../ports/ports.js';
+import type { ApplicationState } from './application-state.js';
+import type { LibraryState } from './library-state.js';
+import type { Provenance } from './provenance.js';
+
+export interface RestorerParts<Command> {
+  readonly state: ApplicationState<Command>;
+  readonly provenance: Provenance<Command>;
+  readonly library: LibraryState;
+  /** The state has reached the snapshot, and is whole again. */
+  onRestored(snapshot: Manifest): void;
+  onFailed(error: Error): void;
+}
+
+/** Restores one snapshot at a time. Its height is never below that of the state, and never above the head of the log. */
+export class Restorer<Command> {
+  readonly #ports: Ports;
+  readonly #parts: RestorerParts<Command>;
+  #hasEnded = false;
+
+  constructor(ports: Ports, parts: RestorerParts<Command>) {
+    this.#ports = ports;
+    this.#parts = parts;
+  }
+
+  /**
+   * Reads the prelude, and returns the function that begins the restore. Nothing may be applied from then until `onRestored`.
+   *
+   * @throws `SynodError` `config` if the options lack the functions for this snapshot. The state is untouched then.
+   */
+  prepare(snapshot: Manifest): () => void {
+    const { state, provenance } = this.#parts;
+    const { id, head, chunks, reserved } = snapshot;
+    invariant(head.height <= this.#ports.context.log.head.height, 'the log includes its snapshot');
+    const prelude = state.results.load(Buffer.concat([...this.#read(id, 0, reserved)]));
+    const isIncluded = head.height <= state.after;
+    if (isIncluded) {
+      return () => {
+        this.#ports.invoke({ type: 'pin', snapshot: id });
+        this.#finish(snapshot, prelude, false);
+      };
+    }
+    const { restore } = provenance.reader(prelude.version, () => `the snapshot of block ${head.height}`);
+    if (!restore) {
+      const message = `restore: is missing, but a snapshot has replaced the log up to block ${head.height}`;
+      throw new SynodError('config', message);
+    }
+    return () => {
+      // A newer snapshot may arrive meanwhile. Only a `wake` deletes chunks, and the loop steps it after all commands that are
+      // waiting, so this is in time.
+      this.#ports.invoke({ type: 'pin', snapshot: id });
+      restore(this.#read(id, reserved, chunks), (failure) => {
+        if (this.#hasEnded) return;
+        if (failure) this.#parts.onFailed(restoreError(snapshot, failure.error));
+        else this.#finish(snapshot, prelude, true);
+      });
+    };
+  }
+
+  /** The end of a restore that is under way will be ignored. */
+  end(): void {
+    this.#hasEnded = true;
+  }
+
+  /** @param isReplaced - `restore` has replaced the state. Otherwise that included the snapshot already. */
+  #finish(snapshot: Manifest, prelude: Omit<Prelude, 'results'>, isReplaced: boolean): void {
+    const { state, provenance, library } = this.#parts;
+    const { height } = snapshot.head;
+    this.#ports.invoke({ type: 'pin', snapshot: undefined });
+    state.skipTo(snapshot.head);
+    library.skipTo(height, provenance.versionOf(prelude.version), prelude.library, isReplaced);
+    if (isReplaced) {
+      this.#ports.report('info', 'snapshot-restored', `restored the snapshot of block ${height}`, {
+        height: String(height),
+      });
+    }
+    this.#parts.onRestored(snapshot);
+  }
+
+  *#read(snapshot: number, from: number, to: number): Generator<Uint8Array> {
+    for (let index = from; index < to; index++) {
+      const chunk = this.#ports.context.snapshots.chunk(snapshot, index);
+      invariant(chunk, `chunk ${index} of the snapshot is stored`);
+      yield chunk;
+    }
+  }
+}
+
+/** A damaged chunk is the store's fault, although its error passes through the application's `restore`. */
+function restoreError({ head }: Manifest, cause: unknown): SynodError {
+  const message = `restore failed for the snapshot of block ${head.height}: ${messageOf(cause)}`;
+  const isDamaged = cause instanceof SynodError && cause.code === 'corrupt';
+  return new SynodError(isDamaged ? 'corrupt' : 'config', message, { cause });
+}

@@ -1,0 +1,34 @@
+import type { ExactOptions } from '../options.js';
+
+/** The application's state machine, as a replica drives it. It is the options of `startReplica`, without promises. */
+export interface StateMachine<Command> extends Pick<
+  ExactOptions<Command, unknown>,
+  | 'apply'
+  | 'snapshot'
+  | 'snapshotEvery'
+  | 'codec'
+  | 'version'
+  | 'after'
+  | 'acceptChangedOutcomes'
+  | 'digest'
+  | 'onDivergence'
+> {
+  readonly earlierVersions?:
+    | readonly (Reader<Command> & Pick<StateMachine<Command>, 'version' | 'snapshot'>)[]
+    | undefined;
+  /** Replaces the state. `done` gets a failure, if there is one. */
+  readonly restore?: ((chunks: Iterable<Uint8Array>, done: (failure?: { error: unknown }) => void) => void) | undefined;
+  /** The size of a snapshot's chunks. Default 512 KiB. */
+  readonly chunkBytes?: number;
+  /** Without `snapshotEvery`, the log grows by at least this much between snapshots. Default 4 MiB. */
+  readonly leastLogBytes?: number | undefined;
+}
+
+/** The functions that read the commands and snapshots of one version. */
+export type Reader<Command> = Pick<StateMachine<Command>, 'apply' | 'restore' | 'codec'>;
+
+/** What `apply` returned or threw. */
+export interface Outcome {
+  readonly threw: boolean;
+  readonly value: unknown;
+}
