@@ -74,9 +74,9 @@ export class LibraryState implements Host {
 
   /** Call it before the commands of a block are applied. */
   beforeBlock(block: Block): void {
-    if (block.height <= this.height || !this.comparer.beginsPeriod(block)) return;
-    this.comparer.endPeriod(block);
-    this.save();
+    if (block.height <= this.height) return;
+    const hasPeriodEnded = this.comparer.beforeBlock(block);
+    if (hasPeriodEnded) this.save();
   }
 
   /** Takes the block after `height`. `places`: those of the commands that threw at their first application. */

@@ -1,55 +1,56 @@
+// Runs the comparison of states on one server (docs/internals/replica.md#comparing-states).
+//
+// Each server collects evidence about its own state: which commands threw, and digests. It puts that into the log as a report, and
+// judges itself by the reports that it applies. This file connects the parts to the log and the clock:
+//
+// - `Periods` says at which heights digests are taken.
+// - `Comparison` keeps the evidence and the reports, and lets `judge` decide by them.
+// - `Standing` names the result, and tells the operator.
+//
+// Its own job is to know what is no evidence, because a healthy server must never be taken for diverged.
 import { isUint8Array } from 'node:util/types';
-import { Alarm, type NodeId, type Time } from '@synod/kernel';
+import { Alarm, type NodeId } from '@synod/kernel';
 import type { Block } from '@synod/paxos/multi';
 import { messageOf } from '../encoding/message-of.js';
 import type { Range, Report } from '../encoding/report.js';
-import type { LastChange, SavedComparer } from '../encoding/saved-library-state.js';
+import type { SavedComparer } from '../encoding/saved-library-state.js';
 import { tagOf } from '../encoding/version-tag.js';
 import type { Host } from '../ports/library-host.js';
 import type { Ports } from '../ports/ports.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { Divergence } from '../status.js';
 import { Comparison, comparisonFrom, type Self } from './comparison.js';
-import { disputed, diverged } from './findings.js';
+import { hasCommandsIn, Periods } from './periods.js';
+import { Standing } from './standing.js';
 
 /** A report waits this long for more evidence. */
 const reportMs = 300;
-/** A period ends with each second of the blocks' times, and in case those stand still, after so many blocks. */
-const period = { ms: 1_000, blocks: 8_192 };
-/** A server that is further behind its own log takes no digests. */
+/** A server that is further behind its own log takes no digests, because the others have long dropped theirs. */
 const behindMs = 10_000;
-/** A difference is a dispute if the other voters have not decided it within this time. */
-const disputeMs = 3_000;
 
 export type ComparedMachine = Pick<
   StateMachine<never>,
   'digest' | 'version' | 'after' | 'acceptChangedOutcomes' | 'onDivergence'
 >;
 
-/**
- * Runs the comparison of a replica: it decides which outcomes are evidence, takes digests at heights that all servers
- * derive from the log, sends the reports, and says what was found.
- */
+/** Collects this server's evidence, sends its reports, and acts on what the comparison finds. */
 export class Comparer {
-  /** What was found. A verdict shows only once it is final, and a dispute once it has lasted. */
-  finding: Divergence | undefined;
   readonly #ports: Ports;
   readonly #machine: ComparedMachine;
   readonly #host: Host;
   readonly #self: Self;
   readonly #alarm: Alarm;
+  readonly #periods: Periods;
+  readonly #standing: Standing;
   /** The state may have included these blocks at the start, although their outcomes are not on record. */
   readonly #startGap: Range;
   readonly #storedAtStart: number;
+  /** A restored snapshot brings another one. */
   #comparison: Comparison;
-  #lastChange: LastChange = { height: 0, time: 0 };
-  #changedAt: Time = -Infinity;
   /** The height of the last digest that this process has taken of its present state. */
   #digested = 0;
   #hasDigestFailed = false;
   #isSending = false;
-  #disputedSince: Time | undefined;
-  #divergedPeers = new Set<NodeId>();
 
   constructor(ports: Ports, machine: ComparedMachine, host: Host, saved: SavedComparer | undefined) {
     const { self, identity, log } = ports.context;
@@ -65,6 +66,7 @@ export class Comparer {
       config: () => log.head.config,
     };
     this.#alarm = new Alarm(ports.clock, () => this.#tick());
+    this.#periods = new Periods(ports.clock, saved?.lastChange);
     this.#storedAtStart = log.head.height;
     // A block is applied before its commit is written, so the accepted one may have been.
     const mayBeApplied = log.accepted?.block.height ?? log.head.height;
@@ -73,14 +75,17 @@ export class Comparer {
     const isOwn = saved?.disk === identity.disk;
     this.#comparison = new Comparison(this.#self, isOwn ? saved : comparisonFrom(Math.max(log.head.height, after)));
     this.#comparison.addGap(this.#startGap);
-    if (saved) this.#lastChange = saved.lastChange;
-    if (isOwn && saved.isDisputed) this.#disputedSince = -Infinity;
-    this.finding = this.#find();
+    this.#standing = new Standing(ports, this.#comparison, isOwn && saved.isDisputed === true);
+  }
+
+  /** What was found. A verdict shows only once it is final, and a dispute once it has lasted. */
+  get finding(): Divergence | undefined {
+    return this.#standing.finding;
   }
 
   get saved(): SavedComparer {
     const isDisputed = this.finding?.verdict === 'disputed';
-    return { ...this.#comparison.saved, disk: this.#self.disk, lastChange: this.#lastChange, isDisputed };
+    return { ...this.#comparison.saved, disk: this.#self.disk, lastChange: this.#periods.lastChange, isDisputed };
   }
 
   /** Why the state must not be served or copied. */
@@ -95,58 +100,39 @@ export class Comparer {
     return this.#comparison.dispute !== undefined;
   }
 
-  /** Whether the state just before this block is one that all servers compare. */
-  beginsPeriod(block: Block): boolean {
-    const { height, time } = block;
-    const last = this.#lastChange;
-    const isLaterSecond = Math.floor(time / period.ms) > Math.floor(last.time / period.ms);
-    const isLaterRun = Math.floor(height / period.blocks) > Math.floor(last.height / period.blocks);
-    return (isLaterSecond || isLaterRun) && hasCommandsIn(block);
-  }
-
-  /** Call it before the block that begins a period. */
-  endPeriod({ time }: Block): void {
-    const isFarBehind = this.#ports.context.log.head.time - time > behindMs;
+  /** Call it before the commands of a block are applied. Returns whether a period has ended there. */
+  beforeBlock(block: Block): boolean {
+    if (!this.#periods.beginsPeriod(block)) return false;
+    const isFarBehind = this.#ports.context.log.head.time - block.time > behindMs;
     if (!isFarBehind) this.#takeDigest();
-  }
-
-  #takeDigest(): void {
-    if (!this.#isDigestDue) return;
-    const { height } = this.#lastChange;
-    this.#digested = height;
-    const value = this.#readDigest();
-    if (value === undefined) return;
-    this.#comparison.addDigest(height, value);
-    this.review();
+    return true;
   }
 
   /** Takes the next block, with the places of the commands that threw at their first application. */
   addBlock(block: Block, places: readonly number[]): void {
-    const { height, time, members } = block;
-    const hasCommands = hasCommandsIn(block);
-    const { identity } = this.#ports.context;
+    const { height, members } = block;
+    const { clock, context } = this.#ports;
     const comparison = this.#comparison;
     // The others may have applied this block with the code from before the change.
     const mayHaveChanged = this.#awaitsRetractions && height > this.#storedAtStart;
     // The state may come from an earlier disk of this server, and `apply` may skip what it includes.
-    const isBeforeAdmission = height <= (identity.since ?? Infinity);
+    const isBeforeAdmission = height <= (context.identity.since ?? Infinity);
     if (mayHaveChanged || isBeforeAdmission) comparison.addGap({ from: height - 1, to: height });
     comparison.addBlock(height, mayHaveChanged ? [] : places);
-    if (hasCommands) {
-      this.#lastChange = { height, time };
-      this.#changedAt = this.#ports.clock.now();
-    }
-    const hasNews = places.length > 0 || members !== undefined || (hasCommands && this.#self.hasDigests);
-    if (hasNews) this.wake();
+    this.#periods.add(block);
+    const hasNews = places.length > 0 || members !== undefined || (this.#self.hasDigests && hasCommandsIn(block));
+    if (hasNews) this.#wake();
     const isUrgent = places.length > 0 && !this.#isSending && !this.#isAlone && comparison.isReportUrgent;
-    if (isUrgent) this.#alarm.set(this.#changedAt);
+    if (isUrgent) this.#alarm.set(clock.now());
   }
 
+  /** Takes a report from the block at this height. */
   hear(server: NodeId, report: Report, height: number): void {
     // Such a report is about another history, as before a restore.
     if (height <= this.#comparison.copiedUpTo) return;
     const { retractedUpTo } = this.#comparison;
     this.#comparison.hear(server, report);
+    // A retraction has dropped this server's last digest too.
     if (this.#comparison.retractedUpTo > retractedUpTo) this.#digested = 0;
   }
 
@@ -162,9 +148,10 @@ export class Comparer {
    */
   skipTo(height: number, saved: SavedComparer | undefined, isRestored: boolean): void {
     const before = this.#comparison;
-    this.#lastChange = saved?.lastChange ?? { height: 0, time: 0 };
+    this.#periods.skipTo(saved?.lastChange);
     if (!isRestored) return before.skipTo(height);
     if (this.finding && saved?.disk !== this.#self.disk) this.#warnOfReplacement(height);
+    // This server's own snapshot holds the state that was judged, even if an earlier release took it and left out the verdict.
     const wasAppliedHere = height <= this.#startGap.from;
     const verdict = wasAppliedHere ? { verdict: before.verdict, isFinal: before.isFinal } : {};
     this.#comparison = new Comparison(this.#self, saved ?? { ...comparisonFrom(height), ...verdict });
@@ -177,56 +164,63 @@ export class Comparer {
   review(): void {
     const comparison = this.#comparison;
     // While a server catches up, a later block may still retract the evidence against it.
-    if (comparison.verdict && this.#host.hasCaughtUp) comparison.isFinal = true;
-    if (comparison.dispute) this.#disputedSince ??= this.#ports.clock.now();
-    else this.#disputedSince = undefined;
-    this.#announce(this.#find());
-    if (this.#host.hasCaughtUp) this.#warnOfPeers();
-    this.wake();
+    if (comparison.verdict && this.#host.hasCaughtUp) comparison.confirmVerdict();
+    this.#standing.follow(comparison);
+    this.#announce();
+    if (this.#host.hasCaughtUp) this.#standing.warnOfPeers(comparison);
+    this.#wake();
   }
 
-  /** Logs a verdict from before the start. */
+  /** Logs a finding from before the start. */
   goLive(): void {
-    if (this.finding) this.#log(this.finding);
+    this.#standing.logFinding();
     if (this.#awaitsRetractions) this.#host.catchUp();
-    this.wake();
-  }
-
-  wake(): void {
-    if (this.#alarm.isSet || this.#isAlone || this.#host.hasEnded) return;
-    this.#alarm.set(this.#ports.clock.now() + reportMs);
+    this.#wake();
   }
 
   end(): void {
     this.#alarm.set(undefined);
   }
 
+  #wake(): void {
+    if (this.#alarm.isSet || this.#isAlone || this.#host.hasEnded) return;
+    this.#alarm.set(this.#ports.clock.now() + reportMs);
+  }
+
   /** The timer runs only for as long as something is left to do. */
   #tick(): void {
     if (!this.#host.isLive) return; // `goLive` follows
-    if (!this.#host.isAtHead) return this.wake();
-    const isIdle = this.#ports.clock.now() - this.#changedAt >= period.ms;
-    // Idle servers have the same state, so they need no agreed height.
-    if (isIdle) this.#takeDigest();
-    const comparison = this.#comparison;
-    const isSuspected = comparison.verdict !== undefined && !comparison.isFinal;
-    if (isSuspected) this.#host.catchUp();
+    if (!this.#host.isAtHead) return this.#wake();
+    if (this.#periods.isIdle) this.#takeDigest();
+    const standing = this.#standing;
+    standing.follow(this.#comparison);
+    if (standing.name === 'suspected') this.#host.catchUp();
     else this.#sendReport();
-    if (!comparison.dispute) this.#disputedSince = undefined;
-    this.#announce(this.#find());
-    const isDisputeYoung = this.#disputedSince !== undefined && !this.#isDisputeLasting;
-    if (this.#isDigestDue || isDisputeYoung) this.wake();
+    this.#announce();
+    if (this.#isDigestDue || standing.name === 'differing') this.#wake();
   }
 
   #sendReport(): void {
-    const report = this.#isSending ? undefined : this.#comparison.reportDue(this.#isDisputeLasting);
+    if (this.#isSending) return;
+    const report = this.#comparison.reportDue(this.#standing.name === 'disputed');
     if (!report) return;
     const stop = this.#host.announce({ type: 'report', report }, () => {
       this.#isSending = false;
-      this.wake();
+      this.#wake();
     });
+    // Without a leader it is tried again.
     if (stop) this.#isSending = true;
-    else this.wake();
+    else this.#wake();
+  }
+
+  #takeDigest(): void {
+    if (!this.#isDigestDue) return;
+    const { height } = this.#periods.lastChange;
+    this.#digested = height;
+    const value = this.#readDigest();
+    if (value === undefined) return;
+    this.#comparison.addDigest(height, value);
+    this.review();
   }
 
   #readDigest(): string | Uint8Array | undefined {
@@ -243,25 +237,13 @@ export class Comparer {
     }
   }
 
-  #find(): Divergence | undefined {
-    const { verdict, isFinal, dispute } = this.#comparison;
-    if (verdict && isFinal) return diverged(this.#self.id, verdict);
-    return dispute && this.#isDisputeLasting ? disputed(dispute) : undefined;
-  }
-
-  #announce(finding: Divergence | undefined): void {
-    if (finding?.verdict === this.finding?.verdict) return;
-    this.finding = finding;
-    if (finding) this.#log(finding);
-    else this.#ports.report('info', 'divergence-ended', `${this.#self.id} no longer knows of a difference`);
+  /** A new finding is written at once, so that a restart does not forget it. */
+  #announce(): void {
+    const hasChanged = this.#standing.announce(this.#comparison);
+    if (!hasChanged) return;
     this.#host.save();
     this.#ports.invoke({ type: 'flush' });
     this.#host.onChange();
-  }
-
-  #log({ verdict, message, firstHeight, lastHeight }: Divergence): void {
-    const fields = { from: String(firstHeight), to: String(lastHeight) };
-    this.#ports.report(verdict === 'diverged' ? 'error' : 'warn', `state-${verdict}`, message, fields);
   }
 
   #warnOfReplacement(height: number): void {
@@ -270,37 +252,21 @@ export class Comparer {
     this.#ports.report('error', 'doubted-state-replaced', message, { height: String(height) });
   }
 
-  #warnOfPeers(): void {
-    const peers = this.#comparison.divergedPeers;
-    for (const { server, report } of peers) {
-      if (this.#divergedPeers.has(server)) continue;
-      this.#ports.report('warn', 'peer-diverged', diverged(server, report.verdict!).message, { peer: server });
-    }
-    this.#divergedPeers = new Set(peers.map(({ server }) => server));
-  }
-
   get #isDigestDue(): boolean {
     const { identity } = this.#ports.context;
-    const { height } = this.#lastChange;
+    const { height } = this.#periods.lastChange;
     const isWanted = this.#self.hasDigests && !this.#isAlone && !this.#comparison.verdict;
     if (!isWanted || height <= this.#digested || this.#awaitsRetractions) return false;
     // Until here the state may be ahead of the log, if `apply` skips what it includes.
     return this.#host.height >= Math.max(this.#startGap.to, identity.since ?? Infinity);
   }
 
+  /** A server that may change outcomes gives no evidence until it has seen what the others have retracted. */
   get #awaitsRetractions(): boolean {
     return this.#machine.acceptChangedOutcomes === true && !this.#host.hasCaughtUp;
-  }
-
-  get #isDisputeLasting(): boolean {
-    return this.#ports.clock.now() - (this.#disputedSince ?? Infinity) >= disputeMs;
   }
 
   get #isAlone(): boolean {
     return this.#ports.context.log.head.config.members.length < 2;
   }
-}
-
-function hasCommandsIn({ batches }: Block): boolean {
-  return batches.some(({ count }) => count > 0);
 }

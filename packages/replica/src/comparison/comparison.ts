@@ -1,5 +1,13 @@
+// What one server knows about its own state and those of the others. It has no clock, and sends nothing.
+//
+// - Its *evidence* is the commands that threw, and its last digests. It keeps that until a majority has reported the same.
+// - A *gap* is a range of blocks in which `apply` may have skipped commands. A throw counts there, but the absence of one does not.
+// - A *witness* is a server with its latest report in the log.
+// - A *difference* is the first place where a witness contradicts this server. One that no majority decides is a *dispute*.
+// - A *verdict* is a difference in which a majority of the voters agrees against this server.
+// - A *retraction* voids all evidence up to a height, because an operator has accepted other outcomes there.
 import { createHash } from 'node:crypto';
-import { quorumSize, type NodeId } from '@synod/kernel';
+import { invariant, quorumSize, type NodeId } from '@synod/kernel';
 import { memberOf, type Config } from '@synod/paxos/multi';
 import type { Difference, Digest, Evidence, Range, Report, Witness } from '../encoding/report.js';
 import type { SavedComparison } from '../encoding/saved-library-state.js';
@@ -33,10 +41,7 @@ export function comparisonFrom(height: number): SavedComparison {
   return { own, witnesses: [], matchedAt: 0, retractedUpTo: 0 };
 }
 
-/**
- * Compares this server's state with those of the others (docs/internals/replica.md). It holds its own evidence until a
- * majority has reported the same in the log, and the latest report of each server. It has no clock, and sends nothing.
- */
+/** This server's evidence, and the latest report of each server. */
 export class Comparison {
   /** A majority has contradicted this server. */
   verdict: Difference | undefined;
@@ -79,6 +84,12 @@ export class Comparison {
     return this.#evidence.copiedUpTo;
   }
 
+  /** The server has caught up, so its verdict is final. */
+  confirmVerdict(): void {
+    invariant(this.verdict, 'only a verdict can become final');
+    this.isFinal = true;
+  }
+
   /** The state is a copy up to this height. */
   markAsCopied(copiedUpTo: number): void {
     this.#evidence = { ...this.#evidence, copiedUpTo };
@@ -105,6 +116,7 @@ export class Comparison {
   }
 
   addDigest(height: number, value: string | Uint8Array): void {
+    invariant(!this.verdict, 'a server with a verdict adds no evidence');
     const digest = { height, version: this.#self.version, hash: hashOf(value) };
     const earlier = this.#evidence.digests.filter((each) => each.height < height);
     this.#evidence = { ...this.#evidence, digests: [...earlier, digest].slice(-limits.digests) };

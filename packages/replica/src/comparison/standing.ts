@@ -1,0 +1,120 @@
+// Where a server stands in the comparison of states, and what its operator is told about that.
+import { invariant, type NodeId, type Time } from '@synod/kernel';
+import type { Ports } from '../ports/ports.js';
+import type { Divergence } from '../status.js';
+import type { Comparison } from './comparison.js';
+import { disputed, diverged } from './findings.js';
+
+/** A difference is a dispute if the other voters have not decided it within this time. */
+const disputeMs = 3_000;
+
+/**
+ * - `agreeing`: it knows of no difference.
+ * - `differing`: it differs from a member, or a member says that it differs from another, and no majority has decided that. The
+ *   reports that will are usually on their way, so nobody is alarmed yet. The log is kept from now on.
+ * - `disputed`: that has lasted for `disputeMs`. The server warns, and goes on serving.
+ * - `suspected`: a majority has contradicted it while it is still catching up. A later block may retract that evidence, so the
+ *   verdict is not shown or reported yet.
+ * - `diverged`: the verdict is final. Unless `onDivergence` is `warn`, the server refuses calls, snapshots and backups.
+ */
+export type StandingName = 'agreeing' | 'differing' | 'disputed' | 'suspected' | 'diverged';
+
+/**
+ * The states that may follow each one.
+ *
+ * - To `differing`: a report differs from this server's evidence, or names a dispute.
+ * - `differing` to `disputed`: time has passed. There is no other way to a dispute, except that a restart remembers one.
+ * - To `suspected` or `diverged`: a majority of the voters contradicts this server.
+ * - From `differing` or `disputed` to `agreeing`: a majority has sided with this server, later digests are equal, or the member
+ *   that differed has left or has withdrawn its evidence.
+ * - From `suspected` or `diverged` to any other: `acceptChangedOutcomes` has retracted the evidence, or a snapshot has replaced
+ *   the state together with its comparison.
+ */
+const successors: Readonly<Record<StandingName, readonly StandingName[]>> = {
+  agreeing: ['differing', 'suspected', 'diverged'],
+  differing: ['agreeing', 'disputed', 'suspected', 'diverged'],
+  disputed: ['agreeing', 'suspected', 'diverged'],
+  suspected: ['agreeing', 'differing', 'diverged'],
+  diverged: ['agreeing', 'differing', 'suspected'],
+};
+
+/** Follows a {@link Comparison}, which has no clock. */
+export class Standing {
+  /** What the status shows. There is one only while the server is `disputed` or `diverged`. */
+  finding: Divergence | undefined;
+  readonly #ports: Ports;
+  #name: StandingName;
+  /** When it entered the present state. */
+  #since: Time;
+  #divergedPeers = new Set<NodeId>();
+
+  /** @param wasDisputed - An earlier start has waited for a decision already. */
+  constructor(ports: Ports, comparison: Comparison, wasDisputed: boolean) {
+    const name = nameFor(comparison);
+    this.#ports = ports;
+    this.#name = name === 'differing' && wasDisputed ? 'disputed' : name;
+    this.#since = ports.clock.now();
+    this.finding = this.#findingIn(comparison);
+  }
+
+  get name(): StandingName {
+    return this.#name;
+  }
+
+  /** Enters the state that the comparison and the time call for. */
+  follow(comparison: Comparison): void {
+    const now = this.#ports.clock.now();
+    const wanted = nameFor(comparison);
+    const hasLasted = this.#name === 'disputed' || (this.#name === 'differing' && now - this.#since >= disputeMs);
+    const next = wanted === 'differing' && hasLasted ? 'disputed' : wanted;
+    const name = this.#name;
+    if (next === name) return;
+    invariant(successors[name].includes(next), () => `a server that is ${name} may become ${next}`);
+    this.#name = next;
+    this.#since = now;
+  }
+
+  /** Brings the finding up to the state that `follow` has just entered, and logs that. Returns whether it has changed. */
+  announce(comparison: Comparison): boolean {
+    const finding = this.#findingIn(comparison);
+    if (finding?.verdict === this.finding?.verdict) return false;
+    this.finding = finding;
+    if (finding) this.logFinding();
+    else this.#ports.report('info', 'divergence-ended', `${this.#ports.context.self} no longer knows of a difference`);
+    return true;
+  }
+
+  logFinding(): void {
+    if (!this.finding) return;
+    const { verdict, message, firstHeight, lastHeight } = this.finding;
+    const fields = { from: String(firstHeight), to: String(lastHeight) };
+    this.#ports.report(verdict === 'diverged' ? 'error' : 'warn', `state-${verdict}`, message, fields);
+  }
+
+  /** Warns once of each member that has reported a verdict against itself. */
+  warnOfPeers({ divergedPeers }: Comparison): void {
+    for (const { server, report } of divergedPeers) {
+      if (this.#divergedPeers.has(server)) continue;
+      this.#ports.report('warn', 'peer-diverged', diverged(server, report.verdict!).message, { peer: server });
+    }
+    this.#divergedPeers = new Set(divergedPeers.map(({ server }) => server));
+  }
+
+  #findingIn({ verdict, dispute }: Comparison): Divergence | undefined {
+    if (this.#name === 'diverged') {
+      invariant(verdict, 'a server that has diverged has a verdict');
+      return diverged(this.#ports.context.self, verdict);
+    }
+    if (this.#name === 'disputed') {
+      invariant(dispute, 'a server that is in dispute knows of a difference');
+      return disputed(dispute);
+    }
+    return undefined;
+  }
+}
+
+/** The state that follows from the evidence alone. */
+function nameFor({ verdict, isFinal, dispute }: Comparison): Exclude<StandingName, 'disputed'> {
+  if (verdict) return isFinal ? 'diverged' : 'suspected';
+  return dispute ? 'differing' : 'agreeing';
+}
