@@ -4,6 +4,9 @@ import { checkServer } from '@synod/cluster/internal/check-server';
 import { SynodError, type EventLevel, type NodeId } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { Change } from '@synod/paxos/multi';
+import type { BackupPage } from '@synod/server/internal/backup';
+import type { Gauge } from '@synod/server/internal/gauges';
+import type { ReplicaDriver } from './node/driver.js';
 import type { ReplicaNode } from './node/replica-node.js';
 import { sleep } from './node/sleep.js';
 import type { CallOptions, SubmitOptions } from './options.js';
@@ -12,9 +15,18 @@ import { eventNames, type ReplicaEventName, type ReplicaStatus } from './status.
 /** `addServer` looks this often whether the server has its vote, and takes one without a link for `absentMs` as not started. */
 const joining = { pollMs: 20, absentMs: 1_500 };
 
-export interface ReplicaParts<Command, Result> {
-  readonly server: Pick<Replica<Command, Result>, 'id' | 'ended' | 'stop'>;
-  readonly node: ReplicaNode<Command, Result>;
+/** What a replica needs from its host. */
+export interface ReplicaHost extends Pick<Replica<never, never>, 'id' | 'ended' | 'stop'> {
+  /** The records of its store, as of one moment. A simulated host has none. */
+  backupPages?(): AsyncIterable<BackupPage>;
+}
+
+/** What a package that builds on the replica adds to its servers. */
+export interface ServerAdditions {
+  /** Read at each scrape of `/metrics`. */
+  readonly gauges: () => readonly Gauge[];
+  /** The link version that a peer must speak to understand the state machine's log. */
+  readonly oldestLinkVersion: () => number | undefined;
 }
 
 /** A server to add. */
@@ -42,23 +54,24 @@ export interface NewServer {
  * ```
  */
 export class Replica<Command, Result> {
-  readonly #server: ReplicaParts<Command, Result>['server'];
-  readonly #parts: ReplicaParts<Command, Result>;
+  /** @internal It is set here, because the replica outlasts its servers. */
+  additions: ServerAdditions | undefined;
+  readonly #driver: ReplicaDriver<Command, Result>;
+  readonly #host: ReplicaHost;
   readonly #events = new EventEmitter();
 
-  constructor(parts: ReplicaParts<Command, Result>) {
-    const { server, node } = parts;
-    this.#server = server;
-    this.#parts = parts;
+  constructor(driver: ReplicaDriver<Command, Result>, host: ReplicaHost) {
+    this.#driver = driver;
+    this.#host = host;
     // Outside the protocol's turn, so that a listener which throws does not break it.
-    node.onChange = (events, status) => {
+    driver.onChange = (events, status) => {
       for (const event of events) realTime.queueMicrotask(() => this.#events.emit(event, status));
     };
   }
 
   /** The id of this server. */
   get id(): NodeId {
-    return this.#server.id;
+    return this.#host.id;
   }
 
   /** Whether the state includes all that was committed before the cluster admitted this server's disk. */
@@ -78,7 +91,7 @@ export class Replica<Command, Result> {
 
   /** Resolves when the replica stops serving: to the error that ended it, or to undefined after `stop`. */
   get ended(): Promise<Error | undefined> {
-    return this.#server.ended;
+    return this.#host.ended;
   }
 
   /**
@@ -168,17 +181,9 @@ export class Replica<Command, Result> {
    * @throws {@link SynodError} as `removeServer` does. The server then keeps running.
    */
   async leave(options?: CallOptions): Promise<void> {
+    // A removed instance joins afresh during the sync. It could not leave before that.
     await this.sync(options);
-    // Only now, because the instance may have joined afresh during the sync.
-    const node = this.#node;
-    node.isLeaving = true;
-    await new Promise<void>((resolve) => node.resign(resolve));
-    try {
-      await this.removeServer(this.id, options);
-    } catch (error) {
-      node.stay();
-      throw error;
-    }
+    await new Promise((resolve, reject) => this.#driver.leave(optionsOf(options), { resolve, reject }));
     await this.stop();
   }
 
@@ -219,7 +224,7 @@ export class Replica<Command, Result> {
 
   /** Gives calls in flight a few seconds to finish, hands the leadership over, and closes the connections and the store. */
   stop(): Promise<void> {
-    return this.#server.stop();
+    return this.#host.stop();
   }
 
   /** Stops the replica at the end of an `await using` block. */
@@ -227,9 +232,14 @@ export class Replica<Command, Result> {
     return this.stop();
   }
 
+  /** @internal The records of its store, for a backup from within its process. */
+  backupPages(): AsyncIterable<BackupPage> {
+    return this.#host.backupPages!();
+  }
+
   /** An instance gets another when it joins afresh. */
   get #node(): ReplicaNode<Command, Result> {
-    return this.#parts.node;
+    return this.#driver.node;
   }
 
   #change(change: Change, options: CallOptions | undefined): Promise<number> {

@@ -5,7 +5,8 @@ import { memberOf, multiKeys, multiRecordCodec } from '@synod/paxos/multi';
 import type { Batch, Block, Member, Message, MultiOptions, MultiPaxos, MultiProtocol } from '@synod/paxos/multi';
 import { nodesUpTo, seededRandom } from '@synod/simulator';
 import { packBatch } from '../src/encoding/commands.js';
-import { ReplicaNode } from '../src/node/replica-node.js';
+import { ReplicaDriver } from '../src/node/driver.js';
+import type { ReplicaNode } from '../src/node/replica-node.js';
 import type { Settle } from '../src/ports/ports.js';
 import type { StateMachine } from '../src/ports/state-machine.js';
 
@@ -33,8 +34,8 @@ export function batch(words: string, fields: Partial<Batch> = {}): Batch {
 
 /** The server S1 of a replica. The test plays all its peers, so it decides every message, and when time passes. */
 export class LoneServer {
-  replica!: ReplicaNode<string, unknown>;
-  /** What `onFatal` was given. */
+  driver!: ReplicaDriver<string, unknown>;
+  /** What has ended the replica. */
   failure: Error | undefined;
   /** While it is set, a write lasts until `completeWrite` is called. */
   hasSlowDisk = false;
@@ -58,6 +59,10 @@ export class LoneServer {
     for (const peer of founders.split(' ').slice(1)) this.receive(peer, { type: 'acquainted', founders, disk });
   }
 
+  get replica() {
+    return this.driver.node;
+  }
+
   get context() {
     return this.#machine.context;
   }
@@ -70,22 +75,22 @@ export class LoneServer {
   restart(changed: Options = {}): void {
     const { servers = 3, machine, ...log } = (this.#options = { ...this.#options, ...changed });
     const founders = nodesUpTo(servers).map((id) => ({ id, address: id }));
-    const replica = (this.replica = new ReplicaNode({
+    this.driver = new ReplicaDriver({ fail: (error) => (this.failure = error) });
+    const definition = this.driver.define({
       log: { self: 'S1', founders, random: this.#random, wallClock: () => this.now, ...log },
       machine: machine ?? { apply() {} },
       quorumTimeoutMs: Infinity,
       clock: { now: () => this.now, at: () => () => {}, soon: (task) => this.inOneTurn(task) },
       invoke: (command, done) => this.#invoke(command, done),
       report() {},
-      onFatal: (error) => (this.failure = error),
-    }));
+    });
     const get = (key: string) => this.#disk.get(key) && multiRecordCodec.decode(key, this.#disk.get(key)!);
-    const builder = replica.definition.recover({ get }, this.now);
+    const builder = definition.recover({ get }, this.now);
     for (const key of this.#disk.keys()) if (key.startsWith(multiKeys.live.from)) builder.add(key, get(key)!);
     this.#machine = builder.build() as MultiPaxos;
     this.#sent = [];
     for (const { id } of founders.slice(1)) this.#input({ kind: 'link', peer: id, up: true });
-    if (machine) this.inOneTurn(() => replica.replay(() => replica.goLive()));
+    if (machine) this.inOneTurn(() => this.driver.serverStarted());
   }
 
   /** The messages of a type that it has sent to its peers since its start. */
@@ -208,7 +213,7 @@ export class LoneServer {
         else this.#sent.push({ ...message, to });
       }
       for (const { id, result } of output.complete) this.#callers.get(id)!(result);
-      this.replica.released(output, input);
+      this.driver.released(output, input);
     };
     const before = this.#unreleased.at(-1);
     if (this.hasSlowDisk && output.persist.length > 0) this.#unreleased.push(release);

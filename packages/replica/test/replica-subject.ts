@@ -1,7 +1,7 @@
 import type { Clock, MachineDefinition, NodeId, Observer, Random } from '@synod/kernel';
 import { multiKeys, type Change, type Member, type MultiProtocol } from '@synod/paxos/multi';
 import type { Records, SearchSubject, Servers, World } from '@synod/simulator/internal/disk-search';
-import { ReplicaNode } from '../src/node/replica-node.js';
+import { ReplicaDriver } from '../src/node/driver.js';
 import { decode, restore, stored, wordsIn } from '../src/simulation/replica-lifecycle.js';
 
 const tuning = { heartbeatMs: 40, electionMs: 120 };
@@ -24,7 +24,7 @@ export const replicaSubject: SearchSubject<MultiProtocol> = {
 
 class ReplicaServers implements Servers<MultiProtocol> {
   readonly #world: World<MultiProtocol>;
-  readonly #replicas = new Map<NodeId, ReplicaNode<string, void>>();
+  readonly #drivers = new Map<NodeId, ReplicaDriver<string, void>>();
   /** The state of each application: the last command that it has applied. */
   readonly #values = new Map<NodeId, number>();
 
@@ -38,24 +38,25 @@ class ReplicaServers implements Servers<MultiProtocol> {
     const isFounder = !replacement && bound.founders.includes(self);
     const founders = isFounder ? bound.founders.map((id) => ({ id, address: id })) : [];
     const join = isFounder || replacement ? undefined : { address: self, learner: false };
-    const replica = new ReplicaNode<string, void>({
+    const driver = new ReplicaDriver<string, void>({
+      fail: (error) => simulation.violation(`${self} ended: ${error.message}`, error),
+    });
+    this.#drivers.set(self, driver);
+    clock.soon(() => driver.serverStarted());
+    return driver.define({
       log: { self, random, tuning, wallClock: () => clock.now(), replacement, founders, join },
       machine: { apply: (command) => void this.#values.set(self, Number(command)) },
       quorumTimeoutMs: 5_000,
       clock,
       invoke: (command, done) => simulation.invoke(self, command, done),
       report: ignore,
-      onFatal: (error) => simulation.violation(`${self} ended: ${error.message}`, error),
     });
-    this.#replicas.set(self, replica);
-    clock.soon(() => replica.replay(() => clock.soon(() => replica.goLive())));
-    return replica.definition;
   }
 
   observer(node: NodeId): Observer<MultiProtocol> {
     return {
       released: (output, input) => {
-        this.#replicas.get(node)!.released(output, input);
+        this.#drivers.get(node)!.released(output, input);
         for (const { value } of output.persist) {
           if (value?.type === 'log') this.#admit(value.head.config.members);
         }
@@ -65,11 +66,11 @@ class ReplicaServers implements Servers<MultiProtocol> {
 
   read(node: NodeId, done: (value: number) => void): void {
     const resolve = (): void => done(this.#values.get(node) ?? 0);
-    this.#replicas.get(node)!.sync({}, { resolve, reject: ignore });
+    this.#drivers.get(node)!.node.sync({}, { resolve, reject: ignore });
   }
 
   write(node: NodeId, value: number, resolve: () => void): void {
-    this.#replicas.get(node)!.submit(String(value), {}, { resolve, reject: ignore });
+    this.#drivers.get(node)!.node.submit(String(value), {}, { resolve, reject: ignore });
   }
 
   replace(by: NodeId, id: NodeId, disk: string): void {
@@ -83,7 +84,7 @@ class ReplicaServers implements Servers<MultiProtocol> {
   }
 
   #ask(by: NodeId, change: Change): void {
-    this.#replicas.get(by)!.change(change, {}, { resolve: ignore, reject: ignore });
+    this.#drivers.get(by)!.node.change(change, {}, { resolve: ignore, reject: ignore });
   }
 
   #admit(members: readonly Member[]): void {

@@ -1,6 +1,6 @@
 import { SynodError, type NodeId, type NodeLoop } from '@synod/kernel';
 import type { LevelStorage } from '@synod/storage';
-import type { GrpcHost } from '@synod/rpc/server';
+import type { BackupPage, GrpcHost } from '@synod/rpc/server';
 import type { Application } from './application.js';
 import type { RequestGate } from './handlers/request-gate.js';
 import type { HealthPage } from './observation/health-page.js';
@@ -26,6 +26,8 @@ export interface ServerParts extends Instruments {
   readonly discovery?: { close(): void };
   /** @internal What logs the server's troubles. A stop is none of them. */
   readonly troubleLogs?: readonly { close(): void }[];
+  /** @internal */
+  readonly backups?: { pages(fromKey: string): AsyncIterable<BackupPage> };
   /** @internal Adds advice to an error about damage. */
   readonly explain?: (error: Error) => Error;
 }
@@ -52,6 +54,11 @@ export class RunningServer {
   /** Whether it has ended because of a failure. */
   get failed(): boolean {
     return this.#failed;
+  }
+
+  /** @internal The records of its store, for a backup from within its process. */
+  backupPages(): AsyncIterable<BackupPage> {
+    return this.#parts.backups!.pages('');
   }
 
   /** Refuses new calls, gives those in flight a few seconds to finish, and closes the links and the store. */

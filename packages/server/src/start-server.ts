@@ -10,7 +10,6 @@ import { assemble, type Assembly, type Ends } from './assembly.js';
 import { DataDirectoryError, explainDamage, logIn, openStore, refusedByStore, storeIn } from './data-directory.js';
 import { Discovery } from './join-discovery.js';
 import { claimStore, isAlone, withNameAdvice } from './internal/alone.js';
-import { backupSources } from './internal/backup.js';
 import { certificateMetrics } from './observation/certificate-metrics.js';
 import type { EventLog } from './observation/event-log.js';
 import { HealthPage } from './observation/health-page.js';
@@ -112,7 +111,6 @@ async function open<P extends ServedProtocol>(
   slowdowns.start();
   const explain = (error: Error): Error => explainDamage(error, dataDirectory, application.store);
   const server = new RunningServer({ ...assembly, host, page, storage, loop, discovery, troubleLogs, explain });
-  backupSources.set(server, assembly.backups);
   void server.ended.then(() => assembly.security.tls?.close());
   events.writeTo(log, options.logger);
   if (isAlone(options)) await failWhenDisplaced(server, dataDirectory);

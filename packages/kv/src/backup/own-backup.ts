@@ -1,7 +1,7 @@
 // The backup of a store that runs in this process.
 import { writeFile } from 'node:fs/promises';
 import type { CallOptions } from '@synod/replica';
-import { BackupEncoder, backupSources } from '@synod/server/internal/backup';
+import { BackupEncoder } from '@synod/server/internal/backup';
 import type { KvNode } from '../node/kv-node.js';
 
 /** etcdctl keeps a file only if it consists of blocks of this size and a SHA-256. */
@@ -10,7 +10,7 @@ const blockBytes = 512;
 /** The bytes of a backup file. The last part is the checksum. */
 export async function* backupOf({ replica }: KvNode): AsyncGenerator<Buffer> {
   const encoder = new BackupEncoder();
-  for await (const { store, records } of backupSources.get(replica)!.pages('')) {
+  for await (const { store, records } of replica.backupPages()) {
     if (store) yield* [encoder.start(), encoder.store(store)];
     else yield encoder.records(records);
   }

@@ -5,8 +5,6 @@ import { startReplica } from '@synod/replica';
 import { startMemoryReplica } from '@synod/replica/internal/memory';
 import { DataDirectoryError } from '@synod/server/embed';
 import { alone } from '@synod/server/internal/alone';
-import { gaugeSources } from '@synod/server/internal/gauges';
-import { oldestLinkVersions } from '@synod/server/internal/oldest-link-versions';
 import { instanceIdIn } from '@synod/server/internal/instance-store';
 import { isInUse, listenOnSocket } from '@synod/server/internal/shared-directory';
 import { warnProcess } from '../client/reporter.js';
@@ -62,8 +60,10 @@ export async function startNode(options: NodeOptions, socket?: string): Promise<
   });
   node.attach(replica);
   if (isAlone(options)) enableLevelIfNew(replica);
-  gaugeSources.set(replica, () => storeGauges(node));
-  oldestLinkVersions.set(replica, () => oldestLinkVersionFor(node.machine.state.level ?? 1));
+  replica.additions = {
+    gauges: () => storeGauges(node),
+    oldestLinkVersion: () => oldestLinkVersionFor(node.machine.state.level ?? 1),
+  };
   return serve(node, options, socket);
 }
 

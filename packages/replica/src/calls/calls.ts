@@ -36,31 +36,29 @@ export interface Call {
 /** Receives how a call ended, and how long it took. */
 export type CallListener = (threw: boolean, ms: number) => void;
 
+export interface CallsOptions {
+  /** The time limit of a call that has none of its own. */
+  readonly quorumTimeoutMs: number;
+  /** Why a call has not ended in time. Undefined if that is for want of an answer from the cluster. */
+  readonly whyWaiting: (call: Call) => string | undefined;
+  readonly whyNoAnswer: () => string;
+  /** Called when a `submit` ends, however it does. */
+  readonly onSubmitted: CallListener | undefined;
+}
+
 /** The open calls of a replica. Ends each at its deadline or signal, with an error that says what may have happened. */
 export class Calls {
   readonly #open = new Set<Call>();
   readonly #clock: Clock;
-  readonly #quorumTimeoutMs: number;
-  readonly #whyNotReady: (call: Call) => string | undefined;
-  readonly #whyNoAnswer: () => string;
-  readonly #onSubmitted: CallListener | undefined;
+  readonly #options: CallsOptions;
   readonly #alarm: Alarm;
   #alarmAt: Time = Infinity;
   #refusal: SynodError | undefined;
+  #onEmpty: (() => void) | undefined;
 
-  /** `onSubmitted` is called when a `submit` ends, however it does. */
-  constructor(
-    clock: Clock,
-    quorumTimeoutMs: number,
-    whyNotReady: (call: Call) => string | undefined,
-    whyNoAnswer: () => string,
-    onSubmitted?: CallListener,
-  ) {
+  constructor(clock: Clock, options: CallsOptions) {
     this.#clock = clock;
-    this.#quorumTimeoutMs = quorumTimeoutMs;
-    this.#whyNotReady = whyNotReady;
-    this.#whyNoAnswer = whyNoAnswer;
-    this.#onSubmitted = onSubmitted;
+    this.#options = options;
     this.#alarm = new Alarm(clock, () => this.#sweep());
   }
 
@@ -83,7 +81,7 @@ export class Calls {
     if (this.#refusal) throw this.#refusal;
     if (signal?.aborted) throw nothingDone('cancelled', 'cancelled', { cause: signal.reason });
     const openedAt = this.#clock.now();
-    const deadline = openedAt + (timeoutMs ?? this.#quorumTimeoutMs);
+    const deadline = openedAt + (timeoutMs ?? this.#options.quorumTimeoutMs);
     const call: Call = {
       request,
       settle,
@@ -122,9 +120,17 @@ export class Calls {
   settle(call: Call, { threw, value }: Outcome): void {
     if (!this.#open.delete(call)) return;
     call.stopListening?.();
-    if (call.request.type === 'submit') this.#onSubmitted?.(threw, this.#clock.now() - call.openedAt);
+    if (call.request.type === 'submit') this.#options.onSubmitted?.(threw, this.#clock.now() - call.openedAt);
     if (threw) call.settle.reject(value);
     else call.settle.resolve(value as never);
+    if (this.#open.size === 0) this.#onEmpty?.();
+  }
+
+  /** Calls `done` once no call is open. That happens only once, because it is for calls that have been closed. */
+  whenEmpty(done: () => void): void {
+    invariant(this.#refusal, 'no call opens while a stop waits for the last one');
+    if (this.#open.size === 0) done();
+    else this.#onEmpty = done;
   }
 
   /** Refuses new calls. */
@@ -182,12 +188,12 @@ export class Calls {
   }
 
   #expire(call: Call): void {
-    const why = this.#whyNotReady(call);
+    const why = this.#options.whyWaiting(call);
     if (call.timeoutMs !== undefined) {
       const cause = why === undefined ? '' : ` (${why})`;
       return this.#giveUp(call, 'deadline', `no answer within ${call.timeoutMs} ms${cause}`);
     }
-    if (why === undefined) return this.#giveUp(call, 'no_quorum', this.#whyNoAnswer());
+    if (why === undefined) return this.#giveUp(call, 'no_quorum', this.#options.whyNoAnswer());
     this.settle(call, { threw: true, value: new SynodError('not_ready', why) });
     call.onGiveUp?.();
   }

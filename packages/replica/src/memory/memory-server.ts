@@ -1,14 +1,15 @@
+// Hosts a replica without ports or files, for the test cluster and for a store in memory.
 import { MemoryStorage, NodeLoop, SynodError, type MemoryNetwork } from '@synod/kernel';
-import { nothingDone } from '@synod/kernel/internal/error-fields';
 import type { MultiOptions, MultiProtocol } from '@synod/paxos/multi';
 import { restoreFrom } from '../apply/restore-from.js';
-import { ReplicaNode, type ReplicaNodeOptions } from '../node/replica-node.js';
-import { sleep } from '../node/sleep.js';
+import { ReplicaDriver } from '../node/driver.js';
+import type { ReplicaNodeOptions } from '../node/replica-node.js';
 import type { ReplicaOptions } from '../options.js';
 import { Replica } from '../replica.js';
+import { backupPagesOf } from './backup-pages.js';
 
-/** How long `stop` waits for open calls, and then for another server to take the lead. */
-const stopStepMs = 500;
+/** How long `stop` waits for open calls. */
+const callsMs = 500;
 
 export interface MemoryServerOptions<Command> extends Pick<
   ReplicaNodeOptions<Command>,
@@ -29,64 +30,80 @@ export class MemoryServer<Command, Result> {
   /** Its disk. Once the server has ended, this is what the next start finds. */
   storage: MemoryStorage;
   isRunning = true;
-  /** What ended it, unless it was stopped. */
-  cause: Error | undefined;
   readonly #options: MemoryServerOptions<Command>;
-  readonly #node: ReplicaNode<Command, Result>;
+  readonly #driver: ReplicaDriver<Command, Result>;
+  readonly #replayed: Promise<void>;
   #loop: NodeLoop<MultiProtocol> | undefined;
-  #onEnded!: (cause: Error | undefined) => void;
+  /** What ended it, unless it was stopped. */
+  #cause: Error | undefined;
   #stopped: Promise<void> | undefined;
 
   constructor(options: MemoryServerOptions<Command>) {
+    const id = options.log.self;
+    let onReplayed!: () => void;
+    let onEnded!: (cause: Error | undefined) => void;
+    const ended = new Promise<Error | undefined>((resolve) => (onEnded = resolve));
+    this.#replayed = new Promise((resolve) => (onReplayed = resolve));
     this.#options = options;
     this.storage = options.storage;
-    this.#node = new ReplicaNode({
-      ...options,
-      machine: { ...options.machine, restore: restoreFrom(options.machine.restore) },
-      invoke: (command, done) => this.#loop!.invoke(command, this.#whileRunning(done)),
-      onFatal: (error) => this.end(error),
+    this.#driver = new ReplicaDriver({ fail: (error) => this.end(error), onReplayed, onEnded });
+    this.replica = new Replica(this.#driver, {
+      id,
+      ended,
+      stop: () => (this.#stopped ??= this.#stop()),
+      backupPages: () => backupPagesOf(this.storage, id),
     });
-    const ended = new Promise<Error | undefined>((resolve) => (this.#onEnded = resolve));
-    const stop = () => (this.#stopped ??= this.#stop());
-    this.replica = new Replica({ server: { id: options.log.self, ended, stop }, node: this.#node });
   }
 
   /** Resolves once the disk has been replayed. Rejects with what ended the server before that. */
   async start(): Promise<void> {
-    const { clock, log, network, storage } = this.#options;
-    const transport = network.transport(log.self);
     try {
-      this.#loop = await NodeLoop.open({
-        self: log.self,
-        definition: this.#node.definition,
-        storage,
-        clock,
-        transport: {
-          start: this.#whileRunning((events) => transport.start(events)),
-          send: this.#whileRunning((messages, number) => transport.send(messages, number)),
-          announce: this.#whileRunning((number) => transport.announce(number)),
-        },
-        observer: { released: this.#whileRunning(this.#node.released) },
-        onFatal: (error) => this.end(error),
-      });
+      this.#loop = await this.#openLoop();
     } catch (error) {
       this.end(error as Error);
     }
-    if (!this.isRunning) this.#endNode();
-    else await Promise.race([this.replica.ended, new Promise<void>((resolve) => this.#node.replay(resolve))]);
-    if (!this.isRunning) throw this.cause ?? new SynodError('unavailable', `${log.self} was stopped while it started`);
-    clock.soon(() => this.#node.goLive());
+    if (this.isRunning) {
+      this.#driver.serverStarted();
+      await Promise.race([this.replica.ended, this.#replayed]);
+    }
+    if (this.isRunning) return;
+    // The end may have come before there was a loop.
+    this.#endLoop();
+    throw this.#cause ?? new SynodError('unavailable', `${this.replica.id} was stopped while it started`);
   }
 
   /** Ends the server at once. */
   end(cause?: Error): void {
     if (!this.isRunning) return;
     this.isRunning = false;
-    this.cause = cause;
+    this.#cause = cause;
     this.storage = new MemoryStorage(this.storage);
     this.#options.network.leave(this.replica.id);
-    this.#endNode();
-    this.#onEnded(cause);
+    this.#endLoop();
+    this.#driver.serverEnded(cause);
+  }
+
+  #openLoop(): Promise<NodeLoop<MultiProtocol>> {
+    const { clock, log, machine, network, storage } = this.#options;
+    const transport = network.transport(log.self);
+    const definition = this.#driver.define({
+      ...this.#options,
+      machine: { ...machine, restore: restoreFrom(machine.restore) },
+      invoke: (command, done) => this.#loop?.invoke(command, this.#whileRunning(done)),
+    });
+    return NodeLoop.open({
+      self: log.self,
+      definition,
+      storage,
+      clock,
+      transport: {
+        start: this.#whileRunning((events) => transport.start(events)),
+        send: this.#whileRunning((messages, number) => transport.send(messages, number)),
+        announce: this.#whileRunning((number) => transport.announce(number)),
+      },
+      observer: { released: this.#whileRunning(this.#driver.released) },
+      onFatal: (error) => this.end(error),
+    });
   }
 
   /** The loop of a crashed server finishes its turn, which must have no visible effect. */
@@ -96,27 +113,17 @@ export class MemoryServer<Command, Result> {
     };
   }
 
-  #endNode(): void {
-    if (!this.#loop) return;
-    void this.#loop.stop();
-    this.#node.end(this.cause);
+  #endLoop(): void {
+    void this.#loop?.stop();
+    this.#driver.loopEnded(this.#cause);
   }
 
   async #stop(): Promise<void> {
     if (!this.isRunning) return;
-    this.#node.close(nothingDone('unavailable', `${this.replica.id} is stopping`));
-    await this.#briefly(() => this.#node.inFlight === 0);
-    let hasRetired = false;
-    this.#node.retire(() => (hasRetired = true));
-    await this.#briefly(() => hasRetired);
+    this.#driver.beginStop();
+    await new Promise<void>((resolve) => this.#driver.finishWork(callsMs, resolve));
     await this.#loop?.stop();
     await new Promise<void>((resolve) => this.#options.clock.soon(resolve)); // its last messages are delivered
     this.end();
-  }
-
-  async #briefly(isDone: () => boolean): Promise<void> {
-    const { clock } = this.#options;
-    const deadline = clock.now() + stopStepMs;
-    while (this.isRunning && !isDone() && clock.now() < deadline) await sleep(clock, 1);
   }
 }

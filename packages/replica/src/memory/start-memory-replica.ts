@@ -1,8 +1,6 @@
 import { MemoryNetwork, MemoryStorage, systemClock, type NodeId } from '@synod/kernel';
-import { backupSources } from '@synod/server/internal/backup';
 import type { ReplicaOptions } from '../options.js';
 import type { Replica } from '../replica.js';
-import { backupPagesOf } from './backup-pages.js';
 import { MemoryServer, type MemoryServerOptions } from './memory-server.js';
 import { checkLogger, memoryAddress, reportTo, tuning } from './settings.js';
 
@@ -33,7 +31,6 @@ export async function startMemoryReplica<Command, Result>(
     network: new MemoryNetwork(),
     storage: new MemoryStorage(),
   });
-  backupSources.set(server.replica, { pages: () => backupPagesOf(server.storage, id) });
   try {
     await server.start();
     await server.replica.sync({ timeoutMs: quorumTimeoutMs });

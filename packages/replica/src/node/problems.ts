@@ -1,6 +1,7 @@
 // What is wrong with a replica, in words for its operator.
 import { compareNatural } from '@synod/kernel';
 import { isMajority, type Context, type MultiPaxos } from '@synod/paxos/multi';
+import type { ReplicaStatus } from '../status.js';
 
 const noLeader = 'no leader with a majority is in reach';
 const recovery =
@@ -15,10 +16,29 @@ export function whyNotReady(log: MultiPaxos, hasMajority: boolean, discoveryProb
   if (options.mayServe?.() === false) return `${self} is starting${cause}`;
   if (hasMajority) return `${self} is catching up, or waits for a voter that is`;
   if (whyNotFounded !== undefined) return `${self} has no cluster yet: ${whyNotFounded}${cause}`;
-  if (identity.since !== undefined) return `${whyNoMajority(context)}${cause}`;
+  if (identity.isAdmitted) return `${whyNoMajority(context)}${cause}`;
   const reason = discoveryProblem ?? 'no leader has admitted it';
   const checks = 'If this lasts, check that its options fit that cluster, that its id is free, and that the voters run';
   return `${self} has met a cluster, and has not joined yet: ${reason}. ${checks}. ${recovery}`;
+}
+
+/** Why the disk of a server with `servers` or `join` is not admitted yet, and what its peers have said about that. */
+export function whyNotAdmitted({ self, options, identity }: Context): string[] {
+  const refusals = [...identity.refusals.values()];
+  if (options.join) {
+    const needs = 'it must reach the leader, and its id and address must be free';
+    return [`${self} has not joined the cluster yet: ${needs}`, ...refusals];
+  }
+  const advice = identity.isNew
+    ? 'start the others too: the servers of a new cluster must reach each other on first start'
+    : 'accept it with `synod cluster replace`';
+  return [`${self} has not registered with a majority of its peers yet: ${advice}`, ...refusals];
+}
+
+/** Why a call of a member has run out of time. A server is one block behind most of the time, so only more is the cause. */
+export function whyNoAnswer({ id, leader, lag }: ReplicaStatus): string {
+  const isCatchingUp = leader !== undefined && lag > 1;
+  return isCatchingUp ? `${id} is ${lag} blocks behind, and did not catch up in time` : 'no majority answered in time';
 }
 
 /** A recovery may lose writes, and the absent voters usually still have their disks. So they come first. */

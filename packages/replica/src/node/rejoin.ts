@@ -1,4 +1,4 @@
-// How a removed instance joins afresh, in a real process and in the simulator.
+// What the hosts of an instance share when it is removed and joins afresh.
 import { ByteWriter, SynodError } from '@synod/kernel';
 import { multiKeys, multiRecordCodec } from '@synod/paxos/multi';
 

@@ -1,4 +1,16 @@
-import { isText, SynodError, type Input, type MachineDefinition, type NodeId, type Output } from '@synod/kernel';
+// One run of a replica on one disk, without its server: the log's machine, the application's state, and the calls between them.
+//
+// A command takes this way:
+//
+// 1. `Calls` opens a call for it, with a deadline.
+// 2. `HeldCommands` holds it back while its `version` is not active.
+// 3. `Submissions` packs it into a batch, and passes that to the log's machine, which gets it committed.
+// 4. The loop releases the step that has committed its block, and `released` gives the new head to the `Applier`.
+// 5. The applier applies the block, and settles the call with what `apply` returned or threw.
+//
+// `phase.ts` has the life cycle, and `ReplicaDriver` drives it. Nothing here awaits, so the simulator runs the same code.
+import { invariant, isText, SynodError } from '@synod/kernel';
+import type { Input, MachineDefinition, NodeId, Output } from '@synod/kernel';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import { multiPaxos } from '@synod/paxos/multi';
 import type { Change, MultiOptions, MultiOutput, MultiPaxos, MultiProtocol } from '@synod/paxos/multi';
@@ -18,24 +30,19 @@ import type { StateMachine } from '../ports/state-machine.js';
 import type { ReplicaStatus } from '../status.js';
 import type { PeerVersions } from '../versions/versions.js';
 import { overridden } from './overridden.js';
-import { isSoleVoter, neededVoteWarning } from './problems.js';
-import { isRemoval } from './rejoin.js';
+import { hasLoopEnded, refusesCalls, successors, type Phase } from './phase.js';
+import { isSoleVoter, neededVoteWarning, whyNoAnswer, whyNotAdmitted } from './problems.js';
 import { StatusTracker, type StatusOwner } from './status-tracker.js';
 
 const maxIdLength = 256;
-/** How long an instance tries to hand over its vote. */
-const resignMs = 20_000;
-/** A longer wait causes a warning. */
-const quietResignMs = 5_000;
 
+/** What a node gets from its server. */
 export interface ReplicaNodeOptions<Command> extends Pick<StatusOwner, 'clock' | 'report' | 'onMembership'> {
   readonly log: MultiOptions;
   readonly machine: StateMachine<Command>;
   readonly quorumTimeoutMs: number;
-  /** Passes a command to the loop that runs {@link ReplicaNode.definition}. It may throw once that has stopped. */
+  /** Passes a command to the loop that runs the log's machine. It may throw once that has stopped. */
   readonly invoke: (command: MultiProtocol['command'], done: (result: MultiProtocol['result']) => void) => void;
-  /** The replica cannot go on, and its owner must end it. */
-  readonly onFatal: (error: Error) => void;
   /** Why peers refuse this server, beside what the machine knows. */
   readonly refusals?: () => string[];
   /** Turns a refusal of the application's state into the error that the recovery throws. */
@@ -48,80 +55,173 @@ export interface ReplicaNodeOptions<Command> extends Pick<StatusOwner, 'clock' |
   readonly onVersions?: (versions: readonly VersionTag[]) => void;
 }
 
-/**
- * A replica without its server: the log's machine, the application's state, and the calls between them. Its owner runs
- * `definition` in a loop, passes on what that releases, and calls `replay`, `goLive`, and at last `close`, `retire` and `end`.
- * If it `isRejoining` then, the owner passes it to `takeOver` of the next node, or calls `cancelRejoin`.
- */
+/** What a node gets from its driver. */
+export interface NodeOwner<Command, Result> extends Pick<StatusOwner, 'onChange'> {
+  /** The loop has read the log from the disk, which has brought this node about. */
+  readonly onRecovered: (node: ReplicaNode<Command, Result>) => void;
+  /** The state cannot follow the log any further, so the server must end. */
+  readonly onFatal: (error: Error) => void;
+  /** Whether another server would follow if this one ended with that error. */
+  readonly rejoinsAfter: (error: Error | undefined) => boolean;
+}
+
+/** The log's machine for a loop. Its recovery makes a {@link ReplicaNode}, which the machine asks about the state from then on. */
+export function defineNode<Command, Result>(
+  options: ReplicaNodeOptions<Command>,
+  owner: NodeOwner<Command, Result>,
+): MachineDefinition<MultiProtocol> {
+  let node: ReplicaNode<Command, Result> | undefined;
+  const logOptions: MultiOptions = {
+    ...options.log,
+    // A state that is refused must never earn its server a vote.
+    applied: () => (node!.mismatch ? 0 : node!.appliedHeight),
+    storeNote: () => node!.storeNote,
+    hasDiverged: () => node!.whyDiverged !== undefined,
+    // The node's first status asks this while the node is being made.
+    mayServe: () => node?.mayServe === true,
+  };
+  return multiPaxos(logOptions, (log) => {
+    node = new ReplicaNode(log, options, owner);
+    owner.onRecovered(node);
+    node.announceRecovery();
+  });
+}
+
+/** Connects the parts of a replica, takes its calls, and knows its phase. */
 export class ReplicaNode<Command, Result> {
-  readonly definition: MachineDefinition<MultiProtocol>;
-  onChange: StatusOwner['onChange'] | undefined;
-  /** It has asked for its own removal, and must not join again. */
-  isLeaving = false;
   readonly #options: ReplicaNodeOptions<Command>;
+  readonly #owner: NodeOwner<Command, Result>;
+  readonly #log: MultiPaxos;
   readonly #calls: Calls;
-  #log!: MultiPaxos;
-  #ports!: Ports;
-  #note!: StoreNote;
-  #provenance!: Provenance<Command>;
-  #library!: LibraryState;
-  #applier!: Applier<Command>;
-  #submissions!: Submissions;
-  #held!: HeldCommands<Command>;
-  #tracker!: StatusTracker;
-  #isStopping = false;
-  #hasEnded = false;
-  /** What ended the server, unless it was stopped. */
-  #cause: Error | undefined;
+  readonly #note: StoreNote;
+  readonly #provenance: Provenance<Command>;
+  readonly #library: LibraryState;
+  readonly #applier: Applier<Command>;
+  readonly #submissions: Submissions;
+  readonly #held: HeldCommands<Command>;
+  readonly #tracker: StatusTracker;
+  #phase: Phase = 'recovered';
   #term = 0;
-  /** See `Findings.mayServe`. */
   #mayServe: boolean;
 
-  constructor(options: ReplicaNodeOptions<Command>) {
+  /** Throws if the state that the application has brought is known not to belong to this log. */
+  constructor(log: MultiPaxos, options: ReplicaNodeOptions<Command>, owner: NodeOwner<Command, Result>) {
+    const { clock, report, machine } = options;
+    const { context } = log;
+    const isInstance = options.log.instance !== undefined;
+    const ports: Ports = {
+      clock,
+      context,
+      report,
+      isLeader: () => log.route?.ballot.server === context.self,
+      invoke: (command, done) => this.#invoke(command, done),
+    };
     this.#options = options;
-    this.#calls = new Calls(
-      options.clock,
-      options.quorumTimeoutMs,
-      (call) => this.#whyWaiting(call),
-      () => this.#whyNoAnswer(),
-      options.onSubmitted,
-    );
-    const applied = (): number => (this.mismatch ? 0 : this.#applier.height);
-    const storeNote = (): string => this.#note.text;
-    this.#mayServe = options.log.instance === undefined;
-    const mayServe = (): boolean => this.#mayServe;
-    const hasDiverged = (): boolean => this.whyDiverged !== undefined;
-    const logOptions = { ...options.log, applied, storeNote, mayServe, hasDiverged };
-    this.definition = multiPaxos(logOptions, (log) => this.#recovered(log));
+    this.#owner = owner;
+    this.#log = log;
+    this.#mayServe = !isInstance;
+    this.#calls = new Calls(clock, {
+      quorumTimeoutMs: options.quorumTimeoutMs,
+      whyWaiting: (call) => this.#whyWaiting(call),
+      whyNoAnswer: () => whyNoAnswer(this.status()),
+      onSubmitted: options.onSubmitted,
+    });
+    this.#note = new StoreNote(ports);
+    this.#provenance = new Provenance(ports, machine, this.#note);
+    if (this.mismatch) throw options.startError?.(this.mismatch) ?? this.mismatch;
+    this.#library = new LibraryState(ports, machine, this.#note, {
+      isAtHead: () => this.#applier.isAtHead,
+      announce: (notice, version, done) => this.#submissions.announce(notice, version, done),
+      peerVersions: options.peerVersions,
+      onChange: () => this.#libraryChanged(),
+    });
+    this.#applier = new Applier(ports, machine, {
+      provenance: this.#provenance,
+      library: this.#library,
+      submissionsOf: (batch, height) => this.#submissions.take(batch, height),
+      settle: (call, outcome) => this.#calls.settle(call, outcome),
+      fail: owner.onFatal,
+      refuse: (error) => this.#calls.refuse(error),
+    });
+    const sender: Sender = { isInstance, canSend: () => this.#canSend(), rejoinsAfter: owner.rejoinsAfter };
+    this.#submissions = new Submissions(ports, this.#calls, this.#applier, sender, tagOf(machine.version));
+    this.#held = new HeldCommands(machine, this.#library.versions, this.#calls, this.#submissions);
+    this.#tracker = new StatusTracker(log, this.#applier, this.#library, {
+      clock,
+      report,
+      isStopping: () => this.isStopping || this.hasEnded,
+      hasEnded: () => this.hasEnded,
+      onRoute: () => this.#submissions.wake(),
+      onChange: owner.onChange,
+      onMembership: options.onMembership,
+    });
+  }
+
+  // What it knows.
+
+  get id(): NodeId {
+    return this.#options.log.self;
+  }
+
+  get phase(): Phase {
+    return this.#phase;
+  }
+
+  /** Whether it refuses new calls, because it is stopping or has ended. */
+  get isStopping(): boolean {
+    return refusesCalls(this.#phase);
+  }
+
+  /** Whether its loop no longer runs. */
+  get hasEnded(): boolean {
+    return hasLoopEnded(this.#phase);
   }
 
   /** Whether the cluster has admitted this disk. */
   get isAdmitted(): boolean {
-    return this.#log.context.identity.since !== undefined;
+    return this.#log.context.identity.isAdmitted;
   }
 
+  /** Whether the state includes all that was committed before that admission. */
   get hasCaughtUp(): boolean {
-    if (this.isRejoining) return false;
+    if (this.#phase === 'rejoining') return false;
     return this.#applier.height >= (this.#log.context.identity.since ?? Infinity);
   }
 
+  /** False until an instance has caught up and taken any vacant vote. Calls wait for that. */
+  get isReady(): boolean {
+    return this.#log.isReady;
+  }
+
+  /** See `Findings.mayServe`. */
+  get mayServe(): boolean {
+    return this.#mayServe;
+  }
+
+  /** The round of the newest leader that it knows of. */
   get term(): number {
     this.#term = Math.max(this.#term, this.#tracker.head.ballot.round, this.#log.route?.ballot.round ?? 0);
     return this.#term;
   }
 
-  get isStopping(): boolean {
-    return this.#isStopping;
+  /** The last block that has been applied or passed. */
+  get appliedHeight(): number {
+    return this.#applier.height;
   }
 
-  /** Whether its server has ended by a removal, and it keeps calls for the next one. */
-  get isRejoining(): boolean {
-    return this.#hasEnded && !this.#isStopping;
+  /** The last block that the state includes, with those that it was started with. Undefined while a restore is unfinished. */
+  get included(): number | undefined {
+    return this.#applier.included;
   }
 
   /** Whether another server can go on from the application's state. */
   get isStateWhole(): boolean {
     return this.included !== undefined && !this.mismatch && this.#library.comparer.finding?.verdict !== 'diverged';
+  }
+
+  /** Why the state that the application brought must not be used. */
+  get mismatch(): SynodError | undefined {
+    return this.#provenance.mismatch;
   }
 
   /** Why it refuses calls, snapshots and backups, if a majority has contradicted its state. */
@@ -134,19 +234,9 @@ export class ReplicaNode<Command, Result> {
     return this.#library.versions.runnable;
   }
 
-  /** False until an instance has caught up and taken any vacant vote. Calls wait for that. */
-  get isReady(): boolean {
-    return this.#log.isReady;
-  }
-
-  /** The last block that the state includes. Undefined in the middle of a restore. */
-  get included(): number | undefined {
-    return this.#applier.included;
-  }
-
-  /** Why the state that the application brought must not be used. */
-  get mismatch(): SynodError | undefined {
-    return this.#provenance.mismatch;
+  /** See `MultiOptions.storeNote`. */
+  get storeNote(): string {
+    return this.#note.text;
   }
 
   get quorumTimeoutMs(): number {
@@ -170,32 +260,17 @@ export class ReplicaNode<Command, Result> {
     return this.#calls.size;
   }
 
-  /** The loop has released the output of a step. */
-  readonly released = (output: Output<MultiProtocol>, { kind }: Input<MultiProtocol>): void => {
-    const { head } = output as MultiOutput;
-    if (head !== this.#tracker.head) {
-      this.#tracker.head = head;
-      this.#applier.advance(head);
-    }
-    this.#tracker.released(kind);
-  };
-
-  /** Brings the state up to what is on disk. A failure goes to `onFatal`. */
-  replay(done: () => void): void {
-    this.#applier.replay(() => this.#ports.invoke({ type: 'flush' }, () => done()));
+  status(): ReplicaStatus {
+    const status = this.#tracker.status();
+    if (this.#phase !== 'rejoining') return status;
+    return { ...status, problem: `${status.id} was removed, and is joining afresh` };
   }
 
-  goLive(): void {
-    this.#applier.goLive();
-  }
+  // Calls. Each throws `SynodError` if it is refused at once.
 
-  /** Throws `SynodError` if the call is refused at once. */
   submit(command: Command, options: SubmitOptions, settle: Settle<Result>): void {
-    const { id } = options;
-    if (id !== undefined && !(typeof id === 'string' && id !== '' && id.length <= maxIdLength && isText(id))) {
-      throw new SynodError('invalid_argument', `id: must be a string of 1 to ${maxIdLength} characters`);
-    }
-    const sufficientVersion = this.#checkSufficient(options.sufficientVersion);
+    const id = checkId(options.id);
+    const sufficientVersion = checkSufficientVersion(options.sufficientVersion);
     const data = encodeCommand(command, this.#options.machine.codec);
     this.#call({ type: 'submit', data, id, sufficientVersion }, settle, options);
   }
@@ -213,25 +288,20 @@ export class ReplicaNode<Command, Result> {
     this.#call({ type: 'change', change }, settle, options);
   }
 
-  status(): ReplicaStatus {
-    const status = this.#tracker.status();
-    return this.isRejoining ? { ...status, problem: `${status.id} was removed, and is joining afresh` } : status;
+  handOver(to: NodeId): void {
+    this.#invoke({ type: 'handOver', to });
   }
 
-  /** Refuses new calls with this error. */
-  close(refusal: SynodError): void {
-    this.#isStopping = true;
-    this.#calls.close(refusal);
-  }
+  // The discovery of instances.
 
-  /** @internal Whether an instance is not ready, or misses a member. */
+  /** Whether an instance is not ready, or misses a member. */
   get needsDiscovery(): boolean {
     const { ready, members } = this.status();
     const { voters } = this.#options.log.instance!;
     return !ready || members.length < voters || members.some(({ connected }) => !connected);
   }
 
-  /** @internal What the discovery of instances must know about the log. */
+  /** What the discovery must know about the log. */
   get logState(): LogState {
     const { context, pledge, route } = this.#log;
     const { plan, knowsCluster } = pledge;
@@ -251,168 +321,121 @@ export class ReplicaNode<Command, Result> {
     const { mayServe = true, ...news } = findings ?? {};
     this.#mayServe = mayServe;
     this.#tracker.discoveryProblem = hasFailed ? result : undefined;
-    this.#ports.invoke({ type: 'discovered', ids: hasFailed ? undefined : result, ...news });
+    this.#invoke({ type: 'discovered', ids: hasFailed ? undefined : result, ...news });
   }
 
-  /** Hands an instance's vote to a learner, if that is possible within some seconds. It takes no other until `stay`. */
+  // The life cycle, in the order in which the driver calls it.
+
+  /** Tells the server what the disk holds. */
+  announceRecovery(): void {
+    this.#options.onVersions?.(this.runnableVersions);
+    for (const message of overridden(this.#log.context)) this.report('warn', 'option-overridden', message);
+    this.#tracker.announceMembership();
+  }
+
+  /** Continues the calls that a removed node has kept. That comes before any other call, so they keep their order. */
+  takeOver(previous: ReplicaNode<Command, Result>): void {
+    invariant(this.#phase === 'recovered' && previous.#phase === 'rejoining', 'a new node follows a removed one');
+    for (const call of this.#calls.takeOver(previous.#calls)) this.#held.add(call);
+    previous.end();
+  }
+
+  /** Brings the state up to what is on disk. `done` is called once the record of that is written, and not after a failure. */
+  replay(done: () => void): void {
+    this.#enter('replaying');
+    this.#applier.replay(() => this.#invoke({ type: 'flush' }, () => done()));
+  }
+
+  /** A server that is stopping by now applies new blocks all the same, because its open calls wait for them. */
+  goLive(): void {
+    if (this.#phase === 'replaying') this.#enter('live');
+    this.#applier.goLive();
+  }
+
+  /** The loop has released the output of a step. */
+  released(output: Output<MultiProtocol>, { kind }: Input<MultiProtocol>): void {
+    const { head } = output as MultiOutput;
+    if (head !== this.#tracker.head) {
+      this.#tracker.head = head;
+      this.#applier.advance(head);
+    }
+    this.#tracker.released(kind);
+  }
+
+  /** Refuses new calls. Between two servers there is nothing to wait for, so the calls that were kept end too. */
+  beginStop(): void {
+    if (this.isStopping) return;
+    if (this.#phase === 'rejoining') {
+      this.#enter('stopped');
+      return this.#endCalls(undefined);
+    }
+    this.#enter('stopping');
+    this.#calls.close(nothingDone('unavailable', `${this.id} is stopping`));
+  }
+
+  /** Calls `done` once no call is open. */
+  whenIdle(done: () => void): void {
+    this.#calls.whenEmpty(done);
+  }
+
+  /** Hands an instance's vote to a learner, if there is one. It takes no other until `stay`. `done` may never be called. */
   resign(done: () => void): void {
     // The loop of a server that has learned of its removal no longer answers.
-    if (!this.#options.log.instance || this.#hasEnded || this.#log.context.identity.end) return done();
-    let isWaiting = true;
-    const end = (): void => {
-      // The machine may still answer after the time limit.
-      if (!isWaiting) return;
-      isWaiting = false;
-      cancelWarning();
-      cancelLimit();
-      done();
-    };
-    const now = this.clock.now();
-    const cancelWarning = this.clock.at(now + quietResignMs, () => this.#warnOfWait());
-    const cancelLimit = this.clock.at(now + resignMs, end);
-    this.#ports.invoke({ type: 'resign', isRevoked: false }, end);
+    if (!this.#options.log.instance || this.#log.context.identity.end) return done();
+    this.#invoke({ type: 'resign', isRevoked: false }, () => done());
   }
 
   stay(): void {
-    this.isLeaving = false;
-    this.#ports.invoke({ type: 'resign', isRevoked: true });
+    this.#invoke({ type: 'resign', isRevoked: true });
   }
 
   /** Hands the leadership over, if this server has it. `done` may never be called if no other server takes it. */
   retire(done: () => void): void {
-    const isMember = !this.#hasEnded && !this.#log.context.identity.end;
-    const warning = isMember ? neededVoteWarning(this.#log.context) : undefined;
+    const { context } = this.#log;
+    const warning = context.identity.end ? undefined : neededVoteWarning(context);
     if (warning) this.report('warn', 'stopped-with-vote', warning);
-    this.#ports.invoke({ type: 'retire' }, () => done());
+    this.#invoke({ type: 'retire' }, () => done());
   }
 
-  handOver(to: string): void {
-    this.#ports.invoke({ type: 'handOver', to }, () => {});
-  }
-
-  /**
-   * Ends all open calls and timers. An instance that was removed keeps the calls that it has not sent, and takes new
-   * ones. `cause`: what ended the server, unless it was stopped.
-   */
-  end(cause?: Error): void {
-    if (this.#hasEnded) return;
-    this.#hasEnded = true;
-    this.#cause = cause;
+  /** The loop has ended with the removal of this instance, and another server will follow. */
+  awaitRejoin(removal: Error | undefined): void {
+    this.#enter('rejoining');
     this.#applier.end();
     // The log cannot tell that a new disk repeats a write of the old one, so a call that was sent must end here.
-    if (this.#rejoinsAfter(cause))
-      this.#calls.endSent(`${this.#options.log.self} was removed before it answered`, cause);
-    else this.#endCalls(cause);
+    this.#calls.endSent(`${this.id} was removed before it answered`, removal);
     this.#tracker.announceStatus();
   }
 
-  /** Continues the calls that a removed node has kept. To keep their order, call it before this node takes any other. */
-  takeOver(previous: ReplicaNode<Command, Result>): void {
-    // This server may have failed while it started.
-    if (this.#isStopping) return previous.cancelRejoin(this.#cause);
-    for (const call of this.#calls.takeOver(previous.#calls)) this.#held.add(call);
+  /** Ends all open calls and timers, unless that has happened. `cause`: what ended the server, unless it was stopped. */
+  end(cause?: Error): void {
+    if (this.#phase === 'stopped' || this.#phase === 'ended') return;
+    const wasRunning = !this.hasEnded;
+    this.#enter(this.#phase === 'stopping' ? 'stopped' : 'ended');
+    this.#applier.end();
+    this.#endCalls(cause);
+    if (wasRunning) this.#tracker.announceStatus();
   }
 
-  /** Fails the calls that it has kept, if any, because no server follows. `cause`: why not, unless it was stopped. */
-  cancelRejoin(cause?: Error): void {
-    if (this.isRejoining) this.#endCalls(cause);
+  #enter(next: Phase): void {
+    const phase = this.#phase;
+    invariant(successors[phase].includes(next), () => `a replica that is ${phase} may become ${next}`);
+    this.#phase = next;
+  }
+
+  #endCalls(cause: Error | undefined): void {
+    const why = cause ? ` (${cause.message})` : '';
+    this.#calls.close(nothingDone('unavailable', `${this.id} has ended${why}`, { cause }));
+    this.#calls.end(`${this.id} stopped before it answered${why}`, cause);
   }
 
   #call<T>(request: CallRequest, settle: Settle<T>, options: CallOptions): void {
     const { whyDiverged } = this;
-    if (whyDiverged !== undefined && !this.#isStopping) throw nothingDone('diverged', whyDiverged);
+    if (whyDiverged !== undefined && !this.isStopping) throw nothingDone('diverged', whyDiverged);
     this.#held.add(this.#calls.open(request, settle, options));
   }
 
-  #checkSufficient(version: SubmitOptions['sufficientVersion']): VersionTag | undefined {
-    if (version === undefined) return undefined;
-    const isVersion = version === null || ['string', 'number'].includes(typeof version);
-    if (!isVersion) throw new SynodError('invalid_argument', 'sufficientVersion: must be a string, a number or null');
-    return tagOf(version ?? undefined);
-  }
-
-  /** The version in force or a finding of the comparison has changed. */
-  #libraryChanged(): void {
-    const { whyDiverged } = this;
-    if (whyDiverged !== undefined) this.#calls.failAll('diverged', whyDiverged);
-    this.#held.release();
-    this.#options.onVersions?.(this.runnableVersions);
-    // The applier is in the middle of a block.
-    this.clock.soon(() => {
-      if (!this.#hasEnded) this.#tracker.announceStatus();
-    });
-  }
-
-  #warnOfWait(): void {
-    if (this.#hasEnded) return;
-    const message = `${this.#options.log.self} waits up to ${resignMs / 1000} s for another instance to take its vote`;
-    this.report('warn', 'stop-waiting', message);
-  }
-
-  #rejoinsAfter(error: Error | undefined): boolean {
-    if (!this.#options.log.instance || !isRemoval(error)) return false;
-    return !this.isLeaving && !this.#isStopping && this.isStateWhole;
-  }
-
-  #endCalls(cause: Error | undefined): void {
-    const { self } = this.#options.log;
-    const why = cause ? ` (${cause.message})` : '';
-    this.close(nothingDone('unavailable', `${self} has ended${why}`, { cause }));
-    this.#calls.end(`${self} stopped before it answered${why}`, cause);
-  }
-
-  #canSend(): boolean {
-    // Between its removal and its end, a server would only make the outcome of a call unknown.
-    if (this.#hasEnded || this.#rejoinsAfter(this.#log.context.identity.end)) return false;
-    return this.#log.route !== undefined && this.#log.isReady;
-  }
-
-  #recovered(log: MultiPaxos): void {
-    const { clock, report, machine, onFatal } = this.#options;
-    const { context } = log;
-    this.#log = log;
-    const isLeader = (): boolean => log.route?.ballot.server === context.self;
-    this.#ports = { clock, context, report, isLeader, invoke: (command, done) => this.#invoke(command, done) };
-    this.#note = new StoreNote(this.#ports);
-    this.#provenance = new Provenance(this.#ports, machine, this.#note);
-    this.#library = new LibraryState(this.#ports, machine, this.#note, {
-      isAtHead: () => this.#applier.isAtHead,
-      announce: (notice, version, done) => this.#submissions.announce(notice, version, done),
-      peerVersions: this.#options.peerVersions,
-      onChange: () => this.#libraryChanged(),
-    });
-    this.#applier = new Applier(this.#ports, machine, {
-      provenance: this.#provenance,
-      library: this.#library,
-      submissionsOf: (batch, height) => this.#submissions.take(batch, height),
-      settle: (call, outcome) => this.#calls.settle(call, outcome),
-      fail: onFatal,
-      refuse: (error) => this.#calls.refuse(error),
-    });
-    if (this.mismatch) throw this.#options.startError?.(this.mismatch) ?? this.mismatch;
-    const sender: Sender = {
-      isInstance: this.#options.log.instance !== undefined,
-      canSend: () => this.#canSend(),
-      rejoinsAfter: (error) => this.#rejoinsAfter(error),
-    };
-    this.#submissions = new Submissions(this.#ports, this.#calls, this.#applier, sender, tagOf(machine.version));
-    this.#held = new HeldCommands(machine, this.#library.versions, this.#calls, this.#submissions);
-    this.#options.onVersions?.(this.runnableVersions);
-    for (const message of overridden(context)) report('warn', 'option-overridden', message);
-    this.#tracker = new StatusTracker(log, this.#applier, this.#library, {
-      clock,
-      report,
-      isStopping: () => this.#isStopping || this.#hasEnded,
-      hasEnded: () => this.#hasEnded,
-      onRoute: () => this.#submissions.wake(),
-      onChange: (events, status) => this.onChange?.(events, status),
-      onMembership: this.#options.onMembership,
-    });
-    this.#tracker.announceMembership();
-  }
-
   #invoke(command: MultiProtocol['command'], done: (result: MultiProtocol['result']) => void = () => {}): void {
-    if (this.#hasEnded) return;
+    if (this.hasEnded) return;
     try {
       this.#options.invoke(command, done);
     } catch (error) {
@@ -421,35 +444,45 @@ export class ReplicaNode<Command, Result> {
     }
   }
 
-  /** Why a call has not ended in time, unless that is for want of a majority. */
+  #canSend(): boolean {
+    // Between its removal and its end, a server would only make the outcome of a call unknown.
+    if (this.hasEnded || this.#owner.rejoinsAfter(this.#log.context.identity.end)) return false;
+    return this.#log.route !== undefined && this.#log.isReady;
+  }
+
+  /** The active version or a finding of the comparison has changed. */
+  #libraryChanged(): void {
+    const { whyDiverged } = this;
+    if (whyDiverged !== undefined) this.#calls.failAll('diverged', whyDiverged);
+    this.#held.release();
+    this.#options.onVersions?.(this.runnableVersions);
+    // The applier is in the middle of a block.
+    this.clock.soon(() => {
+      if (!this.hasEnded) this.#tracker.announceStatus();
+    });
+  }
+
+  /** Why a call has not ended in time. Undefined if that is for want of a majority. */
   #whyWaiting(call: Call): string | undefined {
     if (call.request.type === 'snapshot') return 'the snapshot is not stored yet';
-    const isHeld = this.#held.has(call) && this.#log.route !== undefined;
-    return this.#whyNotReady() ?? (isHeld ? this.#library.versions.problem : undefined);
+    if (this.#phase === 'rejoining') return this.status().problem;
+    const refusals = (): string[] => this.#options.refusals?.() ?? [];
+    if (!this.isReady) return [this.status().problem, ...refusals()].join('; ');
+    if (!this.isAdmitted) return [...whyNotAdmitted(this.#log.context), ...refusals()].join('; ');
+    const awaitsVersion = this.#held.has(call) && this.#log.route !== undefined;
+    return awaitsVersion ? this.#library.versions.problem : undefined;
   }
+}
 
-  /** A server is one block behind its leader most of the time, so only a greater lag is the cause. */
-  #whyNoAnswer(): string {
-    const { id, leader, lag } = this.status();
-    const isCatchingUp = leader !== undefined && lag > 1;
-    return isCatchingUp
-      ? `${id} is ${lag} blocks behind, and did not catch up in time`
-      : 'no majority answered in time';
-  }
+function checkId(id: SubmitOptions['id']): string | undefined {
+  const isValid = id === undefined || (typeof id === 'string' && id !== '' && id.length <= maxIdLength && isText(id));
+  if (!isValid) throw new SynodError('invalid_argument', `id: must be a string of 1 to ${maxIdLength} characters`);
+  return id;
+}
 
-  #whyNotReady(): string | undefined {
-    if (this.isRejoining) return this.status().problem;
-    if (!this.isReady) return [this.status().problem, ...(this.#options.refusals?.() ?? [])].join('; ');
-    if (this.isAdmitted) return undefined;
-    const { self, join } = this.#options.log;
-    const replacement = !join && !this.#log.context.identity.isNew;
-    const refusals = [...this.#log.context.identity.refusals.values(), ...(this.#options.refusals?.() ?? [])];
-    const advice = replacement
-      ? 'accept it with `synod cluster replace`'
-      : 'start the others too: the servers of a new cluster must reach each other on first start';
-    const problem = join
-      ? `${self} has not joined the cluster yet: it must reach the leader, and its id and address must be free`
-      : `${self} has not registered with a majority of its peers yet: ${advice}`;
-    return [problem, ...refusals].join('; ');
-  }
+function checkSufficientVersion(version: SubmitOptions['sufficientVersion']): VersionTag | undefined {
+  if (version === undefined) return undefined;
+  const isVersion = version === null || ['string', 'number'].includes(typeof version);
+  if (!isVersion) throw new SynodError('invalid_argument', 'sufficientVersion: must be a string, a number or null');
+  return tagOf(version ?? undefined);
 }

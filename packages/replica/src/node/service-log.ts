@@ -86,7 +86,7 @@ export class ServiceLog {
 
   #whyNoFirstMajority(): string {
     const { context } = this.#log;
-    if (context.identity.since !== undefined) return whyNoMajority(context);
+    if (context.identity.isAdmitted) return whyNoMajority(context);
     return 'this disk is not admitted yet. Founders must reach each other, and a later server must be accepted by the leader';
   }
 

@@ -75,7 +75,7 @@ describe('the state', () => {
     const s = new LoneServer();
     s.replica.replay(() => {});
     commit(s, 'a');
-    expect(s.replica.status().index).toBe(0);
+    expect([s.replica.phase, s.replica.status().index]).toEqual(['replaying', 0]);
     s.replica.goLive();
     expect(s.replica.status().index).toBe(1);
   });

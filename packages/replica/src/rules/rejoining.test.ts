@@ -1,8 +1,8 @@
 // What becomes of the calls of an instance that is removed and joins afresh, on simulated time.
 import { describe, expect, test } from '@jest/globals';
-import { historyRecord, SynodError } from '@synod/kernel';
+import { SynodError } from '@synod/kernel';
 import { nodesUpTo } from '@synod/simulator';
-import { rejoinRecord } from '../node/rejoin.js';
+import type { ReplicaDriver } from '../node/driver.js';
 import type { ReplicaNode } from '../node/replica-node.js';
 import type { SubmitOptions } from '../options.js';
 import type { Settle } from '../ports/ports.js';
@@ -32,7 +32,7 @@ function submit(node: Node, word: string, options: SubmitOptions = {}): Ending {
   return begin((settle) => node.submit(word, options, settle));
 }
 
-/** Three voters and the learner S4, whose server the test plays. `old` is its first node. */
+/** Three voters and the learner S4, which gets an empty disk when the test says so. `old` is its first node. */
 function setUp() {
   const history = new History((problem) => simulation.violation(problem));
   const fleet: Fleet<string, number> = new Fleet({
@@ -52,7 +52,8 @@ function setUp() {
   const until = (holds: () => unknown) => simulation.runUntil(() => Boolean(holds()), { within: 30_000 });
   for (const node of nodesUpTo(4)) fleet.start(node);
   until(() => nodesUpTo(4).every((node) => cluster.replica(node)?.status().ready));
-  const old = cluster.replica('S4')!;
+  const driver = cluster.driver('S4');
+  const old = driver.node;
 
   const cutOffUntilRemoved = (): void => {
     simulation.partition([nodesUpTo(3), ['S4']]);
@@ -61,14 +62,9 @@ function setUp() {
   const learnOfRemoval = (): void => {
     simulation.heal();
     until(() => !simulation.isUp('S4'));
-    old.end(removal);
   };
   const startAfresh = (): Node => {
-    const records = new Map([...simulation.durable('S4')].filter(([key]) => key === historyRecord.key));
-    const { key, value } = rejoinRecord();
-    records.set(key, value);
-    simulation.loseDisk('S4', { name: `S4@${simulation.now}`, records, number: 1, heard: new Map(), cut: false });
-    simulation.restart('S4');
+    fleet.startAfresh('S4');
     return cluster.replica('S4')!;
   };
   /** Waits until the node has applied a further word, and returns those before it. */
@@ -77,7 +73,7 @@ function setUp() {
     until(() => last.state === 'resolved');
     return history.stateOf('S4').slice(0, -1);
   };
-  return { cluster, simulation, history, old, until, cutOffUntilRemoved, learnOfRemoval, startAfresh, wordsAt };
+  return { cluster, simulation, history, driver, old, until, cutOffUntilRemoved, learnOfRemoval, startAfresh, wordsAt };
 }
 
 describe('an instance that joins afresh', () => {
@@ -90,7 +86,6 @@ describe('an instance that joins afresh', () => {
     learnOfRemoval();
     calls.push(submit(old, 'c'));
     const next = startAfresh();
-    next.takeOver(old);
     expect(wordsAt(next)).toEqual(['a', 'b', 'c']);
     until(() => next.inFlight === 0);
     expect(calls).toEqual(calls.map(() => ({ state: 'resolved' })));
@@ -115,7 +110,6 @@ describe('an instance that joins afresh', () => {
     learnOfRemoval();
     expect(sent.error).toMatchObject({ code: 'unavailable', definite: false });
     const next = startAfresh();
-    next.takeOver(old);
     expect(wordsAt(next)).toEqual(['a']);
   });
 
@@ -132,7 +126,6 @@ describe('an instance that joins afresh', () => {
     writeAtEachArrival();
     learnOfRemoval();
     const next = startAfresh();
-    next.takeOver(old);
     const applied = wordsAt(next).map(Number);
     expect(applied).toEqual([...new Set(applied)].sort((a, b) => a - b));
     expect(calls.filter(({ state, error }) => state === 'open' || (error as SynodError)?.definite)).toEqual([]);
@@ -150,7 +143,6 @@ describe('an instance that joins afresh', () => {
     simulation.run({ for: 1_000 });
     cutOffUntilRemoved();
     const next = startAfresh();
-    next.takeOver(old);
     expect(overdue.error).toMatchObject({ code: 'deadline', definite: true });
     controller.abort();
     expect(cancelled.error).toMatchObject({ code: 'cancelled', definite: true });
@@ -162,39 +154,61 @@ describe('an instance that joins afresh', () => {
   });
 
   test('keeps its calls if the next disk is refused too', () => {
-    const { old, simulation, cutOffUntilRemoved, learnOfRemoval, startAfresh, wordsAt } = setUp();
+    const { old, driver, simulation, cutOffUntilRemoved, learnOfRemoval, startAfresh, wordsAt } = setUp();
     cutOffUntilRemoved();
     submit(old, 'a');
     learnOfRemoval();
-    const refused = startAfresh();
+    startAfresh();
     simulation.crash('S4');
-    refused.end(removal);
-    refused.takeOver(old);
+    driver.serverEnded(removal);
     const next = startAfresh();
-    next.takeOver(refused);
     expect(wordsAt(next)).toEqual(['a']);
   });
 
   test('fails its calls with the reason if the next server has failed at its start', () => {
-    const { old, cutOffUntilRemoved, learnOfRemoval, startAfresh } = setUp();
+    const { old, driver, cutOffUntilRemoved, learnOfRemoval } = setUp();
     cutOffUntilRemoved();
     const call = submit(old, 'a');
     learnOfRemoval();
-    const next = startAfresh();
-    next.end(new Error('the disk is full'));
-    next.takeOver(old);
+    driver.serverEnded(new Error('the disk is full'));
     expect(call.error).toMatchObject({ definite: true, message: expect.stringContaining('the disk is full') });
+  });
+
+  test('keeps its state, and applies only the commands that it lacks', () => {
+    const { old, cluster, history, until, cutOffUntilRemoved, learnOfRemoval, startAfresh, wordsAt } = setUp();
+    const before = submit(old, 'before');
+    until(() => before.state === 'resolved');
+    const state = history.stateOf('S4');
+    cutOffUntilRemoved();
+    submit(cluster.replica('S1')!, 'meanwhile');
+    learnOfRemoval();
+    expect(old.phase).toBe('rejoining');
+    expect(wordsAt(startAfresh())).toEqual(['before', 'meanwhile']);
+    expect(history.stateOf('S4')).toBe(state);
+    expect(old.phase).toBe('ended');
+  });
+
+  test('fails its calls at once if it is stopped between its two servers, and the next server takes none', () => {
+    const { old, driver, cutOffUntilRemoved, learnOfRemoval, startAfresh } = setUp();
+    cutOffUntilRemoved();
+    const call = submit(old, 'a');
+    learnOfRemoval();
+    driver.beginStop();
+    expect(call.error).toMatchObject({ code: 'unavailable', definite: true });
+    const next = startAfresh();
+    expect(() => submit(next, 'b')).toThrow('S4 is stopping');
   });
 });
 
-test.each<[string, (node: Node) => void]>([
-  ['leaves', (node) => (node.isLeaving = true)],
-  ['stops', (node) => node.close(new SynodError('unavailable', 'S4 is stopping'))],
-])('an instance that is removed while it %s keeps no call', (_, beginToEnd) => {
-  const { old, cutOffUntilRemoved, learnOfRemoval } = setUp();
+test.each<[string, (driver: ReplicaDriver<string, number>) => void]>([
+  ['leaves', (driver) => begin((settle) => driver.leave({}, settle))],
+  ['stops', (driver) => driver.beginStop()],
+])('an instance that is removed while it %s keeps no call, and does not join afresh', (_, beginToEnd) => {
+  const { old, cluster, driver, cutOffUntilRemoved, learnOfRemoval } = setUp();
   cutOffUntilRemoved();
   const call = submit(old, 'a');
-  beginToEnd(old);
+  beginToEnd(driver);
   learnOfRemoval();
   expect(call.error).toMatchObject({ code: 'unavailable', definite: true });
+  expect(cluster.wantsRejoin('S4')).toBe(false);
 });

@@ -1,45 +1,38 @@
+// Describes a replica to `startServer`: its machine, its store, its services and its health.
 import { SynodError, systemClock, type ServerEvent } from '@synod/kernel';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
-import { realTime } from '@synod/kernel/internal/real-time';
 import { multiMessageCodec, multiMessageTypes, type Config, type MultiProtocol } from '@synod/paxos/multi';
-import { DataDirectoryError, replicaService, RequestGate, systemRandom } from '@synod/server/embed';
+import { DataDirectoryError, replicaService, systemRandom } from '@synod/server/embed';
 import type { Application, Instruments } from '@synod/server/embed';
 import { isAlone, whenDamagedAlone } from '@synod/server/internal/alone';
-import { gaugeSources } from '@synod/server/internal/gauges';
-import { oldestLinkVersions } from '@synod/server/internal/oldest-link-versions';
 import { restoreFrom } from '../apply/restore-from.js';
 import type { CheckedOptions } from '../check-options.js';
 import { format } from '../encoding/format.js';
 import { tagOf, type VersionTag } from '../encoding/version-tag.js';
 import { fromReplica1 } from '../migration.js';
-import { ReplicaNode } from '../node/replica-node.js';
+import type { ReplicaDriver } from '../node/driver.js';
 import type { ExactOptions } from '../options.js';
 import type { Replica } from '../replica.js';
 import { addressesOf, hostOf } from './discover.js';
 import { progressOf } from './progress.js';
+import { ReplicaGate } from './replica-gate.js';
 
 /** So many of the last events are searched for why peers refuse this server. */
 const refusalsAmong = 1_000;
-/** How long a stop waits for another server to take the leadership. */
-const handOverMs = 500;
 
-interface Owner<Command, Result> {
-  readonly onFatal: (error: Error) => void;
-  /** Undefined until the start has ended. */
-  readonly replica: () => Replica<Command, Result> | undefined;
-}
-
-/** Makes a server the server of a replica. */
+/** @param replicaOf - Gives the replica once the program has it. */
 export function logApplication<Command, Result>(
   options: ExactOptions<Command, Result>,
   { cluster, quorumTimeoutMs, instance }: CheckedOptions,
   instruments: Instruments,
-  owner: Owner<Command, Result>,
-): { readonly application: Application<MultiProtocol>; readonly node: ReplicaNode<Command, Result> } {
+  driver: ReplicaDriver<Command, Result>,
+  replicaOf: () => Replica<Command, Result> | undefined,
+): Application<MultiProtocol> {
   const { id: self, join = instance && [], replacement, learner = false, version } = options;
   const { members, events, metrics } = instruments;
   const founders = join ? [] : cluster.servers;
-  const node: ReplicaNode<Command, Result> = new ReplicaNode({
+  const door = new ReplicaGate(instruments, driver);
+  const definition = driver.define({
     log: {
       self,
       founders,
@@ -64,7 +57,6 @@ export function logApplication<Command, Result>(
     clock: systemClock,
     invoke: (command, done) => door.pass(command, done),
     report: (level, kind, message, fields) => events.add(level, kind, message, fields),
-    onFatal: owner.onFatal,
     startError: ({ code, message }) => new DataDirectoryError(code, message),
     onMembership(config, { identity, since }) {
       members.setDisk({ identity, since: since ?? 0, waits: replacement === true && since === undefined });
@@ -75,14 +67,13 @@ export function logApplication<Command, Result>(
     onVersions: ([running, ...others]) => members.setFingerprint(fingerprintOf(running!), others.map(fingerprintOf)),
     refusals: () => refusalsIn(events.last(refusalsAmong)),
   });
-  const door: ReplicaGate = new ReplicaGate(instruments, node);
   const started = (): Replica<Command, Result> => {
-    const replica = owner.replica();
+    const replica = replicaOf();
     if (!replica) throw nothingDone('not_ready', `${self} is starting`);
     return replica;
   };
   const ownVersion = showVersion(tagOf(version));
-  const application: Application<MultiProtocol> = {
+  return {
     fingerprint: fingerprintOf(tagOf(version)),
     explainFingerprint(theirs, peer) {
       const theirVersion = /^replica-2, version (.*)$/s.exec(theirs)?.[1];
@@ -90,18 +81,15 @@ export function logApplication<Command, Result>(
         ? `${peer} runs another release of Synod or another system than ${self}: stop all servers to upgrade`
         : `the application's \`version\` differs: ${self} has ${ownVersion}, ${peer} has ${theirVersion}`;
     },
-    oldestLinkVersion() {
-      const replica = owner.replica();
-      return replica && oldestLinkVersions.get(replica)?.();
-    },
+    oldestLinkVersion: () => replicaOf()?.additions?.oldestLinkVersion(),
     dynamic: {
       join: join ?? [],
       instances: instance && {
         name: typeof instance.discover === 'string' ? hostOf(instance.discover) : undefined,
         addresses: () => addressesOf(instance.discover, cluster.servers[0]!.address, options.listen),
-        isNeeded: () => node.needsDiscovery,
-        found: (result, findings) => node.discovered(result, findings),
-        log: () => node.logState,
+        isNeeded: () => driver.node.needsDiscovery,
+        found: (result, findings) => driver.node.discovered(result, findings),
+        log: () => driver.node.logState,
       },
     },
     store: {
@@ -116,8 +104,8 @@ export function logApplication<Command, Result>(
       }),
       whenDamaged: isAlone({ cluster }) ? whenDamagedAlone : whenDamagedInCluster(instance !== undefined),
     },
-    definition: node.definition,
-    observer: { released: node.released },
+    definition,
+    observer: { released: driver.released },
     codec: multiMessageCodec,
     subjectOf: ({ sender }) => `height ${sender.height}`,
     failpointTypes: multiMessageTypes,
@@ -136,7 +124,7 @@ export function logApplication<Command, Result>(
       }
       if (address === '') throw new SynodError('invalid_argument', 'address: is empty: write host:port');
       const height = await new Promise<number>((resolve, reject) => {
-        node.change({ type: 'replace', id, disk, address }, {}, { resolve, reject });
+        driver.node.change({ type: 'replace', id, disk, address }, {}, { resolve, reject });
       });
       return { type: 'block', height, sequence: 0 };
     },
@@ -144,25 +132,20 @@ export function logApplication<Command, Result>(
       replicaSets: [],
       // The last block may be stored only as accepted. A restore keeps that block too.
       barrier: () => started().sync(),
-      isEmpty: async () => !door.refusal && !node.isAdmitted && node.status().height === 0,
+      isEmpty: async () => !door.refusal && !driver.node.isAdmitted && driver.node.status().height === 0,
     },
     logsReadiness: true,
-    ready: async () => !door.refusal && node.isAdmitted && node.isReady,
+    ready: async () => !door.refusal && driver.node.isAdmitted && driver.node.isReady,
     progress(responds) {
       started();
-      return progressOf(node, responds);
+      return progressOf(driver.node, responds);
     },
-    gauges() {
-      const replica = owner.replica();
-      const read = replica && gaugeSources.get(replica);
-      return read?.() ?? [];
-    },
+    gauges: () => replicaOf()?.additions?.gauges() ?? [],
     async recovered() {
-      const { height } = node.status();
+      const { height } = driver.node.status();
       return { text: `block ${height}`, fields: { height: String(height) } };
     },
   };
-  return { application, node };
 }
 
 function fingerprintOf(version: VersionTag): string {
@@ -171,52 +154,6 @@ function fingerprintOf(version: VersionTag): string {
 
 function showVersion(version: VersionTag): string {
   return version === null ? 'none' : JSON.stringify(version);
-}
-
-type GatedNode = Pick<ReplicaNode<never, never>, 'inFlight' | 'close' | 'resign' | 'retire' | 'end'>;
-
-/** Lets the server's stop reach the replica, whose calls wait outside the loop. */
-class ReplicaGate extends RequestGate<MultiProtocol> {
-  readonly #node: GatedNode;
-  #isOpen = false;
-
-  constructor(instruments: Instruments, node: GatedNode) {
-    super(instruments);
-    this.#node = node;
-  }
-
-  /** The replica's own commands pass while the server stops, too. */
-  pass(command: MultiProtocol['command'], done: (result: MultiProtocol['result']) => void): void {
-    if (this.#isOpen) this.invokeWithin(command, done);
-  }
-
-  override open(loop: Parameters<RequestGate<MultiProtocol>['open']>[0]): void {
-    super.open(loop);
-    this.#isOpen = true;
-  }
-
-  override close(cause?: Error): void {
-    super.close(cause);
-    if (cause) this.#node.end(cause);
-    else this.#node.close(this.refusal!);
-  }
-
-  override get underWay(): number {
-    return this.#node.inFlight;
-  }
-
-  override async drained(timeoutMs: number): Promise<void> {
-    await Promise.all([super.drained(timeoutMs), new Promise<void>((resolve) => this.#node.resign(resolve))]);
-    await new Promise<void>((resolve) => {
-      const timer = realTime.setTimeout(resolve, handOverMs);
-      this.#node.retire(() => resolve(realTime.clearTimeout(timer)));
-    });
-  }
-
-  override abandon(cause?: Error): void {
-    this.#node.end(cause);
-    super.abandon(cause);
-  }
 }
 
 function whenDamagedInCluster(isInstance: boolean): string {

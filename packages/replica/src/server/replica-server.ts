@@ -1,112 +1,97 @@
+// Hosts a replica in this process, with a real store and real ports. `ReplicaDriver` decides when a server starts and ends.
 import { systemClock, type Storage } from '@synod/kernel';
-import { nothingDone } from '@synod/kernel/internal/error-fields';
-import { realTime } from '@synod/kernel/internal/real-time';
 import { multiKeys, multiRecordCodec } from '@synod/paxos/multi';
 import { startServer, type RunningServer, type StoreConfiguration } from '@synod/server/embed';
-import { backupSources } from '@synod/server/internal/backup';
 import { setStoreAside } from '@synod/server/internal/instance-store';
 import type { CheckedOptions } from '../check-options.js';
-import { isRemoval, rejoinRecord } from '../node/rejoin.js';
-import type { ReplicaNode } from '../node/replica-node.js';
+import { ReplicaDriver } from '../node/driver.js';
+import { rejoinRecord } from '../node/rejoin.js';
 import { sleep } from '../node/sleep.js';
 import type { ExactOptions } from '../options.js';
-import { Replica, type ReplicaParts } from '../replica.js';
+import { Replica } from '../replica.js';
 import { logApplication } from './log-application.js';
 
 /** The pause before a disk that was refused is replaced with another. */
 const retryMs = 1_000;
 
-/** The server behind a replica. With `discover`, one that is removed is followed by another on an empty store. */
-export class ReplicaServer<Command, Result> implements ReplicaParts<Command, Result> {
-  readonly server: ReplicaParts<Command, Result>['server'];
-  node!: ReplicaNode<Command, Result>;
+/** The servers behind one replica. There is one, unless an instance is removed and joins afresh. */
+export class ReplicaServer<Command, Result> {
   readonly #options: ExactOptions<Command, Result>;
   readonly #checked: CheckedOptions;
+  readonly #driver: ReplicaDriver<Command, Result>;
+  readonly #replayed: Promise<undefined>;
+  readonly #ended: Promise<Error | undefined>;
+  /** The latest server that has started, and how its store is opened. */
   #running: RunningServer | undefined;
-  #store!: StoreConfiguration;
+  #store: StoreConfiguration | undefined;
+  /** Settles when the latest attempt to start a server has succeeded or failed. */
+  #opening: Promise<void> | undefined;
+  /** Undefined until the program has it. */
   #replica: Replica<Command, Result> | undefined;
-  #resolveEnded!: (error: Error | undefined) => void;
-  #restarted: Promise<void> | undefined;
-  #isStopped = false;
 
   constructor(options: ExactOptions<Command, Result>, checked: CheckedOptions) {
-    const ended = new Promise<Error | undefined>((resolve) => (this.#resolveEnded = resolve));
+    let onReplayed!: () => void;
+    let onEnded!: (error: Error | undefined) => void;
     this.#options = options;
     this.#checked = checked;
-    this.server = { id: options.id, ended, stop: () => this.#stop() };
+    this.#replayed = new Promise((resolve) => (onReplayed = () => resolve(undefined)));
+    this.#ended = new Promise((resolve) => (onEnded = resolve));
+    this.#driver = new ReplicaDriver({
+      fail: (error) => this.#running!.fail(error),
+      rejoin: () => {
+        this.#opening = this.#rejoin().catch((error: Error) => this.#driver.serverEnded(error));
+      },
+      onReplayed,
+      onEnded,
+    });
   }
 
+  /** Resolves once a server has replayed its disk. Rejects, with everything closed, if the replica ends before that. */
   async start(): Promise<Replica<Command, Result>> {
-    await this.#run().catch((error: unknown) => this.#rejoin(error));
-    this.#replica = new Replica(this);
-    this.#offerBackups();
+    this.#opening = this.#open().catch((error: Error) => this.#driver.serverEnded(error));
+    const failure = await Promise.race([this.#ended, this.#replayed]);
+    if (failure) {
+      await this.#running?.stop();
+      throw failure;
+    }
+    this.#replica = new Replica(this.#driver, {
+      id: this.#options.id,
+      ended: this.#ended,
+      stop: () => this.#stop(),
+      backupPages: () => this.#running!.backupPages(),
+    });
     return this.#replica;
   }
 
-  #offerBackups(): void {
-    if (this.#replica) backupSources.set(this.#replica, backupSources.get(this.#running!)!);
-  }
-
-  /** The state stays in memory from one server to the next, which therefore skips the blocks that it includes. */
-  async #run(): Promise<void> {
-    const previous = this.#running && this.node;
-    const options = previous ? { ...this.#options, after: previous.included } : this.#options;
-    let node!: ReplicaNode<Command, Result>;
-    const server: RunningServer = await startServer({ ...options, cluster: this.#checked.cluster }, (instruments) => {
-      const built = logApplication(options, this.#checked, instruments, {
-        onFatal: (error) => server.fail(error),
-        replica: () => this.#replica,
-      });
-      [node, this.#store] = [built.node, built.application.store];
-      node.onChange = previous?.onChange;
-      return built.application;
+  async #open(): Promise<void> {
+    const driver = this.#driver;
+    const server = await startServer({ ...this.#options, cluster: this.#checked.cluster }, (instruments) => {
+      const application = logApplication(this.#options, this.#checked, instruments, driver, () => this.#replica);
+      this.#store = application.store;
+      return application;
     });
     this.#running = server;
-    this.node = node;
-    // A stop that came during this start waits for it, and calls must stay refused meanwhile.
-    if (this.#isStopped) node.close(nothingDone('unavailable', `${options.id} is stopping`));
-    if (previous) node.takeOver(previous);
-    this.#offerBackups();
-    const replayed = new Promise<undefined>((resolve) => {
-      if (!server.failed) node.replay(() => resolve(undefined));
-    });
-    const failure = await Promise.race([server.ended, replayed]);
-    if (failure) {
-      await server.stop();
-      throw failure;
-    }
-    realTime.setImmediate(() => node.goLive()); // once the caller has the replica
-    void server.ended.then((error) => {
-      if (!error || (node.isLeaving && isRemoval(error))) this.#end(undefined);
-      else this.#restarted = this.#rejoin(error).catch((failure: Error) => this.#end(failure));
-    });
+    void server.ended.then((error) => driver.serverEnded(error));
+    driver.serverStarted();
   }
 
-  /** Throws the error again, unless it is the removal of an instance. */
-  async #rejoin(error: unknown): Promise<void> {
+  async #rejoin(): Promise<void> {
     const { id, cluster, dataDirectory } = this.#options;
-    const isStateWhole = !this.#running || this.node.isStateWhole;
-    if (!this.#checked.instance || !isRemoval(error) || !isStateWhole) throw error;
-    if (this.#isStopped) return this.#end(undefined);
     await this.#running?.stop();
     const contents = { records: [rejoinRecord()], isEmpty };
-    const aside = await setStoreAside(dataDirectory, { cluster, node: id }, this.#store, contents);
+    const aside = await setStoreAside(dataDirectory, { cluster, node: id }, this.#store!, contents);
     if (aside === undefined) await sleep(systemClock, retryMs);
-    await this.#run().catch((next: unknown) => this.#rejoin(next));
+    if (this.#driver.isStopRequested) return this.#driver.serverEnded();
+    await this.#open();
     if (aside === undefined) return;
-    this.node.report('warn', 'store-set-aside', `${id} was removed, and joins afresh. Its old store is in ${aside}`);
+    const message = `${id} was removed, and joins afresh. Its old store is in ${aside}`;
+    this.#driver.node.report('warn', 'store-set-aside', message);
   }
 
-  /** No further server follows. */
-  #end(error: Error | undefined): void {
-    this.#resolveEnded(error);
-    this.node.cancelRejoin(error);
-  }
-
+  /** The server's own stop comes back to the driver through its gate, as does one that an operator has asked for. */
   async #stop(): Promise<void> {
-    this.#isStopped = true;
-    this.node.cancelRejoin();
-    if (this.#restarted) await this.#restarted;
+    this.#driver.beginStop();
+    await this.#opening;
     await this.#running!.stop();
   }
 }

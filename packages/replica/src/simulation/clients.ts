@@ -115,7 +115,10 @@ export class Clients {
   }
 
   #hasCause({ node, beganAt, wasJoining, awaitsVersion }: Call): boolean {
-    if (awaitsVersion || this.#cluster.replica(node)?.whyDiverged !== undefined) return true;
+    const replica = this.#cluster.replica(node);
+    if (awaitsVersion || replica?.whyDiverged !== undefined) return true;
+    // The operator has stopped its server.
+    if (replica && this.#cluster.driver(node).isStopRequested) return true;
     const { disturbances, head, membersChangedAt } = this.#cluster;
     const since = beganAt - aftermathMs;
     const isChanging = membersChangedAt >= since || wasJoining;

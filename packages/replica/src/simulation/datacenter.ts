@@ -14,7 +14,10 @@ const cluster = 'app';
 const silence: Reply = { type: 'silence', reason: 'no Synod server answers there' };
 
 type Server = Profile['servers'][number];
-type Discovering = Pick<ReplicaNode<never, never>, 'needsDiscovery' | 'logState' | 'discovered' | 'report'>;
+/** A driver, which has a node once its server has recovered. */
+interface Discovering {
+  readonly node: Pick<ReplicaNode<never, never>, 'needsDiscovery' | 'logState' | 'discovered' | 'report'>;
+}
 
 export interface DatacenterOptions {
   /** What `discover` gives a node: addresses, or why it has failed. */
@@ -32,7 +35,7 @@ interface Host extends Server {
   readonly node: NodeId;
   readonly version: number;
   readonly clock: Clock;
-  readonly replica: Discovering;
+  readonly driver: Discovering;
   readonly discovery: InstanceDiscovery;
   disk: string;
   members: readonly Server[];
@@ -65,15 +68,15 @@ export class Datacenter implements Topology {
   }
 
   /** A node starts as this server. */
-  add(node: NodeId, server: Server, replica: Discovering, clock: Clock): void {
+  add(node: NodeId, server: Server, driver: Discovering, clock: Clock): void {
     this.#starts++;
     this.#hosts.set(node, {
       ...server,
       node,
       version: this.#options.versionOf?.(node) ?? 1,
       clock,
-      replica,
-      discovery: new InstanceDiscovery(this.#portsOf(node, replica, clock)),
+      driver,
+      discovery: new InstanceDiscovery(this.#portsOf(node, driver, clock)),
       disk: '',
       members: [],
       discovered: [],
@@ -119,29 +122,29 @@ export class Datacenter implements Topology {
     return true;
   }
 
-  #portsOf(node: NodeId, replica: Discovering, clock: Clock): DiscoveryPorts {
+  #portsOf(node: NodeId, driver: Discovering, clock: Clock): DiscoveryPorts {
     // Only a running process calls its ports, and that is the node's last one.
     const host = (): Host => this.#hosts.get(node)!;
     return {
       clock,
       run: String(this.#starts).padStart(6, '0'),
       own: () => this.#stateOf(host()),
-      isNeeded: () => replica.needsDiscovery,
+      isNeeded: () => driver.node.needsDiscovery,
       lookUp: (done) => clock.soon(() => done(this.#options.discover(node))),
       ask: (address, done) => this.#ask(host(), address, done),
       linked: () => this.#linkedTo(node),
       refusalOf: (peer) => host().refusals.get(peer),
       linkTo: (servers) => this.#linkTo(host(), servers),
-      found: (result, findings) => replica.discovered(result, findings),
-      otherHistory: (peer, reason) => replica.report('error', 'link-other-history', reason, { peer }),
-      warn: (kind, message) => replica.report('warn', kind, message),
+      found: (result, findings) => driver.node.discovered(result, findings),
+      otherHistory: (peer, reason) => driver.node.report('error', 'link-other-history', reason, { peer }),
+      warn: (kind, message) => driver.node.report('warn', kind, message),
     };
   }
 
-  #stateOf({ node, id, disk, replica }: Host): OwnState {
+  #stateOf({ node, id, disk, driver }: Host): OwnState {
     const { founding, view } = this.#network.claimOf(node)!;
     const isEmpty = founding.length === 0 && view!.role === 'empty joiner';
-    return { cluster, server: id, disk, founding, isEmpty, ...replica.logState };
+    return { cluster, server: id, disk, founding, isEmpty, ...driver.node.logState };
   }
 
   #profileOf({ node, id, address, disk, members, discovery }: Host): Profile {

@@ -1,9 +1,7 @@
-import { historyRecord, invariant, SynodError, type NodeId } from '@synod/kernel';
+import { historyRecord, invariant, type NodeId } from '@synod/kernel';
 import type { Head, Member, MultiOptions } from '@synod/paxos/multi';
 import { rejoinRecord } from '../node/rejoin.js';
-import type { ReplicaNode } from '../node/replica-node.js';
 import { Datacenter, type DatacenterOptions } from './datacenter.js';
-import { orReject } from './history.js';
 import { SimulatedCluster, type SimulatedClusterOptions } from './simulated-cluster.js';
 
 const superviseMs = 400;
@@ -29,10 +27,6 @@ export class Fleet<Command, Result> {
   readonly #options: FleetOptions<Command>;
   /** The disks that have ever asked to stop. */
   readonly #resigned = new Set<string>();
-  /** The processes that have been asked to stop. */
-  readonly #stopping = new WeakSet<object>();
-  /** The last process of each node, also after it has ended. */
-  readonly #processes = new Map<NodeId, ReplicaNode<Command, unknown>>();
   #founders: string | undefined;
   #mostVoters = 0;
   /** The node that is making a store by itself. */
@@ -55,10 +49,9 @@ export class Fleet<Command, Result> {
         };
       },
       topology: datacenter,
-      onProcess: (node, replica, clock) => {
+      onProcess: (node, driver, clock) => {
         const server = { id: options.spares?.get(node) ?? node, address: this.addresses.get(node)! };
-        this.#processes.set(node, replica);
-        datacenter.add(node, server, replica, clock);
+        datacenter.add(node, server, driver, clock);
       },
       onMembership: (node, config, disk) => {
         const isOneDeployment = config.members.every(({ id }) => this.#isOutsider(id) === this.#isOutsider(node));
@@ -87,8 +80,8 @@ export class Fleet<Command, Result> {
 
   /** Whether no running instance is about to stop or to leave. */
   get isAtRest(): boolean {
-    const replicas = this.running.map((node) => this.cluster.replica(node)!);
-    return replicas.every((replica) => !this.#stopping.has(replica) && !replica.isLeaving);
+    const drivers = this.running.map((node) => this.cluster.driver(node));
+    return drivers.every((driver) => !driver.isStopRequested && !driver.isLeaving);
   }
 
   /** Whether a voter that stops can give its vote to a learner, or leave it to its partner in a growing pair. */
@@ -116,27 +109,31 @@ export class Fleet<Command, Result> {
 
   /** Stops a node in order. `then` runs once it is down, unless a fault came first. */
   stop(node: NodeId, then?: () => void): void {
-    const { simulation } = this.cluster;
-    const replica = this.cluster.replica(node)!;
     this.#resigned.add(this.cluster.stored(node, 'identity')?.disk ?? '');
-    this.#stopping.add(replica);
-    replica.resign(() => {
-      replica.retire(() => {});
-      simulation.after(50, () => {
-        if (this.cluster.replica(node) !== replica) return;
-        simulation.crash(node);
-        then?.();
-      });
-    });
+    this.cluster.stop(node, then);
   }
 
-  /** The node joins afresh afterwards, as if its platform had started it again. */
+  /** Its platform starts it again afterwards, on an empty disk. */
   leave(node: NodeId): void {
-    const replica = this.cluster.replica(node)!;
-    const settle = { resolve: () => this.#options.count('left'), reject: () => replica.stay() };
     this.#leaving.add(this.cluster.stored(node, 'identity')!.disk);
-    replica.isLeaving = true;
-    replica.resign(() => orReject(settle.reject, () => replica.change({ type: 'remove', id: node }, {}, settle)));
+    this.cluster.driver(node).leave({}, { resolve: () => this.#options.count('left'), reject() {} });
+  }
+
+  /**
+   * Starts a node that has ended by itself on an empty store, which has what `ReplicaServer` gives it. That happens within its
+   * process if the driver has asked for it, and otherwise its platform starts a new one.
+   */
+  startAfresh(node: NodeId): void {
+    const { cluster } = this;
+    const { simulation } = cluster;
+    const records = new Map([...simulation.durable(node)].filter(([key]) => key === historyRecord.key));
+    const { key, value } = rejoinRecord();
+    records.set(key, value);
+    simulation.loseDisk(node, { name: `${node}@${simulation.now}`, records, number: 1, heard: new Map(), cut: false });
+    if (!cluster.wantsRejoin(node)) return simulation.restart(node);
+    cluster.rejoin(node);
+    this.#options.count('rejoined');
+    if (cluster.replica(node)?.inFlight) this.#options.count('carried over');
   }
 
   /** The address of a starting node. If another one has taken it meanwhile, the platform gives it a new one. */
@@ -155,28 +152,10 @@ export class Fleet<Command, Result> {
   #supervise(): void {
     const { simulation } = this.cluster;
     for (const node of this.started) {
-      const [replica, disk] = [this.cluster.replica(node), simulation.disk(node)];
-      const hasEnded = !replica && !simulation.isCrashed(node) && !disk.swapped;
-      if (hasEnded && (this.#options.mayRejoin?.() ?? true)) this.#rejoin(node);
+      const hasEnded = !simulation.isUp(node) && !simulation.isCrashed(node) && !simulation.disk(node).swapped;
+      if (hasEnded && (this.#options.mayRejoin?.() ?? true)) this.startAfresh(node);
     }
     simulation.after(superviseMs, () => this.#supervise());
-  }
-
-  /** The new store has what `ReplicaServer` gives it, and the new process takes over the calls that were not sent. */
-  #rejoin(node: NodeId): void {
-    const { simulation } = this.cluster;
-    const records = new Map([...simulation.durable(node)].filter(([key]) => key === historyRecord.key));
-    const { key, value } = rejoinRecord();
-    records.set(key, value);
-    simulation.loseDisk(node, { name: `${node}@${simulation.now}`, records, number: 1, heard: new Map(), cut: false });
-    const previous = this.#processes.get(node)!;
-    simulation.restart(node);
-    this.#options.count('rejoined');
-    // A process whose recovery has failed has no calls, and cannot be ended.
-    if (previous.inFlight === 0) return;
-    previous.end(new SynodError('removed', `${node} was removed`));
-    if (previous.inFlight > 0) this.#options.count('carried over');
-    this.cluster.replica(node)?.takeOver(previous);
   }
 
   #check(head: Head): void {

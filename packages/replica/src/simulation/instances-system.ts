@@ -340,7 +340,7 @@ class Run implements RunningSystem<Operation> {
     const isSound = (other: NodeId): boolean =>
       this.#isWhole(other) &&
       !this.#programs.isTainted(other) &&
-      !cluster.replica(other)?.isLeaving &&
+      !(this.simulation.isUp(other) && cluster.driver(other).isLeaving) &&
       (!voters.includes(other) || !!cluster.memberAt(other));
     const hasHealed = !this.#loss || (height > 0 && (this.#loss.node === node || height > this.#loss.height));
     const isStable = height === 0 ? node !== shared && this.#voters >= 3 : height > config.height && voters.length >= 3;

@@ -37,7 +37,6 @@ export class OperatedCluster<Command> {
   /** @internal */
   readonly servers: SimulatedCluster<Command, unknown>;
   readonly #operator: Operator<Command>;
-  readonly #stopping = new Set<NodeId>();
 
   /** Draws a schedule with the operator's operations, and those of the system's clients. */
   static plan<O>(
@@ -92,7 +91,8 @@ export class OperatedCluster<Command> {
 
   /** Whether every change has ended. */
   get isIdle(): boolean {
-    return this.#operator.isIdle && this.#stopping.size === 0;
+    const isStopping = (node: NodeId): boolean => this.servers.replica(node)?.isStopping === true;
+    return this.#operator.isIdle && !this.simulation.nodes.some(isStopping);
   }
 
   /** The nodes of the members that run on their own, whole disks. Undefined while one of them has no role yet. */
@@ -155,17 +155,8 @@ export class OperatedCluster<Command> {
 
   /** An orderly restart, with a hand-over. */
   #stop(node: NodeId): boolean {
-    const { simulation } = this;
-    const replica = this.servers.replica(node);
-    if (!replica || this.#stopping.has(node)) return false;
-    this.#stopping.add(node);
-    replica.retire(() => {});
-    simulation.after(200, () => {
-      this.#stopping.delete(node);
-      if (this.servers.replica(node) !== replica) return;
-      simulation.crash(node);
-      simulation.restart(node);
-    });
+    if (this.servers.replica(node)?.isStopping !== false) return false;
+    this.servers.stop(node, () => this.simulation.restart(node));
     return true;
   }
 }

@@ -4,7 +4,7 @@ import type { Change, Head, Member, MultiProtocol, MultiRecord } from '@synod/pa
 import { lifecycleSystem, type LifecycleSubject, type System } from '@synod/simulator';
 import { unpackBatch } from '../encoding/commands.js';
 import { HaltError } from '../halt-error.js';
-import { ReplicaNode } from '../node/replica-node.js';
+import { ReplicaDriver } from '../node/driver.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { replicaSystem } from './replica-system.js';
 import { restartNow } from './simulated-cluster.js';
@@ -28,14 +28,26 @@ export const replicaLifecycle: System = lifecycleSystem<MultiProtocol>({
   isDynamic: true,
   create(world) {
     const { simulation } = world;
-    const replicas = new Map<NodeId, ReplicaNode<string, void>>();
+    const drivers = new Map<NodeId, ReplicaDriver<string, void>>();
     const deployAt = simulation.random('deploy')() * latestDeployMs;
     const change = (by: NodeId, wanted: Change): void =>
-      replicas.get(by)!.change(wanted, {}, { resolve: ignore, reject: ignore });
+      drivers.get(by)!.node.change(wanted, {}, { resolve: ignore, reject: ignore });
     return {
       define(self, { role, founders, address }, random, clock) {
         const isFounder = role === 'founder' && founders.includes(self);
-        const replica = new ReplicaNode<string, void>({
+        const driver = new ReplicaDriver<string, void>({
+          fail(error) {
+            const mustRestart = error instanceof HaltError || error.message.includes('by version 2');
+            if (!mustRestart) return void simulation.violation(`${self} ended: ${error.message}`, error);
+            // The node is in the middle of a step.
+            simulation.after(0, () => {
+              if (drivers.get(self) === driver && simulation.isUp(self)) restartNow(simulation, self);
+            });
+          },
+        });
+        drivers.set(self, driver);
+        clock.soon(() => driver.serverStarted());
+        return driver.define({
           log: {
             ...{ self, random, tuning, wallClock: () => clock.now(), replacement: role === 'replacement' },
             founders: isFounder ? founders.map((id) => ({ id, address: id })) : [],
@@ -49,29 +61,18 @@ export const replicaLifecycle: System = lifecycleSystem<MultiProtocol>({
             if (/^state-(diverged|disputed)$/.test(kind))
               simulation.violation(`${self} is healthy, but says: ${message}`);
           },
-          onFatal(error) {
-            const mustRestart = error instanceof HaltError || error.message.includes('by version 2');
-            if (!mustRestart) return void simulation.violation(`${self} ended: ${error.message}`, error);
-            // The node is in the middle of a step.
-            simulation.after(0, () => {
-              if (replicas.get(self) === replica && simulation.isUp(self)) restartNow(simulation, self);
-            });
-          },
           // A peer whose start was refused has no versions, and its earlier process may still count as linked.
           peerVersions: (peer, version) =>
-            simulation.isUp(peer) && replicas.get(peer)!.runnableVersions.includes(version),
+            simulation.isUp(peer) && drivers.get(peer)!.node.runnableVersions.includes(version),
         });
-        replicas.set(self, replica);
-        clock.soon(() => replica.replay(() => clock.soon(() => replica.goLive())));
-        return replica.definition;
       },
-      observer: (node) => replicas.get(node)!,
+      observer: (node) => drivers.get(node)!,
       write: (node, word, resolve) => {
         // A word that `apply` refuses is in the list all the same.
         const reject = (error: unknown): void => (error instanceof SynodError ? undefined : resolve());
-        replicas.get(node)!.submit(word, { sufficientVersion: 1 }, { resolve, reject });
+        drivers.get(node)!.node.submit(word, { sufficientVersion: 1 }, { resolve, reject });
       },
-      read: (node, _word, resolve) => replicas.get(node)!.sync({}, { resolve, reject: ignore }),
+      read: (node, _word, resolve) => drivers.get(node)!.node.sync({}, { resolve, reject: ignore }),
       replace(by, id, { address }) {
         const disk = stored(simulation.durable(id), 'identity')?.disk;
         if (disk !== undefined) change(by, { type: 'replace', id, address, disk });

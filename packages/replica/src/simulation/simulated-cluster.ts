@@ -1,4 +1,4 @@
-import { SynodError, type Clock, type NodeId, type Random } from '@synod/kernel';
+import { SynodError, type Clock, type MachineDefinition, type NodeId, type Random } from '@synod/kernel';
 import { firstHead, isMajority, multiKeys, multiRecordCodec } from '@synod/paxos/multi';
 import type {
   Config,
@@ -13,7 +13,8 @@ import type {
 import { Simulation, type SimulationControls, type SimulationOptions } from '@synod/simulator';
 import { Disturbances } from '@synod/simulator/internal/excuses';
 import { HaltError } from '../halt-error.js';
-import { ReplicaNode } from '../node/replica-node.js';
+import { ReplicaDriver } from '../node/driver.js';
+import type { ReplicaNode } from '../node/replica-node.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { Replica } from '../replica.js';
 import { Agreement } from './agreement.js';
@@ -29,7 +30,7 @@ export interface SimulatedClusterOptions<Command> extends Pick<
 > {
   /** Default: all nodes. A node's address is its id in the simulation. */
   readonly founders?: readonly NodeId[];
-  /** Called at each start of a node. */
+  /** Called for each new process. An instance that joins afresh keeps its machine. */
   readonly machine: (node: NodeId, clock: Clock, random: Random) => StateMachine<Command>;
   /** Called when a node has replayed its disk. The replica's `ended` resolves when the node goes down. */
   readonly onStarted?: ((node: NodeId, replica: Replica<Command, unknown>) => void) | undefined;
@@ -42,7 +43,7 @@ export interface SimulatedClusterOptions<Command> extends Pick<
   /** Nodes that belong to other clusters. Their blocks are not checked, and do not count for `head`. */
   readonly outsiders?: readonly NodeId[];
   /** Called at each start of a node, before it recovers. */
-  readonly onProcess?: (node: NodeId, replica: ReplicaNode<Command, unknown>, clock: Clock) => void;
+  readonly onProcess?: (node: NodeId, driver: ReplicaDriver<Command, unknown>, clock: Clock) => void;
   /** Called when a node learns of a membership, with the identity of its disk. */
   readonly onMembership?: (node: NodeId, config: Config, disk: string) => void;
   /** Receives what the nodes log. */
@@ -53,6 +54,19 @@ export interface SimulatedClusterOptions<Command> extends Pick<
   readonly mayFind?: ((node: NodeId, verdict: 'diverged' | 'disputed') => boolean) | undefined;
   readonly tuning?: Partial<Tuning>;
   readonly quorumTimeoutMs?: number;
+}
+
+/** How long a stop waits for open calls, as on a real server, and then for its last messages to leave. */
+const stopMs = { calls: 3_000, messages: 50 };
+
+/** What the process of a replica keeps from one of its servers to the next. */
+interface ReplicaProcess<Command, Result> {
+  readonly driver: ReplicaDriver<Command, Result>;
+  readonly machine: StateMachine<Command>;
+  /** The simulator gives each server a clock of its own. */
+  readonly server: { clock: Clock };
+  /** The driver has asked for another server, which {@link SimulatedCluster.rejoin} starts. */
+  wantsRejoin: boolean;
 }
 
 /** Replicas in the simulator. It checks that they commit the same blocks, that only former members end, and that no healthy one reports a divergence. */
@@ -66,10 +80,12 @@ export class SimulatedCluster<Command, Result> {
   /** @internal */
   readonly disturbances = new Disturbances();
   readonly #options: SimulatedClusterOptions<Command>;
-  readonly #replicas = new Map<NodeId, ReplicaNode<Command, Result>>();
+  /** The last process of each node, also after it has ended. */
+  readonly #processes = new Map<NodeId, ReplicaProcess<Command, Result>>();
+  /** The node that is starting again within its process. */
+  #rejoining: NodeId | undefined;
   /** Resolves the `ended` of each replica that `onStarted` was given. */
   readonly #ends = new Map<NodeId, () => void>();
-  readonly #live = new WeakSet<ReplicaNode<Command, Result>>();
   readonly #soleVoterAt = new Map<NodeId, number>();
   readonly #agreement = new Agreement();
 
@@ -87,7 +103,7 @@ export class SimulatedCluster<Command, Result> {
           options.onHead?.(head, node);
           if (!options.outsiders?.includes(node)) this.#committed(head);
           if (isMajority(head.config.members, (id) => id === node)) this.#soleVoterAt.set(node, this.simulation.now);
-          this.#replicas.get(node)!.released(output, input);
+          this.driver(node).released(output, input);
         },
       }),
       former: (node, from) => this.#meet(node, from),
@@ -95,9 +111,9 @@ export class SimulatedCluster<Command, Result> {
         for (const [node, end] of this.#ends) if (!simulation.isUp(node)) end();
       },
       expected: (error, node) => {
-        const code = error instanceof SynodError ? error.code : 'internal';
-        if (code === 'disk_cut') return this.simulation.disk(node).cut;
-        return ['removed', 'replaced', 'disk_lost'].includes(code) && this.memberAt(node) === undefined;
+        if (!this.#mayEndWith(node, error)) return false;
+        this.driver(node).serverEnded(error);
+        return true;
       },
     });
   }
@@ -117,12 +133,44 @@ export class SimulatedCluster<Command, Result> {
 
   /** Undefined while the node is down. */
   replica(node: NodeId): ReplicaNode<Command, Result> | undefined {
-    return this.simulation.isUp(node) ? this.#replicas.get(node) : undefined;
+    return this.simulation.isUp(node) ? this.driver(node).node : undefined;
   }
 
   /** @internal Whether a node has ended its replay. */
   isLive(node: NodeId): boolean {
-    return this.#live.has(this.#replicas.get(node)!);
+    return this.replica(node)?.phase === 'live';
+  }
+
+  /** @internal The driver of a node's last process. */
+  driver(node: NodeId): ReplicaDriver<Command, Result> {
+    return this.#processes.get(node)!.driver;
+  }
+
+  /** @internal Whether a node's server has ended by a removal, and its process waits for an empty disk. */
+  wantsRejoin(node: NodeId): boolean {
+    return this.#processes.get(node)?.wantsRejoin === true;
+  }
+
+  /** @internal Starts the next server of such a process, on the disk that the node has now. */
+  rejoin(node: NodeId): void {
+    this.#rejoining = node;
+    this.simulation.restart(node);
+  }
+
+  /** @internal Stops a running node in order. `then` runs once it is down, unless something else has ended it first. */
+  stop(node: NodeId, then?: () => void): void {
+    const { simulation } = this;
+    const driver = this.driver(node);
+    const replica = driver.node;
+    if (replica.isStopping) return;
+    const close = (): void => {
+      if (this.replica(node) !== replica) return;
+      driver.serverEnded();
+      simulation.crash(node);
+      then?.();
+    };
+    driver.beginStop();
+    driver.finishWork(stopMs.calls, () => simulation.after(stopMs.messages, close));
   }
 
   /** A record of the disk that a node has now. */
@@ -145,19 +193,20 @@ export class SimulatedCluster<Command, Result> {
     return isFounder || member.disk === identity.disk ? member : undefined;
   }
 
-  #define(node: NodeId, random: Random, clock: Clock): ReplicaNode<Command, Result>['definition'] {
+  #define(node: NodeId, random: Random, clock: Clock): MachineDefinition<MultiProtocol> {
     const { simulation } = this;
-    const { spares, machine, tuning, placeOf, quorumTimeoutMs = 5_000 } = this.#options;
+    const { spares, tuning, placeOf, quorumTimeoutMs = 5_000 } = this.#options;
     const self = spares?.get(node) ?? node;
     const skewMs = 1e12 + random() * 10_000;
-    const replica = new ReplicaNode<Command, Result>({
-      log: { self, random, tuning, wallClock: () => skewMs + clock.now(), ...(placeOf?.(node) ?? this.#placeOf(node)) },
-      machine: machine(node, clock, random),
+    const place = placeOf?.(node) ?? this.#placeOf(node);
+    const { driver, machine } = this.#processFor(node, clock, random);
+    const definition = driver.define({
+      log: { self, random, tuning, wallClock: () => skewMs + clock.now(), ...place },
+      machine,
       quorumTimeoutMs,
       clock,
       invoke: (command, done) => simulation.invoke(node, command, done),
       report: (_level, kind, message) => this.#reported(node, kind, message),
-      onFatal: (error) => this.#ended(node, replica, error),
       peerVersions: (peer, version) => this.#runs(peer, version),
       onMembership: (config, { identity }) => {
         this.#options.onMembership?.(node, config, identity);
@@ -166,18 +215,44 @@ export class SimulatedCluster<Command, Result> {
       },
     });
     simulation.direct(node, self, node);
-    this.#replicas.set(node, replica);
-    this.#options.onProcess?.(node, replica, clock);
+    this.#options.onProcess?.(node, driver, clock);
     this.#ends.get(node)?.();
-    const replayed = (): void => {
-      this.#options.onStarted?.(node, this.#wrap(node, self, replica));
-      clock.soon(() => {
-        this.#live.add(replica);
-        replica.goLive();
-      });
+    clock.soon(() => driver.serverStarted());
+    return definition;
+  }
+
+  /** The process in which a node's next server runs. Every start but a rejoin is that of a new process. */
+  #processFor(node: NodeId, clock: Clock, random: Random): ReplicaProcess<Command, Result> {
+    if (this.#rejoining === node) {
+      const kept = this.#processes.get(node)!;
+      this.#rejoining = undefined;
+      kept.wantsRejoin = false;
+      kept.server.clock = clock;
+      return kept;
+    }
+    const server = { clock };
+    const processClock: Clock = {
+      now: () => server.clock.now(),
+      at: (time, task) => server.clock.at(time, task),
+      soon: (task) => server.clock.soon(task),
     };
-    clock.soon(() => replica.replay(replayed));
-    return replica.definition;
+    const driver = new ReplicaDriver<Command, Result>({
+      fail: (error) => this.#failed(node, error),
+      rejoin: () => {
+        process.wantsRejoin = true;
+      },
+      onReplayed: () => this.#options.onStarted?.(node, this.#wrap(node)),
+    });
+    const process = { driver, machine: this.#options.machine(node, processClock, random), server, wantsRejoin: false };
+    this.#processes.set(node, process);
+    return process;
+  }
+
+  /** Whether the machine of a node may end it with this error. */
+  #mayEndWith(node: NodeId, error: Error): boolean {
+    const code = error instanceof SynodError ? error.code : 'internal';
+    if (code === 'disk_cut') return this.simulation.disk(node).cut;
+    return ['removed', 'replaced', 'disk_lost'].includes(code) && this.memberAt(node) === undefined;
   }
 
   #reported(node: NodeId, kind: string, message: string): void {
@@ -187,19 +262,20 @@ export class SimulatedCluster<Command, Result> {
     onEvent?.(node, kind, message);
   }
 
-  #ended(node: NodeId, replica: ReplicaNode<Command, Result>, error: Error): void {
+  #failed(node: NodeId, error: Error): void {
     const { simulation } = this;
+    const replica = this.replica(node);
     const restarts = this.#options.restarts?.(node, error) ?? error instanceof HaltError;
     if (!restarts) return void simulation.violation(`${node} ended: ${error.message}`, error);
     // The node is in the middle of a step.
     simulation.after(0, () => {
-      if (this.replica(node) === replica) restartNow(simulation, node);
+      if (replica && this.replica(node) === replica) restartNow(simulation, node);
     });
   }
 
   /** Whether a running process of a server can run a version. A real link says that in its hello. */
   #runs(server: NodeId, version: string | null): boolean {
-    const nodes = [...this.#replicas.keys()].filter((node) => (this.#options.spares?.get(node) ?? node) === server);
+    const nodes = [...this.#processes.keys()].filter((node) => (this.#options.spares?.get(node) ?? node) === server);
     return nodes.some((node) => this.replica(node)?.runnableVersions.includes(version));
   }
 
@@ -212,14 +288,15 @@ export class SimulatedCluster<Command, Result> {
     if (member && member.since > 0 && member.id !== self) this.simulation.direct(node, member.id, from);
   }
 
-  #wrap(node: NodeId, id: NodeId, replica: ReplicaNode<Command, Result>): Replica<Command, Result> {
+  #wrap(node: NodeId): Replica<Command, Result> {
+    const driver = this.driver(node);
     const ended = new Promise<undefined>((resolve) =>
       this.#ends.set(node, () => {
         this.#ends.delete(node);
         resolve(undefined);
       }),
     );
-    return new Replica({ server: { id, ended, stop: async () => this.simulation.crash(node) }, node: replica });
+    return new Replica(driver, { id: driver.node.id, ended, stop: async () => this.stop(node) });
   }
 
   /** A disk that was admitted restarts with the options that it first had. */

@@ -1,9 +1,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Clock, NodeId } from '@synod/kernel';
 import { drawIndex, faultPlan, nodesUpTo, scheduleFaults, type Fault, type Timed } from '@synod/simulator';
-import type { StateMachine as Hooks } from '../ports/state-machine.js';
 import { encodeCommand } from '../encoding/commands.js';
 import type { Codec, FullPosition } from '../options.js';
+import type { StateMachine as Hooks } from '../ports/state-machine.js';
 import { SimulatedCluster } from '../simulation/simulated-cluster.js';
 import { isPromise, iteratorOf } from '../snapshots/snapshot-writer.js';
 import { Auditor } from './auditor.js';

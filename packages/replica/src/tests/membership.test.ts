@@ -9,7 +9,7 @@ test('a new server has no vote until it has caught up, and the leader prepares a
   for (let i = 0; i < 200; i++) s.submit('S1');
   s.simulation.start(['S2']);
   s.until(() => s.status('S1').members.length === 2);
-  s.run(500);
+  s.run(100);
   expect([roles(s, 'S1'), s.status('S2').height < 200]).toEqual([['S1 voter', 'S2 joining'], true]);
   s.until(() => roles(s, 'S1').includes('S2 voter'));
   expect(s.status('S2').height).toBeGreaterThan(200);

@@ -5,9 +5,6 @@ export type { BackupPage };
 export { TemporaryFile } from '@synod/storage/internal/temporary-file';
 export { BackupEncoder, backupFormat } from '../backup-encoder.js';
 
-/** The store of each running server and replica, for a backup from within its process. It is no part of their API. */
-export const backupSources = new WeakMap<object, { pages(fromKey: string): AsyncIterable<BackupPage> }>();
-
 /** The records of one server's store as of one moment, in a backup file or in a data directory. */
 export interface Image {
   readonly cluster: string;

@@ -5,6 +5,3 @@ export interface Gauge {
   readonly help: string;
   readonly value: number;
 }
-
-/** Reads the gauges of a replica's state machine at each scrape. The key is the replica, which outlasts its servers. */
-export const gaugeSources: WeakMap<object, () => readonly Gauge[]> = new WeakMap();
