@@ -1,6 +1,6 @@
 import type { Clock, MachineDefinition, NodeId, Observer, Random } from '@synod/kernel';
 import { multiKeys, type Change, type Member, type MultiProtocol } from '@synod/paxos/multi';
-import type { Records, SearchSubject, Servers, World } from '@synod/simulator/internal/disk-search';
+import type { Records, SearchSubject, Servers, World } from '@synod/simulator/internal/testing/disk-search';
 import { ReplicaDriver } from '../src/node/driver.js';
 import { decode, restore, stored, wordsIn } from '../src/simulation/replica-lifecycle.js';
 

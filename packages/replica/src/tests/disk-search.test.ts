@@ -1,6 +1,6 @@
 // `A1` is the second disk of the server A.
 import { describe, expect, test } from '@jest/globals';
-import { DiskSearch, type Bound } from '@synod/simulator/internal/disk-search';
+import { DiskSearch, type Bound } from '@synod/simulator/internal/testing/disk-search';
 import { replicaSubject } from '../../test/replica-subject.js';
 
 const longestMs = 1_800_000;
