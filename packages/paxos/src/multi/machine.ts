@@ -25,6 +25,8 @@ export class MultiPaxos implements Machine<MultiProtocol> {
   readonly #commands: Commands;
   readonly #inbox: Inbox;
   #hasBegun = false;
+  /** Whether the end of this disk's membership has been written. */
+  #isEndDurable = false;
   #tickAt: Time;
   /** The head that the parts last acted on. */
   #head: Head;
@@ -108,9 +110,11 @@ export class MultiPaxos implements Machine<MultiProtocol> {
 
   /** A disk whose membership has ended fails every command, and stops its server once that end is durable. */
   #refuse(input: Input<MultiProtocol>, end: SynodError): void {
-    if (input.kind === 'invoke') return this.context.fail(input.id, end);
-    const isEndDurable = input.kind === 'deliver' && input.message.type === 'echo' && input.message.at === stopEchoAt;
-    if (isEndDurable) throw end;
+    const isStopEcho = input.kind === 'deliver' && input.message.type === 'echo' && input.message.at === stopEchoAt;
+    if (isStopEcho) this.#isEndDurable = true;
+    const mayStop = this.context.options.mayStop?.() ?? true;
+    if (this.#isEndDurable && mayStop) throw end;
+    if (input.kind === 'invoke') this.context.fail(input.id, end);
   }
 
   #run(input: Input<MultiProtocol>): void {

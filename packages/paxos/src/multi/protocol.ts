@@ -171,6 +171,8 @@ export interface MultiOptions {
   readonly mayServe?: (() => boolean) | undefined;
   /** @internal While this is true, the server gives no peer its snapshot, and leads only if no other voter can. */
   readonly hasDiverged?: (() => boolean) | undefined;
+  /** @internal While this is false, a disk whose membership has ended does not stop its server yet. Each command asks again. */
+  readonly mayStop?: (() => boolean) | undefined;
   /** A new disk waits until a `replace` change names it. */
   readonly replacement?: boolean | undefined;
   readonly random: Random;

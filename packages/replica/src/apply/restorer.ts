@@ -2,7 +2,7 @@
 //
 // A snapshot has two parts. The prelude is the library's: the results of commands with an id, the version that wrote the snapshot,
 // and the library's own state. The rest is what the application's `snapshot` returned, and goes to its `restore`.
-import { invariant, SynodError } from '@synod/kernel';
+import { Alarm, invariant, SynodError } from '@synod/kernel';
 import type { Manifest } from '@synod/paxos/multi';
 import { messageOf } from '../encoding/message-of.js';
 import type { Prelude } from '../encoding/prelude.js';
@@ -10,6 +10,9 @@ import type { Ports } from '../ports/ports.js';
 import type { ApplicationState } from './application-state.js';
 import type { LibraryState } from './library-state.js';
 import type { Provenance } from './provenance.js';
+
+/** A restore that takes longer is reported. */
+const slowMs = 60_000;
 
 export interface RestorerParts<Command> {
   readonly state: ApplicationState<Command>;
@@ -24,11 +27,13 @@ export interface RestorerParts<Command> {
 export class Restorer<Command> {
   readonly #ports: Ports;
   readonly #parts: RestorerParts<Command>;
+  readonly #slowAlarm: Alarm;
   #hasEnded = false;
 
   constructor(ports: Ports, parts: RestorerParts<Command>) {
     this.#ports = ports;
     this.#parts = parts;
+    this.#slowAlarm = new Alarm(ports.clock, () => this.#reportSlow());
   }
 
   /**
@@ -42,12 +47,7 @@ export class Restorer<Command> {
     invariant(head.height <= this.#ports.context.log.head.height, 'the log includes its snapshot');
     const prelude = state.results.load(Buffer.concat([...this.#read(id, 0, reserved)]));
     const isIncluded = head.height <= state.after;
-    if (isIncluded) {
-      return () => {
-        this.#ports.invoke({ type: 'pin', snapshot: id });
-        this.#finish(snapshot, prelude, false);
-      };
-    }
+    if (isIncluded) return () => this.#finish(snapshot, prelude, false);
     const { restore } = provenance.reader(prelude.version, () => `the snapshot of block ${head.height}`);
     if (!restore) {
       const message = `restore: is missing, but a snapshot has replaced the log up to block ${head.height}`;
@@ -57,10 +57,14 @@ export class Restorer<Command> {
       // A newer snapshot may arrive meanwhile. Only a `wake` deletes chunks, and the loop steps it after all commands that are
       // waiting, so this is in time.
       this.#ports.invoke({ type: 'pin', snapshot: id });
+      this.#slowAlarm.set(this.#ports.clock.now() + slowMs);
       restore(this.#read(id, reserved, chunks), (failure) => {
         if (this.#hasEnded) return;
-        if (failure) this.#parts.onFailed(restoreError(snapshot, failure.error));
-        else this.#finish(snapshot, prelude, true);
+        this.#slowAlarm.set(undefined);
+        if (failure) return this.#parts.onFailed(restoreError(snapshot, failure.error));
+        this.#finish(snapshot, prelude, true);
+        // This also lets a server stop that was removed meanwhile.
+        this.#ports.invoke({ type: 'pin', snapshot: undefined });
       });
     };
   }
@@ -68,13 +72,18 @@ export class Restorer<Command> {
   /** The end of a restore that is under way will be ignored. */
   end(): void {
     this.#hasEnded = true;
+    this.#slowAlarm.set(undefined);
+  }
+
+  #reportSlow(): void {
+    const problem = `a restore has not ended after ${slowMs / 1000} s, and this server applies nothing until it does`;
+    this.#ports.report('warn', 'restore-slow', `${problem}. Check that \`restore\` comes to an end`);
   }
 
   /** @param isReplaced - `restore` has replaced the state. Otherwise that included the snapshot already. */
   #finish(snapshot: Manifest, prelude: Omit<Prelude, 'results'>, isReplaced: boolean): void {
     const { state, provenance, library } = this.#parts;
     const { height } = snapshot.head;
-    this.#ports.invoke({ type: 'pin', snapshot: undefined });
     state.skipTo(snapshot.head);
     library.skipTo(height, provenance.versionOf(prelude.version), prelude.library, isReplaced);
     if (isReplaced) {

@@ -143,7 +143,8 @@ export class ReplicaDriver<Command, Result> {
   loopEnded(cause?: Error): void {
     const node = this.#node;
     if (!node || node.hasEnded) return;
-    if (this.#rejoinsAfter(cause)) node.awaitRejoin(cause);
+    const isStateWhole = node.included !== undefined;
+    if (isStateWhole && this.#rejoinsAfter(cause)) node.awaitRejoin(cause);
     else node.end(cause);
     for (const end of this.#waits) end();
   }
@@ -170,7 +171,8 @@ export class ReplicaDriver<Command, Result> {
     if (!isRemoval(cause) || !this.#options?.log.instance || this.#isLeaving) return false;
     // A disk that has stored its removal fails its recovery, and then there is no node.
     const node = this.#node;
-    return !node || (!node.isStopping && node.isStateWhole);
+    if (!node) return true;
+    return !node.isStopping && !node.mismatch && !node.isStateInDoubt;
   }
 
   /** A removal is no failure for a server that has asked for it, or for an instance that stops anyway. */

@@ -77,6 +77,7 @@ export function defineNode<Command, Result>(
     applied: () => (node!.mismatch ? 0 : node!.appliedHeight),
     storeNote: () => node!.storeNote,
     hasDiverged: () => node!.whyDiverged !== undefined,
+    mayStop: () => !node!.mustFinishRestore,
     // The node's first status asks this while the node is being made.
     mayServe: () => node?.mayServe === true,
   };
@@ -214,9 +215,14 @@ export class ReplicaNode<Command, Result> {
     return this.#applier.included;
   }
 
-  /** Whether another server can go on from the application's state. */
-  get isStateWhole(): boolean {
-    return this.included !== undefined && !this.mismatch && this.#library.comparer.finding?.verdict !== 'diverged';
+  /** Whether it was removed in the middle of a restore. The next server needs a whole state, and the restore needs this store. */
+  get mustFinishRestore(): boolean {
+    return this.included === undefined && this.#owner.rejoinsAfter(this.#log.context.identity.end);
+  }
+
+  /** Whether the comparison has found that its state may be wrong. */
+  get isStateInDoubt(): boolean {
+    return this.#library.comparer.finding?.verdict === 'diverged';
   }
 
   /** Why the state that the application brought must not be used. */

@@ -1,14 +1,16 @@
 // What becomes of the calls of an instance that is removed and joins afresh, on simulated time.
 import { describe, expect, test } from '@jest/globals';
-import { SynodError } from '@synod/kernel';
+import { SynodError, type Clock } from '@synod/kernel';
 import { nodesUpTo } from '@synod/simulator';
 import type { ReplicaDriver } from '../node/driver.js';
 import type { ReplicaNode } from '../node/replica-node.js';
 import type { SubmitOptions } from '../options.js';
 import type { Settle } from '../ports/ports.js';
+import type { StateMachine } from '../ports/state-machine.js';
 import { Fleet } from '../simulation/fleet.js';
 import { History } from '../simulation/history.js';
 
+type Machine = StateMachine<string>;
 type Node = ReplicaNode<string, number>;
 
 /** A call, and how it has ended. */
@@ -33,7 +35,8 @@ function submit(node: Node, word: string, options: SubmitOptions = {}): Ending {
 }
 
 /** Three voters and the learner S4, which gets an empty disk when the test says so. `old` is its first node. */
-function setUp() {
+function setUp(vary: (machine: Machine, clock: Clock) => Partial<Machine> = () => ({})) {
+  const events: string[] = [];
   const history = new History((problem) => simulation.violation(problem));
   const fleet: Fleet<string, number> = new Fleet({
     seed: 1,
@@ -41,7 +44,11 @@ function setUp() {
     network: { delayMs: [1, 1], detectionMs: [1, 3] },
     disk: { writeMs: [5, 5] },
     quorumTimeoutMs: 60_000,
-    machine: (...process) => history.machine(...process),
+    machine(node, clock, random) {
+      const usual = history.machine(node, clock, random);
+      return node === 'S4' ? { ...usual, ...vary(usual, clock) } : usual;
+    },
+    onEvent: (node, kind) => events.push(`${node} ${kind}`),
     instance: () => ({ voters: 3, removeAfterMs: 3_000, found: true }),
     discover: () => fleet.running,
     mayRejoin: () => false,
@@ -73,7 +80,20 @@ function setUp() {
     until(() => last.state === 'resolved');
     return history.stateOf('S4').slice(0, -1);
   };
-  return { cluster, simulation, history, driver, old, until, cutOffUntilRemoved, learnOfRemoval, startAfresh, wordsAt };
+  return {
+    fleet,
+    events,
+    cluster,
+    simulation,
+    history,
+    driver,
+    old,
+    until,
+    cutOffUntilRemoved,
+    learnOfRemoval,
+    startAfresh,
+    wordsAt,
+  };
 }
 
 describe('an instance that joins afresh', () => {
@@ -211,4 +231,40 @@ test.each<[string, (driver: ReplicaDriver<string, number>) => void]>([
   learnOfRemoval();
   expect(call.error).toMatchObject({ code: 'unavailable', definite: true });
   expect(cluster.wantsRejoin('S4')).toBe(false);
+});
+
+describe('an instance that learns of its removal while it restores its snapshot', () => {
+  function restoringFor(restoreMs: number) {
+    const s = setUp((usual, clock) => ({
+      restore: (chunks, done) => void clock.at(clock.now() + restoreMs, () => usual.restore!(chunks, done)),
+    }));
+    const before = submit(s.old, 'before');
+    s.until(() => before.state === 'resolved');
+    const snapshot = begin<void>((settle) => s.old.takeSnapshot({}, settle));
+    s.until(() => snapshot.state === 'resolved');
+    s.simulation.crash('S4');
+    s.until(() => s.fleet.members.length === 3);
+    s.fleet.start('S4');
+    s.simulation.run({ for: 5_000 });
+    expect(s.cluster.replica('S4')!.status().problem).toBe('S4 was removed from the cluster');
+    return s;
+  }
+
+  test('finishes the restore, and then joins afresh with that state', () => {
+    const { cluster, simulation, until, startAfresh, wordsAt } = restoringFor(10_000);
+    const call = submit(cluster.replica('S4')!, 'meanwhile');
+    until(() => !simulation.isUp('S4'));
+    expect(cluster.wantsRejoin('S4')).toBe(true);
+    expect(wordsAt(startAfresh())).toEqual(['before', 'meanwhile']);
+    expect(call.state).toBe('resolved');
+  });
+
+  test('warns if the restore never ends, and can still be stopped', () => {
+    const { fleet, cluster, events, simulation } = restoringFor(1e9);
+    simulation.run({ for: 60_000 });
+    expect(events).toContain('S4 restore-slow');
+    fleet.stop('S4');
+    simulation.run({ for: 100 });
+    expect([simulation.isUp('S4'), cluster.wantsRejoin('S4')]).toEqual([false, false]);
+  });
 });
