@@ -260,10 +260,13 @@ export class Applier<Command> implements Progress {
     }
   }
 
-  /** A start with `after` leaves out the blocks that nothing needs. If the log has ids, they must be collected from all blocks. */
+  /** A start with `after` leaves out the blocks that nothing needs. */
   #nextHeight(last: number): number {
     const next = this.height + 1;
+    // The ids must be collected from all blocks.
     if (this.#head.hasIds) return next;
+    // The size of the log since the last snapshot is stored nowhere else. That size also bounds the time which this takes.
+    if (this.#snapshots.countsLog) return next;
     return Math.max(next, Math.min(this.#state.knownUpTo, last));
   }
 

@@ -46,7 +46,7 @@ export class Restorer<Command> {
     const { id, head, chunks, reserved } = snapshot;
     invariant(head.height <= this.#ports.context.log.head.height, 'the log includes its snapshot');
     const prelude = state.results.load(Buffer.concat([...this.#read(id, 0, reserved)]));
-    const isIncluded = head.height <= state.after;
+    const isIncluded = lastChangeOf(snapshot, prelude) <= state.after;
     if (isIncluded) return () => this.#finish(snapshot, prelude, false);
     const { restore } = provenance.reader(prelude.version, () => `the snapshot of block ${head.height}`);
     if (!restore) {
@@ -101,6 +101,15 @@ export class Restorer<Command> {
       yield chunk;
     }
   }
+}
+
+/**
+ * The last block with commands that a snapshot includes. A program learns only of such blocks, so its `after` stays there, while a
+ * snapshot is often taken a few blocks later, after the library's own notices. Snapshots of earlier releases do not name it.
+ */
+function lastChangeOf({ head }: Manifest, { library }: Omit<Prelude, 'results'>): number {
+  const height = library?.comparison.lastChange.height ?? 0;
+  return height > 0 ? height : head.height;
 }
 
 /** A damaged chunk is the store's fault, although its error passes through the application's `restore`. */

@@ -80,6 +80,11 @@ export class SnapshotTaker {
     this.#mayIncludeUpTo = ports.context.log.accepted?.block.height ?? 0;
   }
 
+  /** Whether it must be told of every block since the last snapshot, also of those that the state includes at its start. */
+  get countsLog(): boolean {
+    return this.#machine.snapshot !== undefined;
+  }
+
   addBytes(bytes: number): void {
     this.#logBytes += bytes;
   }
