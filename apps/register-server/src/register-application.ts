@@ -3,7 +3,8 @@ import { registerMachine, subjectOf, type RegisterProtocol } from '@synod/regist
 import { failpointTypes } from '@synod/register/internal/failpoint-types';
 import { numberOf } from '@synod/register/internal/layouts';
 import { RegisterNarrator } from '@synod/register/internal/narrator';
-import { systemRandom, type Application, type Instruments, type Progress, type Recovered } from '@synod/server';
+import { systemRandom, type Application, type Instruments, type Recovered } from '@synod/server';
+import type { Progress } from '@synod/server/embed';
 import {
   LoopRegisters,
   registerFingerprint,
