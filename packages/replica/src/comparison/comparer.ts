@@ -95,6 +95,11 @@ export class Comparer {
     return isRefusing ? finding.message : undefined;
   }
 
+  /** Whether it has a verdict, or knows of a difference in which it may be the one that is wrong. */
+  get isInDoubt(): boolean {
+    return this.#standing.name !== 'agreeing';
+  }
+
   /** Whether this server knows of a difference that no majority has decided, however new it is. */
   get hasOpenDifference(): boolean {
     return this.#comparison.dispute !== undefined;
@@ -102,7 +107,7 @@ export class Comparer {
 
   /** Call it before the commands of a block are applied. Returns whether a period has ended there. */
   beforeBlock(block: Block): boolean {
-    if (!this.#periods.beginsPeriod(block)) return false;
+    if (!this.#periods.approach(block)) return false;
     const isFarBehind = this.#ports.context.log.head.time - block.time > behindMs;
     if (!isFarBehind) this.#takeDigest();
     return true;
@@ -165,7 +170,10 @@ export class Comparer {
     const comparison = this.#comparison;
     // While a server catches up, a later block may still retract the evidence against it.
     if (comparison.verdict && this.#host.hasCaughtUp) comparison.confirmVerdict();
+    const wasInDoubt = this.isInDoubt;
     this.#standing.follow(comparison);
+    // If this instance is removed now, its next start must know of the doubt.
+    if (this.isInDoubt !== wasInDoubt) this.#host.save();
     this.#announce();
     if (this.#host.hasCaughtUp) this.#standing.warnOfPeers(comparison);
     this.#wake();

@@ -65,6 +65,15 @@ export class Comparison {
     this.retractedUpTo = retractedUpTo;
     this.verdict = verdict;
     this.isFinal = isFinal;
+    if (!self.hasDigests) this.#withdrawDigests();
+  }
+
+  /** The program has lost its `digest`. No later digest could end a difference that an earlier one has shown. */
+  #withdrawDigests(): void {
+    this.#evidence = { ...this.#evidence, digests: [] };
+    this.#witnesses = this.#witnesses.map((witness) =>
+      witness.difference?.kind === 'digest' ? { ...witness, difference: undefined } : witness,
+    );
   }
 
   get saved(): SavedComparison {
@@ -129,11 +138,13 @@ export class Comparison {
     const before = this.#witnesses.find((witness) => witness.server === server && witness.report.disk === report.disk);
     // A server that has diverged is proved wrong, and one that has copied a later state is no longer the same.
     const isOver = report.verdict !== undefined || report.copiedUpTo !== before?.report.copiedUpTo;
+    // A report always has its sender's last digest, unless that has withdrawn them all.
+    const isWithdrawn = before?.difference?.kind === 'digest' && report.digests.length === 0;
     const witness = {
       server,
       report,
       agreedAt: before?.agreedAt ?? 0,
-      difference: isOver ? undefined : before?.difference,
+      difference: isOver || isWithdrawn ? undefined : before?.difference,
     };
     const others = this.#witnesses.filter((each) => each.server !== server);
     this.#witnesses = [...others, witness].slice(-limits.witnesses);
@@ -217,6 +228,8 @@ export class Comparison {
     if (report.retractedUpTo > 0 && !isRetractionKnown) return true;
     const hasOtherFinding = logged?.verdict !== undefined || Boolean(logged?.dispute) !== Boolean(report.dispute);
     if (hasOtherFinding) return true;
+    const hasWithdrawnDigests = report.digests.length === 0 && Boolean(logged?.digests.length);
+    if (hasWithdrawnDigests) return true;
 
     // A report without a vote has answered nobody, so it must be repeated with one.
     const hasGainedVote = report.isVoter && logged?.isVoter === false;

@@ -9,7 +9,7 @@ const manual = 'docs/operating/divergence.md';
 export function diverged(server: NodeId, verdict: Difference): Divergence {
   const what = verdict.kind === 'outcomes' ? 'other commands threw' : 'the state became another';
   const problem = `${server} has diverged: on a majority of the voters, ${what} in ${blocksOf(verdict)}`;
-  const remedy = 'Stop it, move its data directory and any saved state aside, and let it join again';
+  const remedy = 'Remove it from the cluster, move its data directory and any saved state aside, and let it join again';
   return { verdict: 'diverged', ...heightsOf(verdict), message: `${problem}. ${remedy} (${manual})` };
 }
 
@@ -19,6 +19,12 @@ export function disputed({ difference, servers }: Dispute): Divergence {
   const remedy = 'Start the voters that are down, or find the wrong server and rebuild it';
   const message = `${problem}, and no majority says which server is right. ${remedy} (${manual})`;
   return { verdict: 'disputed', ...heightsOf(difference), message };
+}
+
+/** Why a removed instance does not join afresh by itself. */
+export function doubtAtRejoin(server: NodeId): string {
+  const problem = `${server} does not join afresh, because the servers differed and its state may be the wrong one`;
+  return `${problem}. Move its data directory and any saved state aside, and start it again (${manual})`;
 }
 
 function heightsOf({ from, to }: Difference): Pick<Divergence, 'firstHeight' | 'lastHeight'> {

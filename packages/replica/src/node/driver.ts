@@ -12,9 +12,10 @@
 // A failure: the host calls `serverEnded` with the cause. If that is the removal of an instance, the driver asks the host to
 // `rejoin`, and the start begins again on an empty disk. The application's state stays in memory, so the next node skips the blocks
 // that it includes. The program keeps its replica, and the calls that had not been sent go on.
-import type { Input, MachineDefinition, Output } from '@synod/kernel';
+import { SynodError, type Input, type MachineDefinition, type Output } from '@synod/kernel';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import type { MultiProtocol } from '@synod/paxos/multi';
+import { doubtAtRejoin } from '../comparison/findings.js';
 import type { CallOptions } from '../options.js';
 import type { Settle } from '../ports/ports.js';
 import { isRemoval } from './rejoin.js';
@@ -155,7 +156,7 @@ export class ReplicaDriver<Command, Result> {
     if (this.#rejoinsAfter(cause)) return this.#host.rejoin?.();
     // The node of a removed server may still be keeping calls for this one.
     this.#node?.end(cause);
-    this.#host.onEnded?.(this.#isWanted(cause) ? undefined : cause);
+    this.#host.onEnded?.(this.#errorFor(cause));
   }
 
   #recovered(node: ReplicaNode<Command, Result>): void {
@@ -172,14 +173,19 @@ export class ReplicaDriver<Command, Result> {
     // A disk that has stored its removal fails its recovery, and then there is no node.
     const node = this.#node;
     if (!node) return true;
+    // The evidence against a state stays on the old disk, so a state in doubt would pass for a sound one on the next.
     return !node.isStopping && !node.mismatch && !node.isStateInDoubt;
   }
 
-  /** A removal is no failure for a server that has asked for it, or for an instance that stops anyway. */
-  #isWanted(cause: Error | undefined): boolean {
-    if (!isRemoval(cause)) return false;
-    const isInstance = this.#options?.log.instance !== undefined;
-    return this.#isLeaving || (isInstance && this.isStopRequested);
+  /** What the program is told about the end of the last server. */
+  #errorFor(cause: Error | undefined): Error | undefined {
+    if (!cause || !isRemoval(cause)) return cause;
+    // A removal is no failure for a server that has asked for it, or for an instance that stops anyway.
+    if (this.#isLeaving) return undefined;
+    if (!this.#options?.log.instance) return cause;
+    if (this.isStopRequested) return undefined;
+    if (!this.node.isStateInDoubt) return cause;
+    return new SynodError('removed', `${cause.message}. ${doubtAtRejoin(this.node.id)}`, { cause });
   }
 
   #resign(done: () => void): void {

@@ -222,7 +222,7 @@ export class ReplicaNode<Command, Result> {
 
   /** Whether the comparison has found that its state may be wrong. */
   get isStateInDoubt(): boolean {
-    return this.#library.comparer.finding?.verdict === 'diverged';
+    return this.#library.comparer.isInDoubt;
   }
 
   /** Why the state that the application brought must not be used. */

@@ -1,9 +1,11 @@
 // Hosts a replica in this process, with a real store and real ports. `ReplicaDriver` decides when a server starts and ends.
-import { systemClock, type Storage } from '@synod/kernel';
+import { SynodError, systemClock, type Storage } from '@synod/kernel';
 import { multiKeys, multiRecordCodec } from '@synod/paxos/multi';
 import { startServer, type RunningServer, type StoreConfiguration } from '@synod/server/embed';
 import { setStoreAside } from '@synod/server/internal/instance-store';
+import type { StoreNoteFields } from '../apply/store-note.js';
 import type { CheckedOptions } from '../check-options.js';
+import { doubtAtRejoin } from '../comparison/findings.js';
 import { ReplicaDriver } from '../node/driver.js';
 import { rejoinRecord } from '../node/rejoin.js';
 import { sleep } from '../node/sleep.js';
@@ -76,9 +78,14 @@ export class ReplicaServer<Command, Result> {
   }
 
   async #rejoin(): Promise<void> {
-    const { id, cluster, dataDirectory } = this.#options;
+    const { id, cluster, dataDirectory, after = 0 } = this.#options;
     await this.#running?.stop();
-    const contents = { records: [rejoinRecord()], isEmpty };
+    // The driver has judged a state that a server of this process has run on.
+    const bringsUncheckedState = !this.#running && after > 0;
+    const check = (store: Storage): void => {
+      if (bringsUncheckedState && recordsDoubt(store)) throw new SynodError('diverged', doubtAtRejoin(id));
+    };
+    const contents = { records: [rejoinRecord()], isEmpty, check };
     const aside = await setStoreAside(dataDirectory, { cluster, node: id }, this.#store!, contents);
     if (aside === undefined) await sleep(systemClock, retryMs);
     if (this.#driver.isStopRequested) return this.#driver.serverEnded();
@@ -100,4 +107,16 @@ function isEmpty(store: Storage): boolean {
   const bytes = store.get(multiKeys.log);
   const record = bytes && multiRecordCodec.decode(multiKeys.log, bytes);
   return record?.type !== 'log' || record.head.height === 0;
+}
+
+/** Whether the last server on this store had a verdict, or knew of a difference that no majority had decided. */
+function recordsDoubt(store: Storage): boolean {
+  const key = multiKeys.note(0);
+  const bytes = store.get(key);
+  const record = bytes && multiRecordCodec.decode(key, bytes);
+  if (record?.type !== 'note') return false;
+  const { library } = JSON.parse(record.text) as StoreNoteFields;
+  if (!library) return false;
+  const { verdict, isDisputed = false, witnesses } = library.comparison;
+  return verdict !== undefined || isDisputed || witnesses.some(({ difference }) => difference !== undefined);
 }

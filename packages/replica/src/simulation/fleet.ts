@@ -119,6 +119,12 @@ export class Fleet<Command, Result> {
     this.cluster.driver(node).leave({}, { resolve: () => this.#options.count('left'), reject() {} });
   }
 
+  /** The operator removes an instance while it runs, by a call to another one. */
+  remove(node: NodeId, by: NodeId): void {
+    this.#leaving.add(this.cluster.stored(node, 'identity')!.disk);
+    this.cluster.replica(by)!.change({ type: 'remove', id: node }, {}, { resolve() {}, reject() {} });
+  }
+
   /**
    * Starts a node that has ended by itself on an empty store, which has what `ReplicaServer` gives it. That happens within its
    * process if the driver has asked for it, and otherwise its platform starts a new one.

@@ -77,6 +77,8 @@ export class SimulatedCluster<Command, Result> {
   head: Head;
   /** @internal When `head` last got other members. */
   membersChangedAt = 0;
+  /** @internal How far the time of day is ahead on all servers. */
+  wallClockErrorMs = 0;
   /** @internal */
   readonly disturbances = new Disturbances();
   readonly #options: SimulatedClusterOptions<Command>;
@@ -198,10 +200,11 @@ export class SimulatedCluster<Command, Result> {
     const { spares, tuning, placeOf, quorumTimeoutMs = 5_000 } = this.#options;
     const self = spares?.get(node) ?? node;
     const skewMs = 1e12 + random() * 10_000;
+    const wallClock = (): number => skewMs + clock.now() + this.wallClockErrorMs;
     const place = placeOf?.(node) ?? this.#placeOf(node);
     const { driver, machine } = this.#processFor(node, clock, random);
     const definition = driver.define({
-      log: { self, random, tuning, wallClock: () => skewMs + clock.now(), ...place },
+      log: { self, random, tuning, wallClock, ...place },
       machine,
       quorumTimeoutMs,
       clock,

@@ -335,3 +335,27 @@ describe('instances (large)', () => {
     await expect(readdir(s.data(1))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 });
+
+test('one of two voters whose state is in doubt is removed, ends, and is rebuilt only without that state', async () => {
+  const s = await service({ voters: 2 });
+  const discover = [1, 2].map(s.address);
+  const failing = (): number => {
+    throw new Error('the database is locked');
+  };
+  const [right, wrong] = await Promise.all([s.start(1, { discover }), s.start(2, { discover, apply: failing })]);
+  await right.submit('one');
+  await until(() => wrong.status().divergence !== undefined, 'a dispute');
+  const after = wrong.status().height;
+  const advice = expect.stringContaining('Move its data directory and any saved state aside');
+
+  await right.removeServer(wrong.id);
+  expect(await wrong.ended).toMatchObject({ code: 'removed', message: advice });
+  await wrong.stop();
+  await right.submit('two');
+  await expect(s.start(2, { discover, after })).rejects.toMatchObject({ code: 'diverged', message: advice });
+  expect(await s.aside(2)).toEqual([]);
+
+  await s.wipe(2);
+  await settled([right, await s.start(2, { discover })], ['one', 'two']);
+  expect(right.status().divergence).toBeUndefined();
+});

@@ -36,17 +36,31 @@ export function newInstanceId(): string {
   return `i-${randomBytes(6).toString('hex')}`;
 }
 
+/** What an application knows about the records of the two stores. */
+interface Contents {
+  /** Those of the new store. */
+  readonly records: readonly StorageWrite[];
+  /** Whether the old store holds nothing that is worth keeping. */
+  readonly isEmpty: (store: Storage) => boolean;
+  /** Throws if the old store must stay in its place. */
+  readonly check?: (store: Storage) => void;
+}
+
 /** Replaces a store with one that holds only `records` and its history, so that it can join no other. */
 export async function setStoreAside(
   directory: string,
   owner: Pick<StoreIdentity, 'cluster' | 'node'>,
   configuration: StoreConfiguration,
-  { records, isEmpty }: { readonly records: readonly StorageWrite[]; isEmpty(this: void, store: Storage): boolean },
+  { records, isEmpty, check }: Contents,
 ): Promise<string | undefined> {
   const old = await openStore(directory, owner, configuration);
   const history = [historyRecord.key, historyRecord.generationKey].map((key) => ({ key, value: old.get(key) }));
   const isKept = !isEmpty(old);
-  await old.close();
+  try {
+    check?.(old);
+  } finally {
+    await old.close();
+  }
   const next = nextIn(directory);
   await rm(next, { recursive: true, force: true });
   const fresh = await openStore(next, owner, configuration);
