@@ -1886,4 +1886,12 @@ export const mutants = [
     replace: 'isLaterSecond',
     killedBy: { file: 'src/rules/alarms.test.ts', test: 'a wrong state is found' },
   },
+  {
+    name: 'a command for a skipped version that the old one applies',
+    rule: 'a command is applied by a version that is sufficient for it',
+    file: 'src/versions/versions.ts',
+    find: 'return this.#wasDropped(sufficient) ? this.common : undefined;',
+    replace: 'return this.common;',
+    killedBy: versions('lets its command wait'),
+  },
 ];

@@ -50,8 +50,9 @@ export interface SubmitOptions extends CallOptions {
    */
   readonly id?: string | undefined;
   /**
-   * The oldest of `earlierVersions` that applies this command rightly, or null for the one without a version. During a
-   * rolling deploy the command is then sent at once, ahead of those that wait until this server's `version` is in force.
+   * The oldest version that applies this command correctly, or null for the one without a version. During a
+   * rolling deploy the command is then sent at once, ahead of those that wait until this server's `version` is active.
+   * It may name a version that has since been dropped from `earlierVersions`.
    */
   readonly sufficientVersion?: string | number | null | undefined;
 }

@@ -48,8 +48,10 @@ export interface ReplicaStatus {
   readonly firstHeight: number;
   /** The last snapshot. */
   readonly snapshot: { readonly height: number; readonly index: number; readonly bytes: number } | undefined;
-  /** The `version` that is in force in the cluster, as far as this replica has applied the log. */
+  /** The `version` that is active in the cluster, as far as this replica has applied the log. */
   readonly version?: string | number | undefined;
+  /** This server's own `version`. While an earlier one is active, its commands wait. */
+  readonly ownVersion?: string | number | undefined;
   /** What the comparison of states has found, if anything. */
   readonly divergence?: Divergence | undefined;
 }

@@ -3,6 +3,7 @@ import type { Narrator } from '@synod/kernel/internal/narrator';
 import type {
   GrpcService,
   MessageCodec,
+  NodeStatus,
   Replaced,
   Replacement,
   ServerTls,
@@ -20,6 +21,8 @@ import type { ServedProtocol } from './served-protocol.js';
 export interface Application<P extends ServedProtocol> {
   /** What all servers must agree on before they talk: a peer with another one is refused. */
   readonly fingerprint: string;
+  /** @internal Other fingerprints that it accepts, until it sets them anew. */
+  readonly alternativeFingerprints?: readonly string[] | undefined;
   /** Words the refusal of a peer that has another fingerprint, in at most 200 characters. The peer logs it. */
   explainFingerprint?(theirs: string, peer: NodeId): string;
   /** @internal Called each time that a peer is refused because it has another fingerprint. */
@@ -121,6 +124,8 @@ export interface Progress {
   readonly warning?: string | undefined;
   /** Whether a majority contradicts its state (`diverged`), or servers differ without one (`disputed`). */
   readonly divergence?: { readonly verdict: 'none' | 'disputed' | 'diverged'; readonly message?: string };
+  /** The versions of a replica's application. */
+  readonly versions?: NodeStatus['versions'];
   /** The number of its layout of registers, and whether the change to it is unfinished here. */
   readonly layout?: { readonly number: number; readonly isChanging: boolean };
   /** The last block that is committed here. */

@@ -145,6 +145,7 @@ function linksOf<P extends ServedProtocol>(
     self: id,
     cluster: cluster.id,
     fingerprint,
+    alternatives: application.alternativeFingerprints ?? [],
     generation,
     explainFingerprint: application.explainFingerprint?.bind(application),
     onOtherFingerprint: () => application.onOtherFingerprint?.(),

@@ -27,8 +27,8 @@ export async function clusterStatus(named: NamedServers, timeoutMs: number): Pro
       if (own === 'up' && state === 'waiting')
         return { id, address, state: 'not-ready', problem: 'it waits to be accepted' };
       if (own === 'up') return { id, address, role, state: own };
-      const { problem, warning, hasMajority, height, lag, peers, commonVersion } = own;
-      const details = { problem, warning, hasMajority, height, lag, peers, commonVersion };
+      const { problem, warning, hasMajority, height, lag, peers, commonVersion, versions } = own;
+      const details = { problem, warning, hasMajority, height, lag, peers, commonVersion, versions };
       return { id, address, role, state: problem === undefined ? 'ready' : 'not-ready', ...details };
     }),
   );

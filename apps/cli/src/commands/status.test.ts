@@ -154,3 +154,46 @@ test('it exits with 5 if no server responds, and with 2 if none is named', async
   expect(await runMain('status', '--connect', address!)).toEqual({ code: 5, stdout: '', stderr });
   expect((await runMain('status')).code).toBe(2);
 });
+
+test(
+  'a deploy that forgets a learner shows the versions and the wait, stays healthy, and logs no error',
+  async () => {
+    const [admin, learnerAddress, ...addresses] = await freeAddresses(5);
+    const servers = addresses.map((address, i) => ({ id: `S${i + 1}`, address }));
+    const errors: string[] = [];
+    const logger = { debug() {}, info() {}, warn() {}, error: (message: string) => void errors.push(message) };
+    const apply = (): void => {};
+    const start = async (id: string, options: object) => {
+      const common = { cluster: 'queue', id, dataDirectory: join(folder, id), apply, logger, version: 1 };
+      const replica = await startReplica({ ...common, admin: id === 'S1' ? admin : undefined, ...options });
+      cleanUp.push(() => replica.stop());
+      await replica.sync();
+      return replica;
+    };
+    const second = { version: 2, earlierVersions: [{ version: 1, apply }] };
+    const joining = { address: learnerAddress, join: addresses, learner: true };
+    const voters = await Promise.all(servers.map(({ id }) => start(id, { servers })));
+    await voters[0]!.submit('push');
+    const learner = await start('reports', joining);
+    for (const [i, { id }] of servers.entries()) {
+      await voters[i]!.stop();
+      voters[i] = await start(id, { servers, ...second });
+    }
+
+    const flags = ['--connect', addresses[0]!];
+    await untilStatus(0, 'ready ready ready ready', ...flags);
+    const { stdout } = await runMain('status', ...flags);
+    expect(stdout).toMatch(/ version +active +problem\n/);
+    expect(stdout).toMatch(/ S1 .* 2 +1 +S1 waits for version 2 .*: it is missing on reports\n/);
+    expect(stdout).toMatch(/ reports .* 1 +1 +-\n/);
+    expect(await scrape(admin!)).toContain('synod_version_awaited{own="2",active="1"} 1');
+    expect((await fetch(`http://${admin}/readyz`)).status).toBe(200);
+
+    await learner.stop();
+    await start('reports', { ...joining, ...second });
+    await voters[0]!.submit('push');
+    expect(await scrape(admin!)).toContain('synod_version_awaited{own="2",active="2"} 0');
+    expect(errors).toEqual([]);
+  },
+  timeoutMs,
+);

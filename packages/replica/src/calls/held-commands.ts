@@ -1,26 +1,41 @@
-import { SynodError } from '@synod/kernel';
+import { Alarm, SynodError, type Time } from '@synod/kernel';
 import { encodeCommand, type Encoded } from '../encoding/commands.js';
 import { tagOf, type VersionTag } from '../encoding/version-tag.js';
 import type { Codec } from '../options.js';
+import type { Ports } from '../ports/ports.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { Versions } from '../versions/versions.js';
 import type { Call, Calls } from './calls.js';
 import type { Submissions } from './submissions.js';
 
-/** Holds the commands of a new `version` back until that is in force, unless an older version is sufficient for them. */
+/** A rolling deploy lets commands wait for a moment. A longer wait is reported, and again from time to time while it goes on. */
+const warning = { afterMs: 5_000, againMs: 60_000 };
+
+/** Holds the commands of a new `version` back until that is active, unless an older version is sufficient for them. */
 export class HeldCommands<Command> {
+  readonly #ports: Ports;
   readonly #machine: StateMachine<Command>;
   readonly #versions: Versions;
   readonly #calls: Calls;
   readonly #submissions: Submissions;
   /** Oldest first. */
   readonly #held = new Set<Call>();
+  readonly #warningAlarm: Alarm;
+  #warnedAt: Time = -Infinity;
 
-  constructor(machine: StateMachine<Command>, versions: Versions, calls: Calls, submissions: Submissions) {
+  constructor(
+    ports: Ports,
+    machine: StateMachine<Command>,
+    versions: Versions,
+    calls: Calls,
+    submissions: Submissions,
+  ) {
+    this.#ports = ports;
     this.#machine = machine;
     this.#versions = versions;
     this.#calls = calls;
     this.#submissions = submissions;
+    this.#warningAlarm = new Alarm(ports.clock, () => this.#warn());
   }
 
   has(call: Call): boolean {
@@ -32,13 +47,37 @@ export class HeldCommands<Command> {
     if (this.#pass(call)) return;
     this.#held.add(call);
     call.onGiveUp = () => this.#held.delete(call);
+    this.#warnLater();
   }
 
-  /** The version in force has changed, or has become known. */
+  /** The active version has changed, or has become known. */
   release(): void {
     for (const call of this.#held) {
       if (this.#pass(call)) this.#held.delete(call);
     }
+    if (!this.#versions.isWaiting) this.end();
+  }
+
+  end(): void {
+    this.#warningAlarm.set(undefined);
+  }
+
+  /** The warning comes even if each command gives up before it, because the version is awaited all the same. */
+  #warnLater(): void {
+    if (this.#warningAlarm.isSet) return;
+    const now = this.#ports.clock.now();
+    this.#warningAlarm.set(Math.max(now + warning.afterMs, this.#warnedAt + warning.againMs));
+  }
+
+  #warn(): void {
+    // Until a server has caught up, it does not know the active version, and other events say why its calls wait.
+    const wait = this.#versions.report?.wait;
+    if (wait !== undefined) {
+      const advice = 'Its commands wait or fail until then. Upgrade each member that lacks it, or stop or remove that';
+      this.#warnedAt = this.#ports.clock.now();
+      this.#ports.report('warn', 'commands-await-version', `${wait}. ${advice}`);
+    }
+    if (this.#held.size > 0) this.#warnLater();
   }
 
   /** Returns false if the call must wait. */

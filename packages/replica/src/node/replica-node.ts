@@ -28,7 +28,7 @@ import type { CallOptions, SubmitOptions } from '../options.js';
 import type { Ports, Settle } from '../ports/ports.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { ReplicaStatus } from '../status.js';
-import type { PeerVersions } from '../versions/versions.js';
+import type { PeerVersions, VersionReport } from '../versions/versions.js';
 import { overridden } from './overridden.js';
 import { hasLoopEnded, refusesCalls, successors, type Phase } from './phase.js';
 import { isSoleVoter, neededVoteWarning, whyNoAnswer, whyNotAdmitted } from './problems.js';
@@ -146,7 +146,7 @@ export class ReplicaNode<Command, Result> {
     });
     const sender: Sender = { isInstance, canSend: () => this.#canSend(), rejoinsAfter: owner.rejoinsAfter };
     this.#submissions = new Submissions(ports, this.#calls, this.#applier, sender, tagOf(machine.version));
-    this.#held = new HeldCommands(machine, this.#library.versions, this.#calls, this.#submissions);
+    this.#held = new HeldCommands(ports, machine, this.#library.versions, this.#calls, this.#submissions);
     this.#tracker = new StatusTracker(log, this.#applier, this.#library, {
       clock,
       report,
@@ -238,6 +238,10 @@ export class ReplicaNode<Command, Result> {
   /** The versions with whose servers this one may link. The first is the one that it runs now. */
   get runnableVersions(): readonly VersionTag[] {
     return this.#library.versions.runnable;
+  }
+
+  get versionReport(): VersionReport | undefined {
+    return this.#library.versions.report;
   }
 
   /** See `MultiOptions.storeNote`. */
@@ -407,6 +411,7 @@ export class ReplicaNode<Command, Result> {
   awaitRejoin(removal: Error | undefined): void {
     this.#enter('rejoining');
     this.#applier.end();
+    this.#held.end();
     // The log cannot tell that a new disk repeats a write of the old one, so a call that was sent must end here.
     this.#calls.endSent(`${this.id} was removed before it answered`, removal);
     this.#tracker.announceStatus();
@@ -418,6 +423,7 @@ export class ReplicaNode<Command, Result> {
     const wasRunning = !this.hasEnded;
     this.#enter(this.#phase === 'stopping' ? 'stopped' : 'ended');
     this.#applier.end();
+    this.#held.end();
     this.#endCalls(cause);
     if (wasRunning) this.#tracker.announceStatus();
   }
@@ -437,7 +443,9 @@ export class ReplicaNode<Command, Result> {
   #call<T>(request: CallRequest, settle: Settle<T>, options: CallOptions): void {
     const { whyDiverged } = this;
     if (whyDiverged !== undefined && !this.isStopping) throw nothingDone('diverged', whyDiverged);
-    this.#held.add(this.#calls.open(request, settle, options));
+    const call = this.#calls.open(request, settle, options);
+    // Between two servers a call only waits. The next node will pass it on.
+    if (this.#phase !== 'rejoining') this.#held.add(call);
   }
 
   #invoke(command: MultiProtocol['command'], done: (result: MultiProtocol['result']) => void = () => {}): void {

@@ -88,7 +88,7 @@ export class StatusTracker {
     const isLossRecent = isLossUnannounced || this.#owner.clock.now() - this.#leaderLostAt < tuning.electionMs;
     const isElecting = !this.#owner.hasEnded() && isLossRecent;
     const { current } = snapshots;
-    const version = this.#library.versions.shown;
+    const { shown: version, ownShown: ownVersion } = this.#library.versions;
     const { finding: divergence, whyDiverged } = this.#library.comparer;
     const hasMajority = leader !== undefined || (isElecting && isMajority(this.#config.members, isConnected));
     const ready = hasMajority && this.#log.isReady && whyDiverged === undefined;
@@ -107,6 +107,7 @@ export class StatusTracker {
       firstHeight: snapshots.first,
       snapshot: current && { height: current.head.height, index: current.head.index, bytes: current.bytes },
       ...(version !== undefined && { version }),
+      ...(ownVersion !== undefined && { ownVersion }),
       ...(divergence && { divergence }),
     };
   }

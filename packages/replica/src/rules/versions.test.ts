@@ -48,7 +48,7 @@ describe('before the switch', () => {
   test('its commands wait, and one that ends meanwhile has had no effect and names the old servers', () => {
     const c = started();
     deploy(c, 'S1');
-    const message = expect.stringContaining('waits for version 2 to come into force: it is missing on S2, S3');
+    const message = expect.stringContaining('waits for version 2 to become active: it is missing on S2, S3');
     expect(c.submit('S1', '10').error).toMatchObject({ code: 'not_ready', definite: true, message });
     expect(c.submit('S1', '10', { timeoutMs: 50 }).error).toMatchObject({ code: 'deadline', definite: true, message });
     deploy(c, 'S2', 'S3');
@@ -207,4 +207,103 @@ describe('the switch', () => {
     expect(c.submit('S1', '10').value).toBe(10);
     expect(c.s.status('S1').version).toBe(2);
   });
+});
+
+describe('a member that was forgotten on the old version', () => {
+  function withForgottenLearner() {
+    const warnings: string[] = [];
+    const c = new Counters(4, first, {
+      founders: ['S1', 'S2', 'S3'],
+      startOf: (node) => (node === 'S4' ? 'learner' : 'founder'),
+      onEvent: (_node, kind, message) => kind === 'commands-await-version' && warnings.push(message),
+    });
+    c.start('S4');
+    c.submit('S4', '1');
+    deploy(c, 'S1', 'S2', 'S3');
+    return { c, warnings };
+  }
+
+  test('is named in a warning once commands have waited, even if each gives up sooner, and again after a minute', () => {
+    const { c, warnings } = withForgottenLearner();
+    c.s.run(60_000);
+    expect(warnings).toEqual([]);
+    for (let second = 0; second < 30; second++) c.submit('S1', '1', { timeoutMs: 1_000 });
+    expect(warnings).toEqual([expect.stringMatching(/^S1 waits for version 2 .* it is missing on S4\. /)]);
+    for (let second = 0; second < 60; second++) c.submit('S1', '1', { timeoutMs: 1_000 });
+    expect(warnings).toHaveLength(2);
+  });
+
+  test('is named by a server that does not reach it', () => {
+    const { c } = withForgottenLearner();
+    const follower = c.s.roles[1];
+    c.s.cut(follower, 'S4');
+    c.s.run(1_000);
+    expect(c.submit(follower, '1').error?.message).toContain('it may be missing on S4');
+  });
+
+  test('shows in the status until it is upgraded, and a short wait causes no warning', () => {
+    const { c, warnings } = withForgottenLearner();
+    const reportOf = (node: string) => c.s.cluster.replica(node)!.versionReport;
+    expect(c.s.status('S1')).toMatchObject({ ownVersion: 2, version: 1 });
+    expect(reportOf('S1')).toEqual({ own: '2', active: '1', wait: expect.stringContaining('S4') });
+    expect(reportOf('S4')).toEqual({ own: '1', active: '1', wait: undefined });
+    const call = c.begin('S1', '1');
+    deploy(c, 'S4');
+    c.s.run(120_000);
+    expect([call.value, warnings]).toEqual([3, []]);
+    expect(reportOf('S1')).toEqual({ own: '2', active: '2', wait: undefined });
+  });
+});
+
+describe('a `sufficientVersion` that `earlierVersions` does not list', () => {
+  const release = (version: number | string, earlier: number | string) => (_: Counter, usual: Machine) => ({
+    version,
+    earlierVersions: [{ version: earlier, apply: usual.apply, snapshot: usual.snapshot! }],
+  });
+
+  /** The cluster runs `active`, which has followed `dropped`, and S1 has just got `next`. */
+  function deploying(dropped: number | string, active: number | string, next: number | string): Counters {
+    const c = new Counters(3, release(active, dropped));
+    c.submit('S1', '1');
+    c.call('S1', 'takeSnapshot');
+    c.start('S1', release(next, active));
+    c.s.run(3_000);
+    return c;
+  }
+
+  test.each([
+    ['the log has had', ['bear', 'ant', 'cat'], 'bear'],
+    ['has a lower number than any that the log has had', [4, 5, 6], 1],
+    ['stands for code without a version', [4, 5, 6], null],
+  ] as const)(
+    'lets its command go at once if it is a version that %s',
+    (_, [dropped, active, next], sufficientVersion) => {
+      const c = deploying(dropped, active, next);
+      expect(c.submit('S1', '10', { sufficientVersion }).value).toBe(11);
+    },
+  );
+
+  test.each([
+    ['a version that the cluster has skipped', [1, 2, 4], 3],
+    ['a name that the log has never had', ['bear', 'ant', 'cat'], 'dog'],
+    ['the version of its server', [1, 2, 3], 3],
+  ] as const)('lets its command wait if it is %s', (_, [dropped, active, next], sufficientVersion) => {
+    const c = deploying(dropped, active, next);
+    expect(c.submit('S1', '10', { sufficientVersion }).error).toMatchObject({ code: 'not_ready', definite: true });
+  });
+});
+
+test('after the switch, a deploy is rolled back as one to the old version that has the new one among its earlier ones', () => {
+  const c = started();
+  deploy(c, 'S1', 'S2', 'S3');
+  c.submit('S1', '10');
+  for (const node of ['S1', 'S2', 'S3']) {
+    c.start(node, (counter, usual) => ({
+      version: 1,
+      earlierVersions: [{ version: 2, apply: second()(counter, usual).apply! }],
+    }));
+    c.s.run(3_000);
+  }
+  expect(versionsOf(c)).toEqual([1, 1, 1]);
+  expect(c.submit('S2', '100').value).toBe(121);
 });

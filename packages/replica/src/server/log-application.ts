@@ -75,6 +75,8 @@ export function logApplication<Command, Result>(
   const ownVersion = showVersion(tagOf(version));
   return {
     fingerprint: fingerprintOf(tagOf(version)),
+    // Peers dial before the disk is read. An older one must be asked to wait, and not be told that the versions differ.
+    alternativeFingerprints: options.earlierVersions?.map((earlier) => fingerprintOf(tagOf(earlier.version))),
     explainFingerprint(theirs, peer) {
       const theirVersion = /^replica-2, version (.*)$/s.exec(theirs)?.[1];
       return theirVersion === undefined

@@ -7,7 +7,13 @@ const follower: ReplicaStatus = { id: 'S2', leader: 'S1', hasMajority: true, mem
 const counts = { rounds: 0, leaderChanges: 0, snapshots: 0 };
 const progress = (status: Partial<ReplicaStatus>, responds = true) =>
   progressOf(
-    { status: () => ({ ...follower, ...status }), counts, mismatch: undefined, whyDiverged: undefined },
+    {
+      status: () => ({ ...follower, ...status }),
+      counts,
+      mismatch: undefined,
+      whyDiverged: undefined,
+      versionReport: undefined,
+    },
     () => responds,
   );
 

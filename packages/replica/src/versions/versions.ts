@@ -1,5 +1,11 @@
+// Follows which `version` of the application is active, and switches to this server's own.
+//
+// Each command is applied by the version that it names. So servers of two versions keep the same state for as long as no command
+// names the newer one, and a new server holds its own commands back. The leader ends that with a switch in the log, once no member
+// that it is linked to lacks the new version.
 import { Alarm, type NodeId, type Time } from '@synod/kernel';
 import { isMajority } from '@synod/paxos/multi';
+import type { Progress } from '@synod/server/embed';
 import type { SwitchNotice } from '../encoding/notices.js';
 import type { VersionHistory } from '../encoding/saved-library-state.js';
 import { tagOf, type VersionTag } from '../encoding/version-tag.js';
@@ -11,11 +17,14 @@ import type { StateMachine } from '../ports/state-machine.js';
 const pollMs = 100;
 /** A member counts as absent only after this time, because links take a moment after a start or an election. */
 const absentMs = 1_000;
-/** So many earlier versions are remembered, so that a late command of one does not put it in force again. */
+/** So many earlier versions are remembered, so that a late command of one does not make it active again. */
 const maxPast = 16;
 
 /** Whether the process of a linked peer can run a version. */
 export type PeerVersions = (peer: NodeId, version: VersionTag) => boolean;
+
+/** See `Progress.versions`. */
+export type VersionReport = NonNullable<Progress['versions']>;
 
 type Versioned = Pick<StateMachine<never>, 'version'>;
 
@@ -23,10 +32,7 @@ export interface VersionedMachine extends Versioned {
   readonly earlierVersions?: readonly Versioned[] | undefined;
 }
 
-/**
- * Follows which `version` is in force. Each command is applied by the version that it names, so servers of two versions
- * keep the same state for as long as none names the newer one. The leader ends that with a switch in the log.
- */
+/** The active version, and those that this server can run. The store calls the active one `inForce`. */
 export class Versions {
   history: VersionHistory;
   readonly own: VersionTag;
@@ -54,7 +60,12 @@ export class Versions {
     this.#alarm = new Alarm(ports.clock, () => this.#poll());
   }
 
-  /** The version in force as the options spell it. Undefined if that is none, or if the log has none yet. */
+  /** This server's version as the options spell it. */
+  get ownShown(): string | number | undefined {
+    return this.#machine.version;
+  }
+
+  /** The active version as the options spell it. Undefined if that is none, or if the log has none yet. */
   get shown(): string | number | undefined {
     const { inForce } = this.history;
     if (inForce === undefined || inForce === null) return undefined;
@@ -67,7 +78,7 @@ export class Versions {
     const { inForce } = this.history;
     if (inForce === this.own || this.#earlier.length === 0) return false;
     if (inForce === undefined || !this.#host.hasCaughtUp) return true;
-    // A server that cannot run the version in force has no links to its servers.
+    // A server that cannot run the active version has no links to its servers.
     return this.#earlier.includes(inForce);
   }
 
@@ -90,19 +101,53 @@ export class Versions {
   /** The version under which a command can be sent now, although the own one is waiting. Undefined if there is none. */
   satisfying(sufficient: VersionTag): VersionTag | undefined {
     const { inForce } = this.history;
-    const place = this.#earlier.indexOf(sufficient);
     // The version that a server knows before it has caught up may be gone from the others.
-    if (place < 0 || !this.#host.hasCaughtUp) return undefined;
+    if (!this.#host.hasCaughtUp) return undefined;
+    const place = this.#earlier.indexOf(sufficient);
+    if (place < 0) return this.#wasDropped(sufficient) ? this.common : undefined;
     if (inForce === undefined) return this.common;
     return this.#earlier.indexOf(inForce) >= place ? inForce : undefined;
   }
 
-  /** Why the own version is not in force. */
+  /**
+   * Whether a version that the options do not list is older than the one that all servers run. It might also be a later one which
+   * this cluster has skipped, so that must be known: from the numbers of the versions, or else from the log.
+   */
+  #wasDropped(version: VersionTag): boolean {
+    if (version === this.own) return false;
+    // Code without a version comes before any with one.
+    if (version === null) return true;
+    const common = Number(this.common ?? NaN);
+    const areNumbered = Number.isInteger(Number(version)) && Number.isInteger(common) && common < Number(this.own);
+    return areNumbered ? Number(version) < common : this.history.past.includes(version);
+  }
+
+  /** Why the own version is not active. */
   get problem(): string {
+    return `${this.#ports.context.self} waits for version ${show(this.own)} to become active: ${this.#obstacle}`;
+  }
+
+  /** What an operator sees of the versions. Undefined for an application that has never had one. */
+  get report(): VersionReport | undefined {
+    const { inForce } = this.history;
+    if (this.own === null && this.#earlier.length === 0) return undefined;
+    const isAwaited = this.isWaiting && this.#host.hasCaughtUp;
+    return {
+      own: show(this.own),
+      active: inForce === undefined ? undefined : show(inForce),
+      wait: isAwaited ? this.problem : undefined,
+    };
+  }
+
+  get #obstacle(): string {
     const lacking = this.#lacking;
-    const reason =
-      lacking.length > 0 ? `it is missing on ${lacking.join(', ')}` : 'a majority of the voters must run it';
-    return `${this.#ports.context.self} waits for version ${show(this.own)} to come into force: ${reason}`;
+    if (lacking.length > 0) return `it is missing on ${lacking.join(', ')}`;
+    const { members } = this.#ports.context.log.head.config;
+    const reachesMajority = isMajority(members, (id) => this.#isLinked(id));
+    const unlinked = members.map(({ id }) => id).filter((id) => !this.#isLinked(id));
+    if (!reachesMajority || unlinked.length === 0) return 'a majority of the voters must run it';
+    // The leader may have a link that this server lacks.
+    return `it may be missing on ${unlinked.join(', ')}, which this server does not reach`;
   }
 
   /** Releases up to 0.4.0 log no switch, so the first command of a new version is one. */
@@ -121,7 +166,7 @@ export class Versions {
     this.#poll();
   }
 
-  /** The version in force has changed, or the server has caught up. */
+  /** The active version has changed, or the server has caught up. */
   review(): void {
     if (!this.#host.isLive || !this.#needsSwitch) return;
     this.#host.catchUp();
@@ -141,7 +186,7 @@ export class Versions {
     const isNews = this.#host.isLive && (inForce !== undefined || earlier.length > 0);
     if (!isNews) return;
     const height = String(this.#host.height);
-    const message = `version ${show(version)} is in force from block ${height}`;
+    const message = `version ${show(version)} is active from block ${height}`;
     this.#ports.report('info', 'version-changed', message, { version: show(version), height });
   }
 
@@ -171,7 +216,7 @@ export class Versions {
     this.#stopSwitch = this.#host.announce(notice, () => (this.#stopSwitch = undefined), this.own);
   }
 
-  /** A version without predecessors comes into force with its first command. */
+  /** A version without predecessors becomes active with its first command. */
   get #needsSwitch(): boolean {
     const { inForce } = this.history;
     return inForce === undefined ? this.#earlier.length > 0 : inForce !== this.own;

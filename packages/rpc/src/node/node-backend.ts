@@ -70,6 +70,16 @@ export interface NodeStatus {
   readonly commonVersion?: number | undefined;
   /** The disks that name the founding of its cluster, separated by spaces. Servers of one history have one in common. */
   readonly founding?: string | undefined;
+  /** Only for a replica whose application has a `version`. The text `none` stands for code without one. */
+  readonly versions?:
+    | {
+        readonly own: string;
+        /** Undefined while the log has no command. */
+        readonly active?: string | undefined;
+        /** Why its own version is not active, while its commands wait for that. It does not affect readiness. */
+        readonly wait?: string | undefined;
+      }
+    | undefined;
 }
 
 export interface ServerAddress {

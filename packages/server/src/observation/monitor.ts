@@ -53,7 +53,7 @@ export class Monitor {
     const clocks = this.#clockProblems(progress);
     const warnings = [progress.warning ?? this.#otherHistoryWarning, clocks.clockWrong, clocks.timeAhead];
     const warning = warnings.filter((text) => text !== undefined).join('; ') || undefined;
-    return { ...status, ...clocks, warning, progress, otherHistoryPeers };
+    return { ...status, ...clocks, warning, versions: progress.versions, progress, otherHistoryPeers };
   }
 
   #clockProblems({ chainTime }: Progress): ClockProblems {

@@ -9,7 +9,7 @@ type Value = number | boolean | undefined;
 /** A server's status as metrics. What does not apply to its application is left out. */
 export function statusMetrics(self: NodeId, observation: Observation, gauges: readonly Gauge[] = []): MetricFamily[] {
   const { problem, hasMajority, peers, commonVersion, progress, founding, otherHistoryPeers } = observation;
-  const { height, lag, rounds, leader, members = {}, snapshots, layout, divergence } = progress;
+  const { height, lag, rounds, leader, members = {}, snapshots, layout, divergence, versions } = progress;
   const one = (value: Value, labels = {}): MetricFamily['values'] =>
     value === undefined ? [] : [{ labels, value: Number(value) }];
   const byPeer = (valueOf: (state: PeerState) => Value): MetricFamily['values'] =>
@@ -36,6 +36,11 @@ export function statusMetrics(self: NodeId, observation: Observation, gauges: re
       'state_disputed',
       'Whether servers differ in their states, and no majority says which one is right',
       one(divergence && divergence.verdict === 'disputed'),
+    ],
+    [
+      'version_awaited',
+      "Whether this server's commands wait until its own version of the application is active",
+      one(versions && versions.wait !== undefined, { own: versions?.own, active: versions?.active ?? '' }),
     ],
     ['layout', 'The number of the layout of registers that this server has', one(layout?.number)],
     [

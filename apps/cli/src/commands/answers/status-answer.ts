@@ -31,6 +31,8 @@ export function renderStatus({ cluster, health, leader, servers }: ClusterStatus
     ['lag', ({ lag }) => lag],
     ['peers', ({ peers }) => peers && `${peers.filter(({ problem }) => !problem).length}/${peers.length}`],
     ['link', ({ commonVersion }) => commonVersion && `v${commonVersion}`],
+    ['version', ({ versions }) => versions && escapeLine(versions.own)],
+    ['active', ({ versions }) => versions?.active && escapeLine(versions.active)],
     ['problem', problemsOf],
   ];
   const shown = columns.filter(([, cell]) => servers.some((server) => cell(server) !== undefined));
@@ -41,8 +43,8 @@ export function renderStatus({ cluster, health, leader, servers }: ClusterStatus
   return [`cluster ${cluster}: ${health.replace('-', ' ')}${leads}`, ...table(header, rows, numbers)];
 }
 
-function problemsOf({ problem, warning, peers = [] }: ServerStatus): string | undefined {
+function problemsOf({ problem, warning, versions, peers = [] }: ServerStatus): string | undefined {
   const ofPeers = peers.flatMap((state) => (state.problem ? [`${state.peer}: ${state.problem}`] : []));
-  const own = [problem, warning].filter((text) => text !== undefined);
+  const own = [problem, warning, versions?.wait].filter((text) => text !== undefined);
   return escapeLine([...own, ...ofPeers].join('; ')) || undefined;
 }
