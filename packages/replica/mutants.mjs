@@ -1738,7 +1738,7 @@ export const mutants = [
     name: 'a verdict before a later block has retracted its evidence',
     rule: 'a healthy server is never taken for diverged',
     file: 'src/comparison/comparer.ts',
-    find: 'comparison.verdict && this.#host.hasCaughtUp',
+    find: 'comparison.verdict && this.#host.hasLatestLog',
     replace: 'comparison.verdict',
     killedBy: divergence('if all accept a change'),
   },

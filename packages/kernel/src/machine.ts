@@ -136,7 +136,9 @@ export interface Output<P extends Protocol> {
  */
 export interface Machine<P extends Protocol> {
   /**
-   * Handles one input. It must be synchronous and depend only on the machine's state, `input` and `now`.
+   * Handles one input. It must be synchronous, and may depend only on the machine's state, `input`, `now`, the records
+   * that it reads, and the functions that its options have given it, such as `random`. A run replays exactly if those
+   * functions answer the same way each time. So they must not read anything that the simulator does not control.
    *
    * @returns The effects for the loop to carry out.
    * @throws To stop the node, when an invariant is broken or serving would be unsafe.

@@ -144,7 +144,10 @@ export interface Clock {
 /** Uniform numbers in [0, 1). Seeded in the simulator. */
 export type Random = () => number;
 
-/** Watches what a loop does. Its methods are optional, and must not throw or modify their arguments. */
+/**
+ * Watches what a loop does. Its methods are optional, and must not throw or modify their arguments. They may change
+ * what lies outside the machine: a replica applies its commands from `released`. They reach the machine only by `invoke`.
+ */
 export interface Observer<P extends Protocol = Protocol> {
   /** The machine handled an input. The effects are not durable yet. */
   stepped?(input: Input<P>, output: Output<P>, now: Time): void;

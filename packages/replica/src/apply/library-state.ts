@@ -1,3 +1,7 @@
+// What the library itself derives from the log: the active version, and the comparison of states.
+//
+// That is saved in the store's note about once a second, and in every snapshot. So it has a height of its own, and takes each
+// block once, even if the application's state is replayed from further back or starts further on.
 import type { Batch, Block } from '@synod/paxos/multi';
 import { Comparer, type ComparedMachine } from '../comparison/comparer.js';
 import type { Decoded } from '../encoding/commands.js';
@@ -13,23 +17,20 @@ export interface LibraryOwner extends NoticePort {
   /** Whether the application's state includes every block that is committed here. */
   isAtHead(): boolean;
   readonly peerVersions: PeerVersions | undefined;
-  /** The version in force or a finding of the comparison has changed. */
+  /** The active version or a finding of the comparison has changed. */
   onChange(): void;
 }
 
 /** A batch as the library's state sees it. */
 type ReadBatch = Pick<Decoded<never>, 'version' | 'notice'> & { readonly batch: Batch };
 
-/**
- * What the library itself derives from the log: the version in force, and the comparison of states. It is saved in the
- * store's note about once a second, and in every snapshot. So it takes each block once, even if the application's state
- * is replayed or starts later.
- */
+/** Passes each block to the versions and the comparison, and saves them. */
 export class LibraryState implements Host {
+  /** The last block that it has taken. */
   height: number;
   isLive = false;
   hasEnded = false;
-  hasCaughtUp = false;
+  hasLatestLog = false;
   readonly comparer: Comparer;
   readonly versions: Versions;
   readonly #ports: Ports;
@@ -93,7 +94,7 @@ export class LibraryState implements Host {
       this.comparer.hear(batch.origin, notice.report, height);
       hasReport = true;
     }
-    this.#checkCaughtUp();
+    this.#checkLatestLog();
     if (hasReport || block.members) this.comparer.review();
     if (this.versions.history !== history) this.#versionChanged();
   }
@@ -115,7 +116,7 @@ export class LibraryState implements Host {
     this.height = height;
     this.versions.history = saved?.versions ?? { inForce: version, past: [] };
     this.comparer.skipTo(height, saved?.comparison, isRestored);
-    this.#checkCaughtUp();
+    this.#checkLatestLog();
     this.comparer.review();
     this.#versionChanged();
   }
@@ -123,7 +124,7 @@ export class LibraryState implements Host {
   /** The whole log had this height. */
   learnHeight(height: number): void {
     this.#catchUpTo ??= height;
-    this.#checkCaughtUp();
+    this.#checkLatestLog();
   }
 
   catchUp(): void {
@@ -146,9 +147,9 @@ export class LibraryState implements Host {
     this.#owner.onChange();
   }
 
-  #checkCaughtUp(): void {
-    if (this.hasCaughtUp || this.hasEnded || this.height < (this.#catchUpTo ?? Infinity)) return;
-    this.hasCaughtUp = true;
+  #checkLatestLog(): void {
+    if (this.hasLatestLog || this.hasEnded || this.height < (this.#catchUpTo ?? Infinity)) return;
+    this.hasLatestLog = true;
     this.comparer.review();
     this.versions.review();
     this.onChange();

@@ -1,13 +1,14 @@
+// Checks that the application's state and functions belong to this log.
+//
+// A state that claims more blocks than the whole log has comes from another cluster, or from before a restore. And each command
+// must be applied by the version that submitted it, so that all servers switch at one height, whichever snapshot they start from.
 import { SynodError } from '@synod/kernel';
 import { tagOf, type VersionTag } from '../encoding/version-tag.js';
 import type { Ports } from '../ports/ports.js';
 import type { Reader, StateMachine } from '../ports/state-machine.js';
 import type { StoreNote } from './store-note.js';
 
-/**
- * Checks that the application's state and functions fit the log. Each command is applied by the version that submitted
- * it, so all servers switch at one height, whichever snapshot they start from.
- */
+/** Refuses a foreign state, and finds the functions for a command or a snapshot. */
 export class Provenance<Command> {
   /** Why the state that the application brought must not be used. */
   mismatch: SynodError | undefined;

@@ -1,3 +1,4 @@
+// The outcomes of commands. One with an id is remembered, so that a repeat gets the same answer and is not applied again.
 import { isNativeError } from 'node:util/types';
 import { deserialize } from 'node:v8';
 import { Fifo, SynodError } from '@synod/kernel';

@@ -1,3 +1,7 @@
+// The open calls of a replica, from the caller's side.
+//
+// A call that fails must say whether it may have taken effect, because only then does its caller know whether a retry is safe. So
+// each call notes when it has left this server. Until then its failure is definite, and afterwards its outcome is unknown.
 import { Alarm, invariant, SynodError, type Clock, type Time } from '@synod/kernel';
 import { nothingDone, outcomeError, outcomes } from '@synod/kernel/internal/error-fields';
 import type { Change } from '@synod/paxos/multi';
@@ -46,7 +50,7 @@ export interface CallsOptions {
   readonly onSubmitted: CallListener | undefined;
 }
 
-/** The open calls of a replica. Ends each at its deadline or signal, with an error that says what may have happened. */
+/** Ends each open call at its deadline or signal, with an error that says what may have happened. */
 export class Calls {
   readonly #open = new Set<Call>();
   readonly #clock: Clock;

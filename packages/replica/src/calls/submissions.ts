@@ -1,3 +1,8 @@
+// Passes calls to the log's machine.
+//
+// The commands of one turn of the event loop go in one batch, which the machine sends to the leader until it is committed. The
+// applier then finds the batch in a block, and asks here for its calls. While there is no leader, calls wait here and not in the
+// machine, so that one which ends meanwhile has certainly had no effect.
 import type { Batch, Change } from '@synod/paxos/multi';
 import { packBatch, packNotice, type Encoded } from '../encoding/commands.js';
 import type { Notice, NoticePort } from '../encoding/notices.js';
@@ -37,10 +42,7 @@ export interface Sender {
   rejoinsAfter(error: Error): boolean;
 }
 
-/**
- * Passes calls to the machine, those of one turn together. They wait here while there is no leader, so that a call
- * which ends meanwhile has certainly had no effect.
- */
+/** The calls on their way to the log, and the batches that are not applied yet. */
 export class Submissions implements NoticePort {
   readonly #ports: Ports;
   readonly #calls: Calls;
@@ -161,7 +163,8 @@ export class Submissions implements NoticePort {
 
   #sendBatch(): void {
     const submissions: Submission[] = [];
-    let [taken, bytes] = [0, 0];
+    let taken = 0;
+    let bytes = 0;
     for (; taken < this.#queue.length && bytes < limits.batchBytes; taken++) {
       const submission = this.#queue[taken]!;
       if (this.#givenUp > 0 && !this.#calls.isOpen(submission.call)) continue;

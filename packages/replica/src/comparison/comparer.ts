@@ -169,13 +169,13 @@ export class Comparer {
   review(): void {
     const comparison = this.#comparison;
     // While a server catches up, a later block may still retract the evidence against it.
-    if (comparison.verdict && this.#host.hasCaughtUp) comparison.confirmVerdict();
+    if (comparison.verdict && this.#host.hasLatestLog) comparison.confirmVerdict();
     const wasInDoubt = this.isInDoubt;
     this.#standing.follow(comparison);
     // If this instance is removed now, its next start must know of the doubt.
     if (this.isInDoubt !== wasInDoubt) this.#host.save();
     this.#announce();
-    if (this.#host.hasCaughtUp) this.#standing.warnOfPeers(comparison);
+    if (this.#host.hasLatestLog) this.#standing.warnOfPeers(comparison);
     this.#wake();
   }
 
@@ -271,7 +271,7 @@ export class Comparer {
 
   /** A server that may change outcomes gives no evidence until it has seen what the others have retracted. */
   get #awaitsRetractions(): boolean {
-    return this.#machine.acceptChangedOutcomes === true && !this.#host.hasCaughtUp;
+    return this.#machine.acceptChangedOutcomes === true && !this.#host.hasLatestLog;
   }
 
   get #isAlone(): boolean {

@@ -1,3 +1,5 @@
+// Computes a replica's status from the log's machine and the applier. After each step that can have changed it, it compares the
+// status with the last one, and turns the differences into events, log lines and counts.
 import type { Input, Time } from '@synod/kernel';
 import { isMajority, type Config, type Head, type MultiPaxos, type MultiProtocol } from '@synod/paxos/multi';
 import type { LibraryState } from '../apply/library-state.js';
@@ -26,7 +28,6 @@ export interface StatusOwner extends Pick<Ports, 'clock' | 'report'> {
   ) => void;
 }
 
-/** Computes a replica's status, and turns its changes into events, log lines and counts. */
 export class StatusTracker {
   /** The head of the last step that was released. */
   head: Head;
@@ -124,9 +125,11 @@ export class StatusTracker {
     if (route !== this.#announcedRoute) this.#owner.onRoute();
     if (!route && this.#announcedRoute) this.#leaderLostAt = this.#owner.clock.now();
     this.#announcedRoute = route;
-    const [before, status] = [this.#seen.status, this.status()];
+    const before = this.#seen.status;
+    const status = this.status();
     this.#seen = { ...this.#seen, status };
-    const [members, height] = [describeMembers(status), String(status.height)];
+    const members = describeMembers(status);
+    const height = String(status.height);
     const { report } = this.#owner;
     const events: ReplicaEventName[] = [];
     this.#serviceLog.follow(before, status);

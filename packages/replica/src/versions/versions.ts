@@ -77,7 +77,7 @@ export class Versions {
   get isWaiting(): boolean {
     const { inForce } = this.history;
     if (inForce === this.own || this.#earlier.length === 0) return false;
-    if (inForce === undefined || !this.#host.hasCaughtUp) return true;
+    if (inForce === undefined || !this.#host.hasLatestLog) return true;
     // A server that cannot run the active version has no links to its servers.
     return this.#earlier.includes(inForce);
   }
@@ -102,7 +102,7 @@ export class Versions {
   satisfying(sufficient: VersionTag): VersionTag | undefined {
     const { inForce } = this.history;
     // The version that a server knows before it has caught up may be gone from the others.
-    if (!this.#host.hasCaughtUp) return undefined;
+    if (!this.#host.hasLatestLog) return undefined;
     const place = this.#earlier.indexOf(sufficient);
     if (place < 0) return this.#wasDropped(sufficient) ? this.common : undefined;
     if (inForce === undefined) return this.common;
@@ -131,7 +131,7 @@ export class Versions {
   get report(): VersionReport | undefined {
     const { inForce } = this.history;
     if (this.own === null && this.#earlier.length === 0) return undefined;
-    const isAwaited = this.isWaiting && this.#host.hasCaughtUp;
+    const isAwaited = this.isWaiting && this.#host.hasLatestLog;
     return {
       own: show(this.own),
       active: inForce === undefined ? undefined : show(inForce),
@@ -194,7 +194,7 @@ export class Versions {
     const now = this.#ports.clock.now();
     if (!this.#needsSwitch) return;
     this.#alarm.set(now + pollMs);
-    if (!this.#host.hasCaughtUp) return;
+    if (!this.#host.hasLatestLog) return;
     if (!this.#hasLoggedWait && this.#lacking.length > 0) {
       this.#hasLoggedWait = true;
       this.#ports.report('info', 'version-waiting', this.problem);
