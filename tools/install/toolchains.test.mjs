@@ -118,8 +118,8 @@ describe('the scenarios pass', () => {
     expect(await run('sh', ['-ec', script], project, env)).toBe('passed\n');
   });
 
-  test('on Bun', async () => {
-    expect(await tool('bun', 'app.ts')).toBe('passed\n');
+  test('on Bun, with the warning that Node cannot read what `structuredCodec` writes there', async () => {
+    expect(await tool('bun', 'app.ts')).toBe('passed SYNOD_UNPORTABLE_CODEC\n');
   });
 
   test('on Deno, with the warning of a weak lock', async () => {
