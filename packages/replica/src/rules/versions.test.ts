@@ -122,7 +122,7 @@ describe('the switch', () => {
     deploy(c, 'S1', 'S2', 'S3');
     expect(versionsOf(c)).toEqual([2, 2, 2]);
     expect(heights).toEqual([heights[0], heights[0], heights[0]]);
-    expect(heights[0]).toMatch(/^version 2 is in force from block \d+$/);
+    expect(heights[0]).toMatch(/^version 2 is active from block \d+$/);
   });
 
   test('waits for a connected learner of the old version', () => {
