@@ -52,8 +52,8 @@ export interface ApplierParts<Command> {
   readonly provenance: Provenance<Command>;
   readonly library: LibraryState;
   /** The calls that wait for a batch, if this process sent it. */
-  submissionsOf(batch: Batch, height: number): readonly Submission[] | undefined;
-  settle(call: Call, outcome: Outcome): void;
+  readonly submissionsOf: (batch: Batch, height: number) => readonly Submission[] | undefined;
+  readonly settle: (call: Call, outcome: Outcome) => void;
   /** The state cannot follow the log any further. */
   fail(error: Error): void;
   /** The state belongs to another log. Nothing more is applied, and every call must fail with this error. */

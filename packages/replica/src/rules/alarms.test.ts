@@ -45,6 +45,16 @@ describe('a dispute about digests', () => {
     expect(c.verdicts).toEqual(allWell);
   });
 
+  test('ends on all servers when a member that differed is removed while it is down', () => {
+    const c = disputing();
+    c.s.simulation.crash('S2');
+    c.s.run(settleMs);
+    expect(c.verdicts).toEqual({ S1: 'disputed', S3: 'disputed' });
+    expect(c.change('S1', { type: 'remove', id: 'S2' })).toBeUndefined();
+    c.s.run(settleMs);
+    expect(c.verdicts).toEqual({ S1: 'none', S3: 'none' });
+  });
+
   test('lasts through restarts that change nothing', () => {
     const c = disputing();
     for (const node of ['S1', 'S2', 'S3']) c.start(node);
@@ -68,12 +78,11 @@ test.each([
   ['before its difference has become a dispute', 1_500],
   ['in a dispute', settleMs],
 ])('an instance that is removed %s does not take its state along', (_, waitMs) => {
-  let failing: string | undefined;
   const s = setUp(2, {
     instance: () => ({ voters: 2, removeAfterMs: 10_000, found: true }),
     machine: (node) => ({
       apply() {
-        if (node === failing) throw new Error('the database is locked');
+        if (node === 'S2') throw new Error('the database is locked');
       },
     }),
     mayFind: () => true,
@@ -82,7 +91,6 @@ test.each([
   const { cluster } = s.fleet;
   const ignore = { resolve() {}, reject() {} };
   s.ready();
-  failing = 'S2';
   cluster.replica('S1')!.submit('a', {}, ignore);
   s.run(waitMs);
   s.fleet.remove('S2', 'S1');
