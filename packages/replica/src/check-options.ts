@@ -17,7 +17,7 @@ type Options = ExactOptions<never, unknown> & OfInstance;
 const defaultQuorumTimeoutMs = 60_000;
 /** An election may take as long as this. */
 const minQuorumTimeoutMs = 2_000;
-const warnOfUnreplicaOptionNames = unknownOptionCheck(process);
+const warnOfUnknownOptions = unknownOptionCheck(process);
 /** Those of `RunOptions` are passed on to the server. */
 export const replicaOptionNames: OptionNames<Options & RunOptions> = {
   ...runOptionNames,
@@ -89,7 +89,7 @@ export interface CheckedOptions {
 export function usableOptions<Command, Result>(
   given: GivenReplicaOptions<Command, Result>,
 ): ExactOptions<Command, Result> & OfInstance {
-  warnOfUnreplicaOptionNames('startReplica', given, replicaOptionNames);
+  warnOfUnknownOptions('startReplica', given, replicaOptionNames);
   const options = readOptions(
     given,
     replicaOptionNames,

@@ -183,7 +183,7 @@ export class Replica<Command, Result> {
   async leave(options?: CallOptions): Promise<void> {
     // A removed instance joins afresh during the sync. It could not leave before that.
     await this.sync(options);
-    await new Promise((resolve, reject) => this.#driver.leave(optionsOf(options), { resolve, reject }));
+    await new Promise<void>((resolve, reject) => this.#driver.leave(optionsOf(options), { resolve, reject }));
     await this.stop();
   }
 

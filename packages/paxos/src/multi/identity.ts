@@ -41,10 +41,11 @@ export type Admission = 'newFounder' | 'applicant' | 'founder' | 'laterMember';
  *
  * - `newFounder` to `founder`: a majority of the other founders has recorded it, or there is no other.
  * - `applicant` to `founder`: empty instances have agreed to found a cluster.
- * - Any to `laterMember`: a block names this disk, which the operator may also do for one that is a member already.
+ * - To `laterMember`: a block names this disk, which the operator may also do for one that is a member already. A `newFounder`
+ *   that a block names gives up its list of founders first, and so comes as an `applicant`.
  */
 const successors: Readonly<Record<Admission, readonly Admission[]>> = {
-  newFounder: ['founder', 'laterMember'],
+  newFounder: ['founder'],
   applicant: ['founder', 'laterMember'],
   founder: ['laterMember'],
   laterMember: ['laterMember'],

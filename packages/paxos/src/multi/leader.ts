@@ -227,7 +227,7 @@ export class Leader {
         continue;
       }
       batches.push(batch);
-      // A batch without commands is a server's notice to its peers. A server has only one of them in flight, so they
+      // A batch without commands is a server's notice to its peers. A server has only a few of them in flight, so they
       // cannot fill a block, and they must not take the room of commands.
       const hasCommands = batch.count > 0;
       if (hasCommands) bytes += batch.data.length;

@@ -57,15 +57,12 @@ export class Answers {
     return oldest ? oldest.height - 1 : this.#appliedUpTo;
   }
 
-  /** Takes the outcome of a command that has just been applied. */
+  /** Takes the outcome of a command of the present block. A repeat counts too, because its first command may be in that block. */
   add(call: Call, outcome: Outcome): void {
     if (outcome.threw) this.#hasThrow = true;
-    this.#giveInOrder(call, outcome);
-  }
-
-  /** Takes the first outcome of a command whose id was known. If that was a throw, its own block has recorded it. */
-  addRepeat(call: Call, outcome: Outcome): void {
-    this.#giveInOrder(call, outcome);
+    const mustWait = this.#hasThrow || this.#delayed.length > 0;
+    if (mustWait) this.#current.push({ call, outcome });
+    else this.#owner.settle(call, outcome);
   }
 
   /** The state has reached this height, by a block or by a snapshot. The record of the block's throws is on its way. */
@@ -94,12 +91,7 @@ export class Answers {
     for (const { done } of due) done();
   }
 
-  #giveInOrder(call: Call, outcome: Outcome): void {
-    const mustWait = this.#hasThrow || this.#delayed.length > 0;
-    if (mustWait) this.#current.push({ call, outcome });
-    else this.#owner.settle(call, outcome);
-  }
-
+  /** A disk whose membership has ended refuses the write. Its record no longer matters, because it is never replayed. */
   #recorded(block: DelayedBlock): void {
     block.isRecorded = true;
     while (this.#delayed[0]?.isRecorded) {

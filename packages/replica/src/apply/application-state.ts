@@ -61,7 +61,7 @@ export class ApplicationState<Command> {
     this.after = machine.after ?? 0;
     this.#check = new ReplayCheck(ports, {
       acceptsChanges: machine.acceptChangedOutcomes ?? false,
-      unrecordedUpTo: parts.provenance.skipped,
+      unrecordedUpTo: parts.provenance.unrecordedUpTo,
       onAccepted: (height) => parts.library.acceptChange(height),
     });
   }
@@ -153,7 +153,7 @@ export class ApplicationState<Command> {
         const id = ids[at];
         const call = submissions?.[at]!.call;
         if (repeats.has(place)) {
-          if (call) answers.addRepeat(call, this.results.get(id));
+          if (call) answers.add(call, this.results.get(id));
           continue;
         }
         const position = { height, last: place === last, index: block.index + place + 1, origin: batch.origin, time };

@@ -28,22 +28,22 @@ const sliceBytes = 256 << 10;
  * What is being done with the state.
  *
  * - `notStarted`: nothing, until the server runs.
- * - `ready`: blocks are applied as they come.
+ * - `applying`: blocks are applied as they come.
  * - `yielding`: the event loop has a turn, after a slice of blocks or after a restore.
  * - `restoring`: the application is replacing its state, which is not whole meanwhile.
  * - `snapshotting`: the application's `snapshot` is reading the state, which must not change meanwhile.
  * - `ended`: nothing more happens to the state.
  * - `endedInRestore`: the same, but nobody knows what the state holds.
  */
-type Activity = 'notStarted' | 'ready' | 'yielding' | 'restoring' | 'snapshotting' | 'ended' | 'endedInRestore';
+type Activity = 'notStarted' | 'applying' | 'yielding' | 'restoring' | 'snapshotting' | 'ended' | 'endedInRestore';
 
 /** The activities that may follow each one. */
 const successors: Readonly<Record<Activity, readonly Activity[]>> = {
-  notStarted: ['ready', 'ended'],
-  ready: ['yielding', 'restoring', 'snapshotting', 'ended'],
-  yielding: ['ready', 'ended'],
+  notStarted: ['applying', 'ended'],
+  applying: ['yielding', 'restoring', 'snapshotting', 'ended'],
+  yielding: ['applying', 'ended'],
   restoring: ['yielding', 'endedInRestore'],
-  snapshotting: ['ready', 'ended'],
+  snapshotting: ['applying', 'ended'],
   ended: [],
   endedInRestore: [],
 };
@@ -136,7 +136,7 @@ export class Applier<Command> implements Progress {
   /** Restores the snapshot, and applies the blocks that were on disk. */
   replay(done: () => void): void {
     const { current } = this.#ports.context.snapshots;
-    this.#enter('ready');
+    this.#enter('applying');
     this.#answers.addWaiter(this.#storedAtStart, done);
     this.#run(current);
   }
@@ -176,29 +176,32 @@ export class Applier<Command> implements Progress {
     else this.#answers.addWaiter(height, done);
   }
 
-  skipped(id: string | undefined): Outcome {
+  rememberedOutcome(id: string | undefined): Outcome {
     return this.#state.results.get(id);
   }
 
   checkHeight(height: number): void {
     const { provenance, library } = this.#parts;
     if (!provenance.refutes(height)) return library.learnHeight(height);
+    // The node stays live, so that its server can say what is wrong.
     this.end();
     this.#parts.refuse(provenance.mismatch!);
   }
 
   takeSnapshot(done: (outcome: Outcome) => void): void {
-    this.#snapshots.request(this.included ?? this.#head.height, done);
-    // The call may come from within `apply`.
-    this.#runSoon();
+    // The call may come from within `apply`, and then asks for a snapshot that includes the unfinished block.
+    this.#ports.clock.soon(() => {
+      this.#snapshots.request(this.included ?? this.#head.height, done);
+      this.#run();
+    });
   }
 
   get #isStateWhole(): boolean {
     return this.#activity !== 'restoring' && this.#activity !== 'endedInRestore';
   }
 
-  get #isReady(): boolean {
-    return this.#activity === 'ready';
+  get #isApplying(): boolean {
+    return this.#activity === 'applying';
   }
 
   get #hasEnded(): boolean {
@@ -211,14 +214,17 @@ export class Applier<Command> implements Progress {
     this.#activity = next;
   }
 
-  /** Does all that is due now. Each step may end the turn of the next by entering another activity. */
+  /**
+   * Does all that is due now. Each step may rule out the next by entering another activity. It is never
+   * called from within itself, because the loop steps a command, and so answers it, only in a later task.
+   */
   #run(firstSnapshot?: Manifest): void {
-    if (!this.#isReady) return;
+    if (!this.#isApplying) return;
     try {
       if (firstSnapshot) this.#restore(firstSnapshot);
       else this.#applyBlocks();
       if (this.#isStateWhole) this.#answers.wakeWaiters();
-      if (this.#isReady) this.#snapshotIfDue();
+      if (this.#isApplying) this.#snapshotIfDue();
     } catch (error) {
       this.#fail(error as Error);
     }
@@ -231,7 +237,7 @@ export class Applier<Command> implements Progress {
   #resumeSoon(): void {
     this.#ports.clock.soon(() => {
       if (this.#hasEnded) return;
-      this.#enter('ready');
+      this.#enter('applying');
       this.#run();
     });
   }
@@ -245,7 +251,7 @@ export class Applier<Command> implements Progress {
     const { log, snapshots } = this.#ports.context;
     const last = this.#parts.library.isLive ? this.#head.height : this.#storedAtStart;
     let bytes = 0;
-    while (this.#isReady && this.height < last) {
+    while (this.#isApplying && this.height < last) {
       const isNextBlockDeleted = this.height + 1 < snapshots.first;
       if (isNextBlockDeleted) return this.#restore(snapshots.current!);
       if (bytes >= sliceBytes) {
@@ -294,7 +300,7 @@ export class Applier<Command> implements Progress {
 
   #restored({ head }: Manifest): void {
     this.#snapshots.countFrom(head);
-    // A listener of the restore's events may have stopped the server.
+    // The application's logger has just run, and may have crashed a test's server.
     if (this.#hasEnded) return;
     this.#enter('yielding');
     this.#resumeSoon();

@@ -1,6 +1,6 @@
 // Checks that the application's state and functions belong to this log.
 //
-// A state that claims more blocks than the whole log has comes from another cluster, or from before a restore. And each command
+// A state that claims more blocks than the whole log has comes from another cluster, or from before a backup was restored. And each command
 // must be applied by the version that submitted it, so that all servers switch at one height, whichever snapshot they start from.
 import { SynodError } from '@synod/kernel';
 import { tagOf, type VersionTag } from '../encoding/version-tag.js';
@@ -42,7 +42,7 @@ export class Provenance<Command> {
   }
 
   /** The blocks up to this height were first applied before this store existed. */
-  get skipped(): number {
+  get unrecordedUpTo(): number {
     return this.#note.fields.skipped ?? 0;
   }
 

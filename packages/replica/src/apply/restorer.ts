@@ -39,7 +39,7 @@ export class Restorer<Command> {
   /**
    * Reads the prelude, and returns the function that begins the restore. Nothing may be applied from then until `onRestored`.
    *
-   * @throws `SynodError` `config` if the options lack the functions for this snapshot. The state is untouched then.
+   * @throws `SynodError` `config` if the options lack the functions for this snapshot.
    */
   prepare(snapshot: Manifest): () => void {
     const { state, provenance } = this.#parts;
@@ -62,7 +62,11 @@ export class Restorer<Command> {
         if (this.#hasEnded) return;
         this.#slowAlarm.set(undefined);
         if (failure) return this.#parts.onFailed(restoreError(snapshot, failure.error));
-        this.#finish(snapshot, prelude, true);
+        try {
+          this.#finish(snapshot, prelude, true);
+        } catch (error) {
+          return this.#parts.onFailed(error as Error);
+        }
         // This also lets a server stop that was removed meanwhile.
         this.#ports.invoke({ type: 'pin', snapshot: undefined });
       });
@@ -80,13 +84,13 @@ export class Restorer<Command> {
     this.#ports.report('warn', 'restore-slow', `${problem}. Check that \`restore\` comes to an end`);
   }
 
-  /** @param isReplaced - `restore` has replaced the state. Otherwise that included the snapshot already. */
-  #finish(snapshot: Manifest, prelude: Omit<Prelude, 'results'>, isReplaced: boolean): void {
+  /** @param isRestored - `restore` has replaced the state. Otherwise that included the snapshot already. */
+  #finish(snapshot: Manifest, prelude: Omit<Prelude, 'results'>, isRestored: boolean): void {
     const { state, provenance, library } = this.#parts;
     const { height } = snapshot.head;
     state.skipTo(snapshot.head);
-    library.skipTo(height, provenance.versionOf(prelude.version), prelude.library, isReplaced);
-    if (isReplaced) {
+    library.skipTo(height, provenance.versionOf(prelude.version), prelude.library, isRestored);
+    if (isRestored) {
       this.#ports.report('info', 'snapshot-restored', `restored the snapshot of block ${height}`, {
         height: String(height),
       });

@@ -2,6 +2,9 @@
 //
 // A call that fails must say whether it may have taken effect, because only then does its caller know whether a retry is safe. So
 // each call notes when it has left this server. Until then its failure is definite, and afterwards its outcome is unknown.
+//
+// An open command is in one of four places: held for its version (`HeldCommands`), queued for a batch or sent in one
+// (`Submissions`), or applied, with an answer that waits for a write (`Answers`).
 import { Alarm, invariant, SynodError, type Clock, type Time } from '@synod/kernel';
 import { nothingDone, outcomeError, outcomes } from '@synod/kernel/internal/error-fields';
 import type { Change } from '@synod/paxos/multi';
@@ -198,6 +201,7 @@ export class Calls {
       return this.#giveUp(call, 'deadline', `no answer within ${call.timeoutMs} ms${cause}`);
     }
     if (why === undefined) return this.#giveUp(call, 'no_quorum', this.#options.whyNoAnswer());
+    if (call.isSent) return this.#giveUp(call, 'not_ready', why);
     this.settle(call, { threw: true, value: new SynodError('not_ready', why) });
     call.onGiveUp?.();
   }

@@ -71,7 +71,7 @@ export class HeldCommands<Command> {
 
   #warn(): void {
     // Until a server has caught up, it does not know the active version, and other events say why its calls wait.
-    const wait = this.#versions.report?.wait;
+    const wait = this.#versions.overview?.wait;
     if (wait !== undefined) {
       const advice = 'Its commands wait or fail until then. Upgrade each member that lacks it, or stop or remove that';
       this.#warnedAt = this.#ports.clock.now();

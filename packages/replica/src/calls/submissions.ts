@@ -26,7 +26,7 @@ export interface Progress {
   /** Calls `done` once the state includes this height. */
   when(height: number, done: () => void): void;
   /** The outcome of a command that a snapshot includes. */
-  skipped(id: string | undefined): Outcome;
+  rememberedOutcome(id: string | undefined): Outcome;
   /** The whole log had this height. If the state claims to hold more, all calls fail. */
   checkHeight(height: number): void;
   /** Calls `done` once a snapshot of the present state is stored, or has failed. */
@@ -203,7 +203,7 @@ export class Submissions implements NoticePort {
       if (result.type === 'error') return settle(() => ({ threw: true, value: result.error }));
       this.#progress.checkHeight(result.height - 1);
       // If the applier has not met the batch by then, it came in a snapshot.
-      this.#progress.when(result.height, () => settle((id) => this.#progress.skipped(id)));
+      this.#progress.when(result.height, () => settle((id) => this.#progress.rememberedOutcome(id)));
     });
   }
 

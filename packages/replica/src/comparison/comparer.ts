@@ -133,7 +133,7 @@ export class Comparer {
 
   /** Takes a report from the block at this height. */
   hear(server: NodeId, report: Report, height: number): void {
-    // Such a report is about another history, as before a restore.
+    // Such a report is about another history, as before the restore of a backup.
     if (height <= this.#comparison.copiedUpTo) return;
     const { retractedUpTo } = this.#comparison;
     this.#comparison.hear(server, report);

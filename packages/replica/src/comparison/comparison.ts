@@ -3,7 +3,8 @@
 // - Its *evidence* is the commands that threw, and its last digests. It keeps that until a majority has reported the same.
 // - A *gap* is a range of blocks in which `apply` may have skipped commands. A throw counts there, but the absence of one does not.
 // - A *witness* is a server with its latest report in the log.
-// - A *difference* is the first place where a witness contradicts this server. One that no majority decides is a *dispute*.
+// - A *difference* is the first place where a witness contradicts this server. While no majority has decided it, it is a *dispute*,
+//   which `Standing` shows only once it has lasted.
 // - A *verdict* is a difference in which a majority of the voters agrees against this server.
 // - A *retraction* voids all evidence up to a height, because an operator has accepted other outcomes there.
 import { createHash } from 'node:crypto';

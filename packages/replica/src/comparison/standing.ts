@@ -13,8 +13,8 @@ const disputeMs = 3_000;
  * - `differing`: it differs from a member, or a member says that it differs from another, and no majority has decided that. The
  *   reports that will are usually on their way, so nobody is alarmed yet. The log is kept from now on.
  * - `disputed`: that has lasted for `disputeMs`. The server warns, and goes on serving.
- * - `suspected`: a majority has contradicted it while it is still catching up. A later block may retract that evidence, so the
- *   verdict is not shown or reported yet.
+ * - `suspected`: a majority has contradicted it, but it has not confirmed since its start that it has the latest blocks. A later
+ *   one may retract that evidence, so it asks the leader, and does not show or report the verdict yet.
  * - `diverged`: the verdict is final. Unless `onDivergence` is `warn`, the server refuses calls, snapshots and backups.
  */
 export type StandingName = 'agreeing' | 'differing' | 'disputed' | 'suspected' | 'diverged';

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 
-/** Describes whatever was thrown. */
+/** Describes whatever was thrown. It must not throw itself, even for an error that `apply` has filled from a client's command. */
 export function messageOf(error: unknown): string {
-  if (error instanceof Error) return String(error.message);
-  return typeof error === 'string' ? error : inspect(error, { breakLength: Infinity });
+  const message: unknown = error instanceof Error ? error.message : error;
+  return typeof message === 'string' ? message : inspect(message, { breakLength: Infinity });
 }

@@ -50,6 +50,7 @@ export class ReplicaDriver<Command, Result> {
   #options: ReplicaNodeOptions<Command> | undefined;
   /** The latest node. It stays after its end, so that it can answer the program. */
   #node: ReplicaNode<Command, Result> | undefined;
+  /** Leaving is no phase, because the node serves as before, and a stop usually follows before the removal arrives. */
   #isLeaving = false;
   /** Each of these ends one wait for the cluster. */
   readonly #waits = new Set<() => void>();
@@ -123,19 +124,25 @@ export class ReplicaDriver<Command, Result> {
   }
 
   /** Hands over the vote, and removes this server from the cluster. If that fails, it stays a member like before. */
-  leave(options: CallOptions, settle: Settle<number>): void {
+  leave(options: CallOptions, settle: Settle<void>): void {
     const { node } = this;
-    const stay = (error: unknown): void => {
-      this.#isLeaving = false;
-      node.stay();
+    const resolve = (): void => settle.resolve();
+    const failed = (error: unknown): void => {
+      // Somebody else may have removed it first.
+      if (node.isRemoved) return resolve();
+      // A stop has resigned too, and that must stand.
+      if (!node.isStopping) {
+        this.#isLeaving = false;
+        node.stay();
+      }
       settle.reject(error);
     };
     this.#isLeaving = true;
     this.#resign(() => {
       try {
-        node.change({ type: 'remove', id: node.id }, options, { resolve: settle.resolve, reject: stay });
+        node.change({ type: 'remove', id: node.id }, options, { resolve, reject: failed });
       } catch (error) {
-        stay(error);
+        failed(error);
       }
     });
   }

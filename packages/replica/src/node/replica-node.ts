@@ -28,7 +28,7 @@ import type { CallOptions, SubmitOptions } from '../options.js';
 import type { Ports, Settle } from '../ports/ports.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { ReplicaStatus } from '../status.js';
-import type { PeerVersions, VersionReport } from '../versions/versions.js';
+import type { PeerVersions, VersionOverview } from '../versions/versions.js';
 import { overridden } from './overridden.js';
 import { hasLoopEnded, refusesCalls, successors, type Phase } from './phase.js';
 import { isSoleVoter, neededVoteWarning, whyNoAnswer, whyNotAdmitted } from './problems.js';
@@ -173,7 +173,7 @@ export class ReplicaNode<Command, Result> {
     return refusesCalls(this.#phase);
   }
 
-  /** Whether its loop no longer runs. */
+  /** Whether its loop no longer runs. In the phase `rejoining` it takes calls all the same. */
   get hasEnded(): boolean {
     return hasLoopEnded(this.#phase);
   }
@@ -183,7 +183,12 @@ export class ReplicaNode<Command, Result> {
     return this.#log.context.identity.isAdmitted;
   }
 
-  /** Whether the state includes all that was committed before that admission. */
+  /** Whether it has learned that it is no longer a member. Its loop runs on until that is written, and a restore has ended. */
+  get isRemoved(): boolean {
+    return this.#log.context.identity.end?.code === 'removed';
+  }
+
+  /** Whether the state includes all that was committed before its admission. */
   get hasCaughtUp(): boolean {
     if (this.#phase === 'rejoining') return false;
     return this.#applier.height >= (this.#log.context.identity.since ?? Infinity);
@@ -240,8 +245,8 @@ export class ReplicaNode<Command, Result> {
     return this.#library.versions.runnable;
   }
 
-  get versionReport(): VersionReport | undefined {
-    return this.#library.versions.report;
+  get versionOverview(): VersionOverview | undefined {
+    return this.#library.versions.overview;
   }
 
   /** See `MultiOptions.storeNote`. */
@@ -350,9 +355,10 @@ export class ReplicaNode<Command, Result> {
     previous.end();
   }
 
-  /** Brings the state up to what is on disk. `done` is called once the record of that is written, and not after a failure. */
+  /** Brings the state up to what is on disk. `done` is not called if that fails, because the server then ends. */
   replay(done: () => void): void {
     this.#enter('replaying');
+    // The outcomes that the replay has recorded are written before the program can act on the state.
     this.#applier.replay(() => this.#invoke({ type: 'flush' }, () => done()));
   }
 

@@ -313,3 +313,30 @@ describe('a replay', () => {
     expect(s.failure?.message).toContain('returned when it was first applied');
   });
 });
+
+test('an error whose message cannot be made a string is an outcome like any other', () => {
+  const { s } = setUp({
+    apply() {
+      throw Object.assign(new Error(), { message: { toString: 1 } });
+    },
+  });
+  commit(s, 'a');
+  expect([s.failure, s.replica.status().index]).toEqual([undefined, 1]);
+});
+
+test('a snapshot that `apply` asks for includes its block', () => {
+  const { s } = setUp({ apply: () => void s.replica.takeSnapshot({}, { resolve() {}, reject() {} }) });
+  commit(s, 'a');
+  expect(s.replica.status().snapshot?.index).toBe(1);
+});
+
+test('the repeat of a command that throws in the same block hears of that only once it is on disk', () => {
+  const { s } = setUp();
+  const call = submit(s, 'no', { id: '1' });
+  s.hasSlowDisk = true;
+  s.learn({ batches: [batch('no#1'), s.sent('forward')[0]!.batch] });
+  s.completeWrite();
+  expect([s.replica.status().index, call.isOver]).toEqual([2, false]);
+  s.completeWrite();
+  expect(call.error?.message).toBe('not that word');
+});

@@ -268,3 +268,11 @@ describe('an instance that learns of its removal while it restores its snapshot'
     expect([simulation.isUp('S4'), cluster.wantsRejoin('S4')]).toEqual([false, false]);
   });
 });
+
+test('an instance that somebody else removes while it tries to leave has left', () => {
+  const { driver, cutOffUntilRemoved, learnOfRemoval } = setUp();
+  cutOffUntilRemoved();
+  const leave = begin<void>((settle) => driver.leave({}, settle));
+  learnOfRemoval();
+  expect([leave, driver.isLeaving]).toEqual([{ state: 'resolved' }, true]);
+});

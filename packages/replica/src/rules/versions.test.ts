@@ -243,15 +243,15 @@ describe('a member that was forgotten on the old version', () => {
 
   test('shows in the status until it is upgraded, and a short wait causes no warning', () => {
     const { c, warnings } = withForgottenLearner();
-    const reportOf = (node: string) => c.s.cluster.replica(node)!.versionReport;
+    const overviewOf = (node: string) => c.s.cluster.replica(node)!.versionOverview;
     expect(c.s.status('S1')).toMatchObject({ ownVersion: 2, version: 1 });
-    expect(reportOf('S1')).toEqual({ own: '2', active: '1', wait: expect.stringContaining('S4') });
-    expect(reportOf('S4')).toEqual({ own: '1', active: '1', wait: undefined });
+    expect(overviewOf('S1')).toEqual({ own: '2', active: '1', wait: expect.stringContaining('S4') });
+    expect(overviewOf('S4')).toEqual({ own: '1', active: '1', wait: undefined });
     const call = c.begin('S1', '1');
     deploy(c, 'S4');
     c.s.run(120_000);
     expect([call.value, warnings]).toEqual([3, []]);
-    expect(reportOf('S1')).toEqual({ own: '2', active: '2', wait: undefined });
+    expect(overviewOf('S1')).toEqual({ own: '2', active: '2', wait: undefined });
   });
 });
 

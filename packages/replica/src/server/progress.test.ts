@@ -12,7 +12,7 @@ const progress = (status: Partial<ReplicaStatus>, responds = true) =>
       counts,
       mismatch: undefined,
       whyDiverged: undefined,
-      versionReport: undefined,
+      versionOverview: undefined,
     },
     () => responds,
   );

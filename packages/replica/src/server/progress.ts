@@ -5,7 +5,7 @@ import { maxReadyLag } from '../node/service-log.js';
 
 /** What a replica reports to its server's probes and metrics. */
 export function progressOf(
-  node: Pick<ReplicaNode<never, never>, 'status' | 'counts' | 'mismatch' | 'whyDiverged' | 'versionReport'>,
+  node: Pick<ReplicaNode<never, never>, 'status' | 'counts' | 'mismatch' | 'whyDiverged' | 'versionOverview'>,
   responds: (member: NodeId) => boolean,
 ): Progress {
   const { id, leader, hasMajority, members, height, lag, snapshot, problem, divergence } = node.status();
@@ -22,7 +22,7 @@ export function progressOf(
       (lag > maxReadyLag ? `${id} is catching up: it is ${lag} blocks behind` : undefined),
     warning: node.whyDiverged === undefined ? divergence?.message : undefined,
     divergence: divergence ?? { verdict: 'none' },
-    versions: node.versionReport,
+    versions: node.versionOverview,
     height,
     lag,
     rounds,

@@ -13,7 +13,7 @@ import type { ExactOptions } from '../options.js';
 import { Replica } from '../replica.js';
 import { logApplication } from './log-application.js';
 
-/** The pause before a disk that was refused is replaced with another. */
+/** The pause before the next server, if the cluster has refused a disk that was still empty. It may refuse the next one too. */
 const retryMs = 1_000;
 
 /** The servers behind one replica. There is one, unless an instance is removed and joins afresh. */
@@ -51,7 +51,10 @@ export class ReplicaServer<Command, Result> {
   /** Resolves once a server has replayed its disk. Rejects, with everything closed, if the replica ends before that. */
   async start(): Promise<Replica<Command, Result>> {
     this.#opening = this.#open().catch((error: Error) => this.#driver.serverEnded(error));
-    const failure = await Promise.race([this.#ended, this.#replayed]);
+    const earlyEnd = this.#ended.then(
+      (error) => error ?? new SynodError('unavailable', `${this.#options.id} was stopped while it started`),
+    );
+    const failure = await Promise.race([earlyEnd, this.#replayed]);
     if (failure) {
       await this.#running?.stop();
       throw failure;
@@ -80,17 +83,19 @@ export class ReplicaServer<Command, Result> {
   async #rejoin(): Promise<void> {
     const { id, cluster, dataDirectory, after = 0 } = this.#options;
     await this.#running?.stop();
-    // The driver has judged a state that a server of this process has run on.
+    // If a server has run in this process, the driver has judged its state. If the recovery has already found the removal, only
+    // the old store can tell whether the saved state that the program has brought was in doubt.
     const bringsUncheckedState = !this.#running && after > 0;
     const check = (store: Storage): void => {
       if (bringsUncheckedState && recordsDoubt(store)) throw new SynodError('diverged', doubtAtRejoin(id));
     };
     const contents = { records: [rejoinRecord()], isEmpty, check };
     const aside = await setStoreAside(dataDirectory, { cluster, node: id }, this.#store!, contents);
-    if (aside === undefined) await sleep(systemClock, retryMs);
+    const wasEmpty = aside === undefined;
+    if (wasEmpty) await sleep(systemClock, retryMs);
     if (this.#driver.isStopRequested) return this.#driver.serverEnded();
     await this.#open();
-    if (aside === undefined) return;
+    if (wasEmpty) return;
     const message = `${id} was removed, and joins afresh. Its old store is in ${aside}`;
     this.#driver.node.report('warn', 'store-set-aside', message);
   }

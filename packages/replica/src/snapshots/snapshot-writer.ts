@@ -92,7 +92,7 @@ export class SnapshotWriter {
       if (this.#filled === this.#chunk.length) return this.#chunkIsFull();
       const step = this.#source!.next();
       if (isPromise(step)) {
-        this.#read();
+        this.#releaseState();
         const resume = (arrived: unknown): void =>
           this.#guard(() => {
             if (this.#take(arrived as Step)) this.#fill();
@@ -118,7 +118,7 @@ export class SnapshotWriter {
       if (this.#filled > 0) this.#full.push(this.#chunk.subarray(0, this.#filled));
       this.#reading = 'exhausted';
       this.#proceed();
-      this.#read();
+      this.#releaseState();
       return false;
     }
     if (!isUint8Array(value)) throw new TypeError(`expected a Uint8Array, got ${typeof value}`);
@@ -165,10 +165,10 @@ export class SnapshotWriter {
   #seal(head: Head | undefined): void {
     this.#hasEnded = true;
     this.#ports.invoke({ type: 'seal', head, reserved: this.#reserved }, () => this.#job.onEnd(this.#failure));
-    this.#read();
+    this.#releaseState();
   }
 
-  #read(): void {
+  #releaseState(): void {
     if (this.#isRead) return;
     this.#isRead = true;
     this.#job.onRead();

@@ -231,3 +231,15 @@ describe('after a restart', () => {
     await expect(refused).rejects.toThrow(/the store in .* was created with .* servers S1 S2 S3, not S1 S2 S9$/);
   });
 });
+
+test('a start fails if an operator stops the server during its restore', async () => {
+  const alone = { servers: cluster.servers.slice(0, 1), snapshot: () => Buffer.from('state') };
+  const first = await cluster.start('S1', { ...alone, restore() {} });
+  await first.submit('one');
+  await first.takeSnapshot();
+  await first.stop();
+  const admin = new AdminConnection(cluster.servers[0]!.address);
+  const restore = () => new Promise<void>(() => void admin.shutdown().catch(() => {}));
+  const started = cluster.start('S1', { ...alone, restore }).finally(() => admin.close());
+  await expect(started).rejects.toThrow('S1 was stopped while it started');
+});

@@ -24,7 +24,7 @@ const maxPast = 16;
 export type PeerVersions = (peer: NodeId, version: VersionTag) => boolean;
 
 /** See `Progress.versions`. */
-export type VersionReport = NonNullable<Progress['versions']>;
+export type VersionOverview = NonNullable<Progress['versions']>;
 
 type Versioned = Pick<StateMachine<never>, 'version'>;
 
@@ -128,7 +128,7 @@ export class Versions {
   }
 
   /** What an operator sees of the versions. Undefined for an application that has never had one. */
-  get report(): VersionReport | undefined {
+  get overview(): VersionOverview | undefined {
     const { inForce } = this.history;
     if (this.own === null && this.#earlier.length === 0) return undefined;
     const isAwaited = this.isWaiting && this.#host.hasLatestLog;
