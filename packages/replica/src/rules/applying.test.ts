@@ -83,10 +83,10 @@ describe('the state', () => {
   test('gets only the blocks above `after`, and no repeat of an id from those below', () => {
     const { s } = setUp();
     commit(s, 'a#1', 'b', 'c#1 d');
-    // A block of a later period saves the library's own state. Only the ids then need the blocks below `after`.
+    // A block of a later period saves the library's own state. Without snapshots, only the ids then need the blocks below `after`.
     s.learn({ batches: [batch('e')], time: s.context.log.head.time + 60_000 });
     commit(s);
-    expect(restart(s, { after: 2 }).words).toEqual(['d', 'e']);
+    expect(restart(s, { after: 2, snapshot: undefined }).words).toEqual(['d', 'e']);
   });
 
   test('gets the position of each command, and `last` with the last one that is applied', () => {
