@@ -138,7 +138,8 @@ export interface ReplicaOptions<Command, Result>
   readonly snapshot?: () => Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   /**
    * Replaces the whole state with a snapshot: at a start, and when this server is far behind. The bytes are those that
-   * `snapshot` returned on any server, in other chunks. If it throws, the replica ends.
+   * `snapshot` returned on any server, in other chunks. If it throws, the replica ends. If it takes more than a minute,
+   * the server warns. `stop` does not wait for it, so write a state on disk in one transaction or by a rename.
    */
   readonly restore?: (data: AsyncIterable<Uint8Array>) => void | Promise<void>;
   /**
