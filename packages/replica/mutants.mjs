@@ -1894,4 +1894,12 @@ export const mutants = [
     replace: 'return this.common;',
     killedBy: versions('lets its command wait'),
   },
+  {
+    name: 'a halted state that joins afresh',
+    rule: 'only a whole state is taken to the next server',
+    file: 'src/apply/applier.ts',
+    find: "this.#endAs('broken');",
+    replace: "this.#endAs(this.isRestoring ? 'broken' : 'ended');",
+    killedBy: rejoining('has halted within a block'),
+  },
 ];

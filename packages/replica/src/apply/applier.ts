@@ -33,19 +33,20 @@ const sliceBytes = 256 << 10;
  * - `restoring`: the application is replacing its state, which is not whole meanwhile.
  * - `snapshotting`: the application's `snapshot` is reading the state, which must not change meanwhile.
  * - `ended`: nothing more happens to the state.
- * - `endedInRestore`: the same, but nobody knows what the state holds.
+ * - `broken`: the same, after a failure or in the middle of a restore. The state may hold a part of a block or of a snapshot, so
+ *   no later server may go on from it.
  */
-type Activity = 'notStarted' | 'applying' | 'yielding' | 'restoring' | 'snapshotting' | 'ended' | 'endedInRestore';
+type Activity = 'notStarted' | 'applying' | 'yielding' | 'restoring' | 'snapshotting' | 'ended' | 'broken';
 
 /** The activities that may follow each one. */
 const successors: Readonly<Record<Activity, readonly Activity[]>> = {
   notStarted: ['applying', 'ended'],
-  applying: ['yielding', 'restoring', 'snapshotting', 'ended'],
-  yielding: ['applying', 'ended'],
-  restoring: ['yielding', 'endedInRestore'],
-  snapshotting: ['applying', 'ended'],
+  applying: ['yielding', 'restoring', 'snapshotting', 'ended', 'broken'],
+  yielding: ['applying', 'ended', 'broken'],
+  restoring: ['yielding', 'broken'],
+  snapshotting: ['applying', 'ended', 'broken'],
   ended: [],
-  endedInRestore: [],
+  broken: [],
 };
 
 export interface ApplierParts<Command> {
@@ -122,9 +123,13 @@ export class Applier<Command> implements Progress {
     return this.#state.index;
   }
 
-  /** The last block that the state includes, with those that it was started with. Undefined while a restore is unfinished. */
+  /** The last block that the state includes, with those that it was started with. Undefined unless the state is whole. */
   get included(): number | undefined {
     return this.#isStateWhole ? Math.max(this.height, this.#state.after) : undefined;
+  }
+
+  get isRestoring(): boolean {
+    return this.#activity === 'restoring';
   }
 
   /** Whether the state is exactly that after the last committed block. */
@@ -164,11 +169,7 @@ export class Applier<Command> implements Progress {
   }
 
   end(): void {
-    if (this.#hasEnded) return;
-    this.#enter(this.#activity === 'restoring' ? 'endedInRestore' : 'ended');
-    this.#restorer.end();
-    this.#snapshots.end();
-    this.#parts.library.end();
+    this.#endAs(this.isRestoring ? 'broken' : 'ended');
   }
 
   when(height: number, done: () => void): void {
@@ -197,7 +198,7 @@ export class Applier<Command> implements Progress {
   }
 
   get #isStateWhole(): boolean {
-    return this.#activity !== 'restoring' && this.#activity !== 'endedInRestore';
+    return this.#activity !== 'restoring' && this.#activity !== 'broken';
   }
 
   get #isApplying(): boolean {
@@ -205,7 +206,7 @@ export class Applier<Command> implements Progress {
   }
 
   get #hasEnded(): boolean {
-    return this.#activity === 'ended' || this.#activity === 'endedInRestore';
+    return this.#activity === 'ended' || this.#activity === 'broken';
   }
 
   #enter(next: Activity): void {
@@ -242,8 +243,16 @@ export class Applier<Command> implements Progress {
     });
   }
 
+  #endAs(activity: 'ended' | 'broken'): void {
+    if (this.#hasEnded) return;
+    this.#enter(activity);
+    this.#restorer.end();
+    this.#snapshots.end();
+    this.#parts.library.end();
+  }
+
   #fail(error: Error): void {
-    this.end();
+    this.#endAs('broken');
     this.#parts.fail(error);
   }
 

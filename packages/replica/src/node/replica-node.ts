@@ -215,14 +215,14 @@ export class ReplicaNode<Command, Result> {
     return this.#applier.height;
   }
 
-  /** The last block that the state includes, with those that it was started with. Undefined while a restore is unfinished. */
+  /** The last block that the state includes, with those that it was started with. Undefined unless the state is whole. */
   get included(): number | undefined {
     return this.#applier.included;
   }
 
   /** Whether it was removed in the middle of a restore. The next server needs a whole state, and the restore needs this store. */
   get mustFinishRestore(): boolean {
-    return this.included === undefined && this.#owner.rejoinsAfter(this.#log.context.identity.end);
+    return this.#applier.isRestoring && this.#owner.rejoinsAfter(this.#log.context.identity.end);
   }
 
   /** Whether the comparison has found that its state may be wrong. */

@@ -2,6 +2,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { SynodError, type Clock } from '@synod/kernel';
 import { nodesUpTo } from '@synod/simulator';
+import { HaltError } from '../halt-error.js';
 import type { ReplicaDriver } from '../node/driver.js';
 import type { ReplicaNode } from '../node/replica-node.js';
 import type { SubmitOptions } from '../options.js';
@@ -275,4 +276,16 @@ test('an instance that somebody else removes while it tries to leave has left', 
   const leave = begin<void>((settle) => driver.leave({}, settle));
   learnOfRemoval();
   expect([leave, driver.isLeaving]).toEqual([{ state: 'resolved' }, true]);
+});
+
+test('an instance that has halted within a block does not join afresh, even if its removal ends the server first', () => {
+  const { cluster, driver, events, until } = setUp(() => ({
+    apply() {
+      throw new HaltError('the disk is full');
+    },
+  }));
+  submit(cluster.replica('S1')!, 'a');
+  until(() => events.includes('S4 apply-halted'));
+  driver.serverEnded(removal);
+  expect([driver.node.phase, cluster.wantsRejoin('S4')]).toEqual(['ended', false]);
 });
