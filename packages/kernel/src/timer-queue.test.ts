@@ -84,3 +84,12 @@ test('a task runs in the asynchronous context of its own caller', async () => {
   const contextOfTask = () => new Promise((resolve) => queue.add(time, () => resolve(storage.getStore()), true));
   expect(await Promise.all([contextOfTask(), storage.run('another', contextOfTask)])).toEqual([undefined, 'another']);
 });
+
+test('tells how late a timer runs, even one that does not keep the process alive', async () => {
+  const onRun = jest.fn();
+  const queue = new TimerQueue(onRun);
+  const dueAt = realTime.now() + 1;
+  queue.add(dueAt, () => {}, false);
+  await until(queue, dueAt + 1);
+  expect(onRun).toHaveBeenCalledTimes(2);
+});

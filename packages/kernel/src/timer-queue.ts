@@ -32,7 +32,7 @@ export class TimerQueue {
   #wakeUp: NodeJS.Timeout | undefined;
   #wakeUpAt = Infinity;
 
-  /** `onRun` is called before each timer that keeps the process alive. */
+  /** `onRun` is called before each timer. */
   constructor(onRun: (dueAt: Time, now: Time) => void) {
     this.#onRun = onRun;
   }
@@ -80,7 +80,7 @@ export class TimerQueue {
     this.#remove(timer);
     // A tick that a microtask asks for follows all other microtasks. It is asked for first, because the task may throw.
     realTime.queueMicrotask(() => realTime.nextTick(() => this.#runNext(wokeAt, lastNumber)));
-    if (timer.keepsAlive) this.#onRun(timer.dueAt, realTime.now());
+    this.#onRun(timer.dueAt, realTime.now());
     timer.scope.runInAsyncScope(timer.task);
   }
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
-import { listenOnSocket, SharedDirectory } from '@synod/server/internal/shared-directory';
+import { listenOnSocket, SharedDirectory, type StoreWatch } from '@synod/server/internal/shared-directory';
 import { openKv, runOnce, type FullKv } from './index.js';
 
 /** No renewal is due during a test, so the store is quiet. */
@@ -145,4 +145,16 @@ test('a server that stops late leaves the socket of its successor in place', asy
   await successor.close();
   await Promise.all([before.close(), after.close()]);
   expect(isServed).toBe(true);
+});
+
+test('a process looks at its store regularly only while it holds a lock', async () => {
+  const watchStore = jest.spyOn(SharedDirectory.prototype, 'watchStore');
+  const kv = await open();
+  const watch = (await watchStore.mock.results[0]!.value) as StoreWatch;
+  watchStore.mockRestore();
+  const setPolling = jest.spyOn(watch, 'setPolling');
+  await kv.put('key', 'value');
+  expect(setPolling).not.toHaveBeenCalled();
+  await kv.lock('job', () => expect(setPolling).toHaveBeenLastCalledWith(true));
+  expect(setPolling).toHaveBeenLastCalledWith(false);
 });

@@ -113,7 +113,7 @@ async function open<P extends ServedProtocol>(
   const server = new RunningServer({ ...assembly, host, page, storage, loop, discovery, troubleLogs, explain });
   void server.ended.then(() => assembly.security.tls?.close());
   events.writeTo(log, options.logger);
-  if (isAlone(options)) await failWhenDisplaced(server, dataDirectory);
+  if (isAlone(options)) await failWhenDisplaced(server, dataDirectory, diskIo === 'auto');
   // A peer may know that this disk has lost writes, so every reachable one is contacted before this server votes or
   // serves.
   await Promise.race([links.tried(), server.ended, realTime.sleep(judgedWithinMs, { ref: false })]);
@@ -131,7 +131,7 @@ async function open<P extends ServedProtocol>(
  * A server that runs alone has no port and no peer to keep a second one from starting on a new store at the same path. So
  * it must end as soon as its store leaves that path, and not only at its next write.
  */
-async function failWhenDisplaced(server: RunningServer, dataDirectory: string): Promise<void> {
+async function failWhenDisplaced(server: RunningServer, dataDirectory: string, mayBlock: boolean): Promise<void> {
   const directory = storeIn(dataDirectory);
   const fail = (problem: string): void =>
     server.fail(new DataDirectoryError('storage_failed', `the store in ${directory} ${problem}`));
@@ -140,7 +140,8 @@ async function failWhenDisplaced(server: RunningServer, dataDirectory: string): 
     if (displacement) fail(`was ${displacement} while it was in use. ${advice}`);
   };
   try {
-    const watch = await StoreWatch.start({ directory, holdsLock: true, onChange });
+    const watch = await StoreWatch.start({ directory, holdsLock: true, mayBlock, onChange });
+    watch.setPolling(true);
     server.ended.then(() => watch.close()).catch(() => {});
   } catch (error) {
     fail(`cannot be watched: ${(error as Error).message}`);

@@ -62,6 +62,8 @@ export class KvNode implements Omit<Backend, 'close'> {
   whyDiverged: string | undefined;
   /** Called when it begins to refuse for that reason. */
   readonly onDiverged = new Set<() => void>();
+  /** Called after each block of commands, and when a snapshot or an import has replaced the store. */
+  readonly onChanged = new Set<() => void>();
   readonly #options: KvNodeOptions;
   readonly #upkeep: Upkeep;
   readonly #offHeap: OffHeap;
@@ -118,7 +120,10 @@ export class KvNode implements Omit<Backend, 'close'> {
     if (command.type === 'compact' && typeof result !== 'string') this.index.compacted();
     if (command.type === 'import' && this.index.store !== this.machine.state.store) this.#storeReplaced();
     this.#upkeep.applied(command, position.index);
-    if (position.last) realTime.queueMicrotask(this.index.notify);
+    if (position.last) {
+      realTime.queueMicrotask(this.index.notify);
+      this.#changed();
+    }
     return result;
   };
 
@@ -177,6 +182,11 @@ export class KvNode implements Omit<Backend, 'close'> {
     this.#sweepInSlices();
     this.#upkeep.leaseClock.restored();
     this.index.replace(this.machine.state.store);
+    this.#changed();
+  }
+
+  #changed(): void {
+    for (const listener of this.onChanged) listener();
   }
 
   async call<M extends Method>(method: M, request: Request<M>, options: NodeOptions<M>): Promise<Response<M>> {

@@ -1,10 +1,11 @@
 // Explains in the log why the store refuses requests although it has a majority.
 import { Episode } from '@synod/kernel/internal/episode';
 import { backgroundClock } from '@synod/kernel/internal/system-clock';
-import { poll, realClock } from '../clock.js';
+import { after, realClock } from '../clock.js';
 import type { KvNode } from '../node/kv-node.js';
 import type { QuotaRefusal } from '../store/kv-machine.js';
 
+/** An episode ends unless it is noted again, so the store is looked at this often while one is open. */
 const checkEveryMs = 100;
 
 /** Logs a full store and an import, each once and with its end, until the node's replica ends. */
@@ -18,7 +19,12 @@ export function logRefusals(node: KvNode): void {
   const importing = new Episode({ kind: 'import-running', end: importEnd, report, clock });
   // What the replay at the start has refused is past.
   let seen = machine.lastQuotaRefusal;
+  let cancelCheck: (() => void) | undefined;
+  const checkLater = (): void => {
+    cancelCheck ??= after(node.clock, checkEveryMs, check, { background: true });
+  };
   const check = (): void => {
+    cancelCheck = undefined;
     const refusal = machine.lastQuotaRefusal;
     const isNew = refusal !== seen;
     seen = refusal;
@@ -26,10 +32,13 @@ export function logRefusals(node: KvNode): void {
     const isStillFull = full.isOpen && refusal !== undefined && machine.bytes >= refusal.bytes;
     if (refusal && (isNew || isStillFull)) full.note(describe(refusal, node.heapAdvice), 'full');
     if (node.isImporting) importing.note('the store refuses requests until `synod kv import` has finished');
+    if (full.isOpen || importing.isOpen) checkLater();
   };
-  const stop = poll(node.clock, checkEveryMs, check);
+  node.onChanged.add(checkLater);
+  checkLater();
   void replica.ended.then(() => {
-    stop();
+    node.onChanged.delete(checkLater);
+    cancelCheck?.();
     full.close();
     importing.close();
   });

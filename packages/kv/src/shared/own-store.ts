@@ -10,10 +10,11 @@ const problems: Record<Displacement, string> = {
 /**
  * Binds a process to the store that it has opened. The path may come to lead to another store, which knows nothing of this
  * one's locks, and on which the client would repeat finished jobs and give out old tokens again.
+ *
+ * It polls only while the process has a lease, or waits for its store to come back. Otherwise it looks before it sends anything.
  */
 export class OwnStore {
-  /** Called when the store leaves its place. */
-  readonly listeners: Set<() => void> = new Set();
+  readonly #listeners = new Set<() => void>();
   readonly #directory: SharedDirectory;
   readonly #warn: (message: string) => void;
   #watch: StoreWatch | undefined;
@@ -26,6 +27,17 @@ export class OwnStore {
   /** Takes the store that is in the directory now as this process's own. Until then, any store is accepted. */
   async bind(): Promise<void> {
     this.#watch = await this.#directory.watchStore(() => this.#changed());
+    this.#choosePolling();
+  }
+
+  /** Calls `listener` when the store leaves its place. Returns the function that removes it. */
+  onGone(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    this.#choosePolling();
+    return () => {
+      this.#listeners.delete(listener);
+      this.#choosePolling();
+    };
   }
 
   /** What has become of the store and what to do, as of the last check; undefined while it is in its place. */
@@ -52,6 +64,7 @@ export class OwnStore {
     };
     return {
       unary: async (...call) => {
+        if (this.#watch?.isStale) await this.check();
         requireInPlace();
         return transport.unary(...call);
       },
@@ -72,9 +85,14 @@ export class OwnStore {
 
   #changed(): void {
     const { problem } = this;
+    this.#choosePolling();
     if (problem === undefined) return;
-    for (const listener of this.listeners) listener();
+    for (const listener of this.#listeners) listener();
     this.#warn(this.#cannotUse(problem));
+  }
+
+  #choosePolling(): void {
+    this.#watch?.setPolling(this.#listeners.size > 0 || this.problem !== undefined);
   }
 
   #cannotUse(problem: string): string {

@@ -3,13 +3,16 @@ import type { CallOptions } from '@synod/replica';
 import { Channel } from '../client/remote/channel.js';
 import { RemoteBackend } from '../client/remote/remote-backend.js';
 import { GrpcTransport } from '../client/remote/transport.js';
-import { poll, realClock } from '../clock.js';
+import { after, realClock } from '../clock.js';
 import type { KvNode } from '../node/kv-node.js';
 import type { BackendOptions, Method, Request, Response } from '../protocol.js';
 import type { OwnStore } from './own-store.js';
 
-/** Besides at each call, it looks this often for fake timers, which a test may turn on while calls are in flight. */
-const fakeTimersCheckMs = 100;
+/**
+ * Besides at each call, it looks for fake timers from time to time, because a test may turn them on while answers or events are on
+ * their way. A client that has made no call for a while looks rarely, so that an idle process can sleep.
+ */
+const fakeTimersCheck = { everyMs: 100, idleAfterMs: 2_000, whileIdleMs: 1_000 };
 
 /** The address of a local socket, as gRPC takes it. */
 export function addressOfSocket(socket: string): string {
@@ -28,7 +31,9 @@ interface SocketBackendOptions {
 /** A remote client of a shared store's socket. */
 export class SocketBackend extends RemoteBackend {
   readonly #options: SocketBackendOptions;
-  readonly #stopChecks: () => void;
+  #calledAt = realClock.now();
+  #cancelCheck = (): void => {};
+  #isClosed = false;
 
   constructor(options: SocketBackendOptions) {
     const dial = (): Channel => {
@@ -38,10 +43,13 @@ export class SocketBackend extends RemoteBackend {
     // The endpoint only names the one connection, and is never dialled.
     super({ endpoints: 'shared.invalid:1' }, realClock, dial);
     this.#options = options;
-    this.#stopChecks = poll(realClock, fakeTimersCheckMs, runFakeTicks);
+    this.#checkLater();
   }
 
   override call<M extends Method>(method: M, request: Request<M>, options: BackendOptions<M>): Promise<Response<M>> {
+    const wasIdle = this.#isIdle;
+    this.#calledAt = realClock.now();
+    if (wasIdle) this.#checkLater();
     runFakeTicks();
     const refusal = this.#options.ownStore.refusal();
     if (refusal) return Promise.reject(refusal);
@@ -62,15 +70,29 @@ export class SocketBackend extends RemoteBackend {
   }
 
   onStoreGone(listener: () => void): () => void {
-    const { listeners } = this.#options.ownStore;
-    listeners.add(listener);
-    return () => void listeners.delete(listener);
+    return this.#options.ownStore.onGone(listener);
   }
 
   override async close(): Promise<void> {
     runFakeTicks();
-    this.#stopChecks();
     await super.close();
+    this.#cancelCheck();
+    this.#isClosed = true;
     await this.#options.leave();
+  }
+
+  get #isIdle(): boolean {
+    return realClock.now() - this.#calledAt > fakeTimersCheck.idleAfterMs;
+  }
+
+  #checkLater(): void {
+    if (this.#isClosed) return;
+    const check = (): void => {
+      runFakeTicks();
+      this.#checkLater();
+    };
+    const waitMs = this.#isIdle ? fakeTimersCheck.whileIdleMs : fakeTimersCheck.everyMs;
+    this.#cancelCheck();
+    this.#cancelCheck = after(realClock, waitMs, check, { background: true });
   }
 }

@@ -13,6 +13,9 @@ import { stopEchoAt, type MultiProtocol } from './protocol.js';
 import { Requests } from './requests.js';
 import { MultiOutput } from './step.js';
 
+/** A server that has nobody to hear from and nothing to do ticks after so many heartbeats. */
+const idleHeartbeats = 10;
+
 /** One server of the log. It passes each input to the part that handles it, and then lets all parts act on the result. */
 export class MultiPaxos implements Machine<MultiProtocol> {
   readonly context: Context;
@@ -28,6 +31,8 @@ export class MultiPaxos implements Machine<MultiProtocol> {
   /** Whether the end of this disk's membership has been written. */
   #isEndDurable = false;
   #tickAt: Time;
+  /** Whether anything but the timer has reached it since the last tick. */
+  #hasHadInput = true;
   /** The head that the parts last acted on. */
   #head: Head;
 
@@ -122,9 +127,31 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     if (!this.#hasBegun) this.#begin();
     const pausedMs = pauses.notice(this.#tickAt);
     this.#election.excuse(pausedMs);
+    if (input.kind !== 'wake') this.#noteInput();
+    const tickAt = this.#tickAt;
     this.#handle(input);
     this.#review();
     log.save();
+    const hasTicked = this.#tickAt !== tickAt;
+    if (hasTicked) this.#restIfIdle();
+  }
+
+  /** What an input begins may need the next tick, such as the write of a commit. So a rest ends here. */
+  #noteInput(): void {
+    const { now, tuning } = this.context;
+    this.#hasHadInput = true;
+    this.#tickAt = Math.min(this.#tickAt, now + tuning.heartbeatMs);
+  }
+
+  /** The ticks of the only member send no heartbeat and time no peer, so they need not keep its process awake. */
+  #restIfIdle(): void {
+    const { now, tuning, log, linked, effects } = this.context;
+    const isAlone = log.head.config.members.length === 1 && linked.size === 0;
+    const isServing = this.#election.leader !== undefined && this.#presence.isReady;
+    // A tick that writes may be deleting old blocks, of which more may be left.
+    const hadWork = this.#hasHadInput || effects.persist.length > 0;
+    this.#hasHadInput = false;
+    if (isAlone && isServing && !hadWork) this.#tickAt = now + idleHeartbeats * tuning.heartbeatMs;
   }
 
   #begin(): void {
