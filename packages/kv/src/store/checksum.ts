@@ -5,8 +5,19 @@ import type { Change } from './history.js';
 /** Up to this length, a loop is quicker than a call of zlib. */
 const shortLength = 128;
 
+/** From this length on, it is cheaper to remember a value's checksum than to read the value again when it is replaced. */
+const rememberedLength = 4_096;
+const remembered = new WeakMap<Change, number>();
+
 /** 32 bits over all that a reader sees of a key. Servers compare sums of it, so it must never change. */
-export function checksumOf({ key, value, create, mod, version, lease }: Change): number {
+export function checksumOf(change: Change): number {
+  if (change.value.length < rememberedLength) return compute(change);
+  const checksum = remembered.get(change) ?? compute(change);
+  remembered.set(change, checksum);
+  return checksum;
+}
+
+function compute({ key, value, create, mod, version, lease }: Change): number {
   let hash = mixText(mixText(0, key), value);
   hash = mix(hash, create);
   hash = mix(hash, mod);
