@@ -15,6 +15,8 @@ import { nextStepAfter, refusalFor, type Refusal } from './wait-verdicts.js';
 
 const retryMs = 200;
 const maxRetryMs = 5_000;
+/** How long a call with `timeoutMs: 0` waits for the store to answer. That is enough for the election of another leader. */
+export const immediateAnswerMs = 3_000;
 
 let defaultValue: Buffer | undefined;
 
@@ -105,8 +107,7 @@ class Acquisition {
       this.#over.abort(() => 'the wait is over');
       this.#contender?.stopWaiting();
     };
-    const hasTimer = this.#timeoutMs > 0 && this.#timeoutMs < Infinity;
-    const cancelTimer = hasTimer ? after(clock, this.#timeoutMs, abort) : undefined;
+    const cancelTimer = this.#limitMs < Infinity ? after(clock, this.#limitMs, abort) : undefined;
     const unfollow = follow({ abort }, this.#closed, this.#options.signal);
     try {
       for (;;) {
@@ -121,6 +122,11 @@ class Acquisition {
       unfollow();
       endWait();
     }
+  }
+
+  /** A caller who does not wait for others must still wait for the store. */
+  get #limitMs(): number {
+    return this.#timeoutMs === 0 ? immediateAnswerMs : this.#timeoutMs;
   }
 
   async #queue(contender: Contender): Promise<Outcome> {
@@ -181,7 +187,7 @@ class Acquisition {
       case 'outage':
         return this.#outage;
       case 'unanswered':
-        return unanswered(this.#name, this.#timeoutMs);
+        return unanswered(this.#name, this.#limitMs);
       case 'failure':
         return failure;
     }
