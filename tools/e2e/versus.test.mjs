@@ -227,6 +227,8 @@ describe('whoever is installed is measured, and leaves nothing', () => {
     watchers: 5,
     leases: 5,
     freezes: 1,
+    largeValues: 5,
+    idle: 1,
   })) {
     const itsRows = kvRows.filter(({ ours }) => ours.scenario?.name === name);
     const contender = { ...itsRows[0].ours, scenario: { name, count, holdMs: 100 } };

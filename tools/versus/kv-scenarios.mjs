@@ -1,5 +1,6 @@
 // Work of a fixed size for servers of etcd's protocol, through `@synod/kv`. Each scenario checks that its work was done.
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,7 +14,8 @@ import { firstSuccess } from './failover.mjs';
 /**
  * @typedef {import('@synod/kv').Kv} Kv
  * @typedef {{ services: Subprocess[], addresses: string[], openKv: typeof import('@synod/kv').openKv }} Cluster
- * @typedef {(cluster: Cluster, sizes: { count: number, holdMs?: number, clients?: number }) => Promise<object>} Scenario
+ * @typedef {{ count: number, holdMs?: number, clients?: number, valueBytes?: number, inFlight?: number }} Sizes
+ * @typedef {(cluster: Cluster, sizes: Sizes) => Promise<object>} Scenario
  */
 
 const timeoutMs = 120_000;
@@ -21,6 +23,7 @@ const putsPerTransaction = 128;
 const permits = 100;
 const watchedPuts = 50;
 const freezeEveryMs = 3000;
+const largeKeys = 16;
 
 /** @type {Scenario} Writes keys, lists them, restarts all servers, and deletes the keys. */
 async function keys(cluster, { count }) {
@@ -149,7 +152,29 @@ async function freezes(cluster, { count }) {
   return { resumeMs: Math.max(...waits), notes: [`writes resumed after ${waits.map(Math.round).join(', ')} ms`] };
 }
 
-export const scenarios = { keys, contenders, semaphore, watchers, leases, freezes };
+/** @type {Scenario} Rewrites a few keys with random bytes, which cannot be compressed. */
+function largeValues(cluster, { count, valueBytes = 1, inFlight = 1 }) {
+  return withClient(cluster, async (kv) => {
+    const values = Array.from({ length: largeKeys + 1 }, () => randomBytes(valueBytes));
+    const put = (/** @type {number} */ i) => kv.put(`large/${i % largeKeys}`, values[i % values.length] ?? '');
+    await repeat(500, 8, () => kv.put('warm-up', randomValue()));
+    const before = await kv.revision();
+    const elapsedMs = await timed(() => repeat(count, inFlight, put));
+    assert((await kv.revision()) - before >= count, 'puts are missing');
+    return { perSecond: (1000 * count) / elapsedMs };
+  });
+}
+
+/** @type {Scenario} The servers have `count` keys and no client. They get as long to settle as they are then watched. */
+async function idle(cluster, { count, holdMs }) {
+  await withClient(cluster, (kv) => repeat(count, 1, (i) => kv.put(`idle/${i}`, randomValue())));
+  await sleep(holdMs);
+  const before = cpuMs(cluster.services);
+  await sleep(holdMs);
+  return { serversCpuMs: cpuMs(cluster.services) - before };
+}
+
+export const scenarios = { keys, contenders, semaphore, watchers, leases, freezes, largeValues, idle };
 
 /**
  * Gives `use` a client of one server, by default the leader. Work that hangs ends because its client is closed.

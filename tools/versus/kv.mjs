@@ -17,7 +17,7 @@ import { scenarios } from './kv-scenarios.mjs';
  * @property {number} inFlight
  * @property {import('./kv-load.mjs').Work} work
  * @property {'etcd3' | '@synod/kv' | 'h2load'} via The client.
- * @property {{ name: keyof typeof scenarios, count: number, holdMs?: number, clients?: number }} [scenario] Runs instead of `work`.
+ * @property {{ name: keyof typeof scenarios } & import('./kv-scenarios.mjs').Sizes} [scenario] Runs instead of `work`.
  * @property {string} [checkout] The build of Synod to measure.
  */
 

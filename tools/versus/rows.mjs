@@ -198,6 +198,18 @@ const semaphoreRows = [1, 20].map((clients) => ({
   warmUps: 0,
 }));
 
+/** Each run has a new cluster, because both stores keep the history of the one before. */
+const largeValueRows = [
+  ['16k', '16 kB, 1 in flight', { valueBytes: 16_000, count: 2_000 }],
+  ['100k', '100 kB, 1 in flight', { valueBytes: 100_000, count: 500 }],
+  ['1m', '1 MB, 1 in flight', { valueBytes: 1_000_000, count: 64 }],
+  ['1m-32', '1 MB, 32 in flight', { valueBytes: 1_000_000, count: 64, inFlight: 32 }],
+].flatMap(([name, work, sizes]) =>
+  scenarioRows({ name: 'largeValues', ...sizes, needsNewCluster: true }, [
+    [`kv-large-${name}`, 'perSecond', `remote put of ${work}`],
+  ]),
+);
+
 /** The table of `--kv`. */
 export const kvRows = [
   ...[256, 1].map((inFlight) =>
@@ -229,6 +241,10 @@ export const kvRows = [
   }),
   ...scenarioRows({ name: 'contenders', count: 1000 }, [
     ['kv-contenders', 'elapsedMs', '1,000 contenders of one client pass through one lock'],
+  ]),
+  ...largeValueRows,
+  ...scenarioRows({ name: 'idle', count: 10, holdMs: 5_000 }, [
+    ['kv-idle', 'serversCpuMs', 'CPU time of three idle servers in 5 s'],
   ]),
   ...semaphoreRows,
   ...scenarioRows({ name: 'watchers', count: 2000 }, [
