@@ -27,6 +27,8 @@ process.on('warning', (warning) => send({ event: 'warned', text: Reflect.get(war
 
 /** @type {any[]} */
 const stores = [];
+/** The job of the first store, once it has been run. */
+let job;
 /** @type {Worker[]} */
 const threads = [];
 
@@ -37,12 +39,14 @@ const requests = {
     stores.push(await openKv({ ...options, logger }));
   },
   async close() {
+    job = undefined;
     for (const kv of stores.splice(0)) await kv.close();
   },
   /** A read is repeated until some process serves the store, while a write to a dying owner may fail. */
   async runJob(id) {
     await stores[0].revision();
-    return (await defineJob(stores[0], 'job', () => {}).run(id)).ran;
+    job ??= defineJob(stores[0], 'job', () => {});
+    return (await job.run(id)).ran;
   },
   copy: ({ from, to }) => cp(from, to, { recursive: true, filter: (path) => !path.endsWith('socket') }),
   async isLocked(directory) {
