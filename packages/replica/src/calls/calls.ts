@@ -5,7 +5,7 @@
 //
 // An open command is in one of four places: held for its version (`HeldCommands`), queued for a batch or sent in one
 // (`Submissions`), or applied, with an answer that waits for a write (`Answers`).
-import { Alarm, invariant, SynodError, type Clock, type Time } from '@synod/kernel';
+import { Alarm, ChurnMap, invariant, SynodError, type Clock, type Time } from '@synod/kernel';
 import { nothingDone, outcomeError, outcomes } from '@synod/kernel/internal/error-fields';
 import type { Change } from '@synod/paxos/multi';
 import type { Encoded } from '../encoding/commands.js';
@@ -55,7 +55,8 @@ export interface CallsOptions {
 
 /** Ends each open call at its deadline or signal, with an error that says what may have happened. */
 export class Calls {
-  readonly #open = new Set<Call>();
+  /** Used as a set. With a plain one, the garbage collector took a tenth of a busy leader's time. */
+  readonly #open = new ChurnMap<Call, true>();
   readonly #clock: Clock;
   readonly #options: CallsOptions;
   readonly #alarm: Alarm;
@@ -112,7 +113,7 @@ export class Calls {
     // In the simulator, each server's clock begins at 0.
     const shiftMs = this.#clock === previous.#clock ? 0 : this.#clock.now() - previous.#clock.now();
     const calls: Call[] = [];
-    for (const old of previous.#open) {
+    for (const old of previous.#openCalls()) {
       invariant(!old.isSent, 'a call that may have been sent is not repeated');
       old.stopListening?.();
       const call = { ...old, openedAt: old.openedAt + shiftMs, deadline: old.deadline + shiftMs, onGiveUp: undefined };
@@ -148,7 +149,7 @@ export class Calls {
   /** Fails all open and later calls with one error. */
   refuse(error: SynodError): void {
     this.close(error);
-    for (const call of this.#open) {
+    for (const call of this.#openCalls()) {
       this.settle(call, { threw: true, value: error });
       call.onGiveUp?.();
     }
@@ -156,25 +157,32 @@ export class Calls {
 
   /** Ends all open calls, and takes new ones. */
   failAll(code: SynodError['code'], reason: string): void {
-    for (const call of this.#open) this.#giveUp(call, code, reason);
+    for (const call of this.#openCalls()) this.#giveUp(call, code, reason);
   }
 
   /** Ends all open calls. */
   end(reason: string, cause: Error | undefined): void {
-    for (const call of this.#open) this.#giveUp(call, 'unavailable', reason, cause);
+    for (const call of this.#openCalls()) this.#giveUp(call, 'unavailable', reason, cause);
     this.#alarm.set(undefined);
   }
 
   /** Ends the calls that may have taken effect. The others stay open. */
   endSent(reason: string, cause: Error | undefined): void {
-    for (const call of this.#open) {
+    for (const call of this.#openCalls()) {
       if (call.isSent) this.#giveUp(call, 'unavailable', reason, cause);
+    }
+  }
+
+  /** Oldest first. The end of one call may end another, which is then left out. */
+  *#openCalls(): Generator<Call, void> {
+    for (const call of this.#open.keys()) {
+      if (this.#open.has(call)) yield call;
     }
   }
 
   #add(call: Call): void {
     const { deadline, signal } = call;
-    this.#open.add(call);
+    this.#open.set(call, true);
     if (deadline < this.#alarmAt) {
       this.#alarmAt = deadline;
       this.#alarm.set(deadline);
@@ -187,7 +195,7 @@ export class Calls {
     const now = this.#clock.now();
     this.#alarmAt = Infinity;
     let next = Infinity;
-    for (const call of this.#open) {
+    for (const call of this.#openCalls()) {
       if (call.deadline > now) next = Math.min(next, call.deadline);
       else this.#expire(call);
     }

@@ -3,6 +3,7 @@
 // The commands of one turn of the event loop go in one batch, which the machine sends to the leader until it is committed. The
 // applier then finds the batch in a block, and asks here for its calls. While there is no leader, calls wait here and not in the
 // machine, so that one which ends meanwhile has certainly had no effect.
+import { ChurnMap } from '@synod/kernel';
 import type { Batch, Change } from '@synod/paxos/multi';
 import { packBatch, packNotice, type Encoded } from '../encoding/commands.js';
 import type { Notice, NoticePort } from '../encoding/notices.js';
@@ -52,7 +53,7 @@ export class Submissions implements NoticePort {
   #queue: Submission[] = [];
   /** How many calls in the queue have ended. */
   #givenUp = 0;
-  readonly #sent = new Map<number, readonly Submission[]>();
+  readonly #sent = new ChurnMap<number, readonly Submission[]>();
   #bytesInFlight = 0;
   #lastTicket = 0;
   readonly #syncs = new Map<Call, () => void>();
