@@ -113,8 +113,9 @@ export class ByteWriter {
     if (this.#length + more > this.#bytes.length) this.#grow(more);
   }
 
+  /** A few short fields usually follow a large value. Without room for them, the value would be copied once more. */
   #grow(more: number): void {
-    const grown = Buffer.allocUnsafe(Math.max(this.#bytes.length * 2, this.#length + more));
+    const grown = Buffer.allocUnsafe(Math.max(this.#bytes.length * 2, this.#length + more + usual));
     grown.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = grown;
   }

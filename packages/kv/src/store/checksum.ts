@@ -12,7 +12,9 @@ const remembered = new WeakMap<Change, number>();
 /** 32 bits over all that a reader sees of a key. Servers compare sums of it, so it must never change. */
 export function checksumOf(change: Change): number {
   if (change.value.length < rememberedLength) return compute(change);
-  const checksum = remembered.get(change) ?? compute(change);
+  const known = remembered.get(change);
+  if (known !== undefined) return known;
+  const checksum = compute(change);
   remembered.set(change, checksum);
   return checksum;
 }
