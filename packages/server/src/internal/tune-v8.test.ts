@@ -1,10 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from '@jest/globals';
-import { flagsToSet, kvFlags, ledgerFlags } from './tune-v8.js';
+import { flagsToSet, ledgerFlags } from './tune-v8.js';
 
 test('this V8 knows every flag that it is given', () => {
   const known = execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8' });
-  for (const flag of [...ledgerFlags, ...kvFlags]) {
+  for (const flag of ledgerFlags) {
     expect(known).toContain(`  --${flag.replace(/^--(no-)?|=.*/g, '')} (`);
   }
 });

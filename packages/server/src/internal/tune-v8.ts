@@ -7,12 +7,6 @@ import { setFlagsFromString } from 'node:v8';
  */
 export const ledgerFlags: readonly string[] = ['--heap-growing-percent=200', '--no-allocation-site-pretenuring'];
 
-/**
- * A commit passes once through hundreds of short functions, which at a low load take minutes to count as hot. Only the V8
- * of Node 20 has this flag.
- */
-export const kvFlags: readonly string[] = process.versions.v8.startsWith('11.') ? ['--interrupt-budget=10000'] : [];
-
 /** Leaves out the flags that the operator passed to Node in `execArgv`. */
 export function flagsToSet(flags: readonly string[], execArgv: readonly string[]): string[] {
   const named = new Set(execArgv.map(nameOf));
