@@ -11,7 +11,8 @@ const problems: Record<Displacement, string> = {
  * Binds a process to the store that it has opened. The path may come to lead to another store, which knows nothing of this
  * one's locks, and on which the client would repeat finished jobs and give out old tokens again.
  *
- * It polls only while the process has a lease, or waits for its store to come back. Otherwise it looks before it sends anything.
+ * It polls only while the process has a lease, or waits for its store to come back. Otherwise it looks before each unary
+ * call and each new stream. An open stream needs no look, because it stays with the server that it was opened to.
  */
 export class OwnStore {
   readonly #listeners = new Set<() => void>();
