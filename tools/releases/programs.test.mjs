@@ -24,7 +24,7 @@ const slow = [
   /simulat|scenarios|lying-disk|returning-disk|slow-|bounded|linearizability/,
   /^(apps\/(paxos-server|register-server|tui)|packages\/(paxos|pty|register|server))\//,
   /^apps\/cli\/.*(terminal|signals|three-faces|recovery|record|nemesis|local-servers|newcomer|\/up[.-])/,
-  /^apps\/kv-server\/e2e\/(etcd|same-answers|operating|examples)/,
+  /^apps\/kv-server\/e2e\/(etcd|same-answers|operating|examples|check-perf)/,
   /^packages\/client\/.*(failures|giving-up|no-majority|patience|timeouts|proxy)/,
 ];
 
