@@ -45,7 +45,7 @@ const rules = [
   { suite: 'test', path: /^tools\/install\/footprint\./ },
   ...toolSuites.map((suite) => ({ suite, path: new RegExp(`^tools/(checks|docs|e2e|install)/${suite}\\b`) })),
   ...toolSuites.map((suite) => ({ suite, path: new RegExp(`^tools/${suite}/`) })),
-  { suite: 'benchmarks', path: /\/e2e\/(bench|versus|check-perf)\./ },
+  { suite: 'benchmarks', path: /\/e2e\/(bench|versus|check-perf|idle)\./ },
   { suite: 'browser', path: /^apps\/playground\/e2e\/browser\./ },
   { suite: 'e2e', path: /^apps\/playground\/e2e\// },
   { suite: 'test', path: /\/e2e\/smoke\// },
