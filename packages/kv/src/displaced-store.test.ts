@@ -158,3 +158,13 @@ test('a process looks at its store regularly only while it holds a lock', async 
   await kv.lock('job', () => expect(setPolling).toHaveBeenLastCalledWith(true));
   expect(setPolling).toHaveBeenLastCalledWith(false);
 });
+
+test('an idle owner whose directory was renamed says so, and refuses its next call at once', async () => {
+  const kv = await open();
+  await kv.put('key', 'value');
+  moveAside();
+  await until(() => JSON.stringify(logger.warn.mock.calls).includes('has ended'));
+  // The error of a call that has been repeated until its deadline begins with "put failed".
+  const refusal = { code: 'unavailable', message: expect.stringMatching(/^cannot use the store .* it is gone/) };
+  await expect(kv.put('key', 'later', { timeoutMs: 1_000 })).rejects.toMatchObject(refusal);
+});

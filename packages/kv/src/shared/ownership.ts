@@ -141,6 +141,8 @@ export class Ownership {
   /** The client of this process goes on, because the cause may pass, as a full disk does. */
   async #serverEnded(cause: Error | undefined): Promise<void> {
     const reason = cause?.message ?? 'it was shut down';
+    // The store may be gone, and an idle client does not look. Its next call would wait for a server until its deadline.
+    await this.#options.ownStore.check();
     this.#warn(
       `the server of the store in ${this.#options.directory.dataDirectory} has ended, and starts again: ${reason}`,
     );
