@@ -55,7 +55,7 @@ export interface CallsOptions {
 
 /** Ends each open call at its deadline or signal, with an error that says what may have happened. */
 export class Calls {
-  /** Used as a set. With a plain one, the garbage collector took a tenth of a busy leader's time. */
+  /** Used as a set. A plain one would keep ended calls alive until a full garbage collection. */
   readonly #open = new ChurnMap<Call, true>();
   readonly #clock: Clock;
   readonly #options: CallsOptions;
