@@ -20,7 +20,8 @@ export class Cleanups {
   readonly #clock: KvClock;
   readonly #stopped = new AbortController();
   readonly #failed: Job[] = [];
-  #isRepeating = false;
+  /** Resolves when no failed job is left. Undefined while there is none. */
+  #repeats: Promise<void> | undefined;
   #open = 0;
   #onIdle = (): void => {};
 
@@ -51,12 +52,23 @@ export class Cleanups {
     return this.run(work, timeoutMs);
   }
 
-  /** Waits up to a second for a job, which goes on afterwards. Resolves to whether it has succeeded. */
-  briefly(job: Promise<unknown>): Promise<boolean> {
+  /**
+   * Waits up to a second for a job, which goes on afterwards. Resolves to whether its first attempt has succeeded.
+   *
+   * @param awaitsRepeats - Whether the rest of the second is spent on the repeats of a job whose first attempt fails.
+   */
+  briefly(firstAttempt: Promise<unknown>, awaitsRepeats = true): Promise<boolean> {
     return new Promise((resolve) => {
       const cancel = after(this.#clock, timing.briefMs, () => resolve(false));
-      const end = (hasSucceeded: boolean) => (): void => (cancel(), resolve(hasSucceeded));
-      job.then(end(true), end(false));
+      const end = (hasSucceeded: boolean): void => {
+        cancel();
+        resolve(hasSucceeded);
+      };
+      const onFailure = async (): Promise<void> => {
+        if (awaitsRepeats) await this.#repeats;
+        end(false);
+      };
+      firstAttempt.then(() => end(true), onFailure);
     });
   }
 
@@ -78,21 +90,20 @@ export class Cleanups {
     attempt.then(job.end, (error: unknown) => {
       if (!mayPass(error) || this.stopped.aborted) return job.end();
       this.#failed.push(job);
-      if (!this.#isRepeating) void this.#repeat();
+      this.#repeats ??= this.#repeat();
     });
     return attempt;
   }
 
   /** Begins with one job at a time, or the repeats would keep a slow store slow. Its pauses let the process end. */
   async #repeat(): Promise<void> {
-    this.#isRepeating = true;
     for (let count = 0; this.#failed.length > 0;) {
       if (count === 0) await sleep(this.#clock, timing.retryMs, { background: true });
       const jobs = this.#failed.splice(0, Math.max(count, 1));
       const results = await Promise.allSettled(jobs.map((job) => this.#attempt(job, timing.attemptMs)));
       count = results.every(({ status }) => status === 'fulfilled') ? jobs.length * 2 : 0;
     }
-    this.#isRepeating = false;
+    this.#repeats = undefined;
   }
 }
 

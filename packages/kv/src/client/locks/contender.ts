@@ -177,10 +177,12 @@ export class Contender {
     this.#context.warn('task-lost-lock', `${subject} has lost its lock: ${message}. ${consequence}. ${advice}`, thrown);
   }
 
-  /** Resolves to whether the store has confirmed it within a second. */
+  /** Tries for up to a second, and goes on in the background. Resolves to whether the store has confirmed it at once. */
   release(): Promise<boolean> {
     this.#controller.abort(() => new SynodError('cancelled', `the lock ${this.#name} is released`));
-    return this.#context.cleanups.briefly(this.#lease.revoke());
+    // The store of a lost lock may be gone, and the caller is to learn of the loss without delay.
+    const awaitsRepeats = !this.isLost;
+    return this.#context.cleanups.briefly(this.#lease.revoke(), awaitsRepeats);
   }
 
   get #key(): string {

@@ -156,3 +156,24 @@ test('short locks make no AbortSignal, and far fewer timers than there are locks
     await kv.close();
   }
 });
+
+test.each([
+  ['is refused', 'x'],
+  ['has run its task', 'y'],
+])('a lock that %s has left its queue when it ends, also if its first release fails', async (_, name) => {
+  const { clock, a, b } = await startSettled();
+  const holder = contend(a, 'x');
+  await holder.begun;
+  const before = await a.list('');
+  const { backend } = partsOf(b).context;
+  const call = backend.call.bind(backend);
+  const failures = [new SynodError('unavailable', 'the server was removed')];
+  jest.spyOn(backend, 'call').mockImplementation((method, ...rest) => {
+    const failure = method === 'lockLeave' && failures.shift();
+    return failure ? Promise.reject(failure) : call(method, ...rest);
+  });
+  await clock.advanceUntil(Promise.allSettled([b.lock(name, () => {}, { timeoutMs: 0 })]));
+  expect(failures).toEqual([]);
+  expect(await a.list('')).toEqual(before);
+  await holder.release();
+});
