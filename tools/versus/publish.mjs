@@ -15,7 +15,7 @@ export const tables = ['versus', 'versus-kv', 'versus-replica', 'versus-tls'];
 /** The rows of the key-value store that help to choose a product. The others are for maintainers. */
 const headlines = [
   ...['kv-put-256', 'kv-put-1', 'kv-redlock-64', 'kv-redlock-1'],
-  ...['kv-client-put', 'kv-remote-put', 'kv-client-get', 'kv-freezes'],
+  ...['kv-client-put', 'kv-client-put-h2load', 'kv-remote-put', 'kv-client-get', 'kv-client-get-h2load', 'kv-freezes'],
   ...['kv-large-16k', 'kv-large-100k', 'kv-large-1m', 'kv-large-1m-32', 'kv-idle'],
 ];
 const isHeadline = (name) => !name.startsWith('kv-') || headlines.includes(name);
