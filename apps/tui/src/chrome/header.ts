@@ -4,21 +4,20 @@ import { fitBoth } from '../layout/width.js';
 import { servesLedger, servesRegisters, topHeight, type Model } from '../model/model.js';
 import { stateOf } from '../model/server-model.js';
 import { stateSigns } from '../views/server-sign.js';
+import { areAllCutOff, headCount } from './head-count.js';
 
 /** The whole cluster in one line: who is up, how far the chain is, who leads, how fast it goes. */
 export function header(model: Model, columns: number): Line {
   const { cluster, servers, chain, set, plan } = model;
   const states = servers.map((server) => ({ id: server.id, state: stateOf(server) }));
-  const up = states.filter(({ state }) => state === 'up').length;
-  const others = states.filter(({ state }) => state !== 'up');
-  const { sign, style } = stateSigns.up;
+  const stateNames = states.map(({ state }) => state);
+  const counted = areAllCutOff(stateNames) ? 'disconnected' : 'up';
+  const others = states.filter(({ state }) => state !== counted);
   const isSealed = servers.some(({ reach, registers }) => reach === 'answers' && registers?.layoutChange === 'sealed');
   const left = join(
     span(' Synod ', 'strong'),
     cluster === '' ? '' : span(`${cluster} `, 'quiet'),
-    servers.length === 0
-      ? span(' connecting …', 'quiet')
-      : span(` ${sign} ${up} of ${servers.length} up`, up === servers.length ? style : 'warn'),
+    servers.length === 0 ? span(' connecting …', 'quiet') : headCount(stateNames),
     isSealed ? span('  ! layout is changing: moving keys are paused', 'warn') : '',
     ...others.map(({ id, state }) => span(`  ${stateSigns[state].sign} ${id} ${state}`, stateSigns[state].style)),
     chain.forks.length > 0 ? span('  ✗ FORK: see Blocks', 'bad') : '',

@@ -33,6 +33,11 @@ describe('the whole screen', () => {
     expect(changing).toContain('layout is changing: moving keys are paused');
     expect(changing).toContain('S2 catching up');
   });
+  test('of servers that run but reach nobody says so, and names only the one that is down', () => {
+    const cutOff = five.slice(1).map((id) => report(id, { status: { connected: [] } }));
+    const [top] = frame(after(failover(), ...cutOff), {}, large).split('\n');
+    expect(top).toMatch(/◌ 4 of 5 running but cut off {2}✗ S1 down {3}/);
+  });
   test('of a terminal that is too small says so', () => {
     expect(frame(freshBank(), {}, { columns: 39, rows: 19 })).toContain('Too small: 39×20');
     expect(frame(freshBank(), {}, { columns: 40, rows: 8 })).toContain('Too small: 40×9');

@@ -26,6 +26,14 @@ test('shows the leader, the members and the latest events that fit', () => {
   expect(draw(overview, 80, 10)).toMatchSnapshot();
 });
 
+test('tells members that run but reach nobody from members that are down', () => {
+  const cutOff = { ...overview, leader: undefined, hasMajority: false };
+  expect(draw({ ...cutOff, members: [{ ...s1, state: 'disconnected' }, s2] }, 80, 10)[0]).toContain(
+    '1 of 2 running but cut off',
+  );
+  expect(draw({ ...cutOff, members: [{ ...s1, state: 'down' }, s2] }, 80, 10)[0]).toContain('0 of 2 up');
+});
+
 test('a small screen keeps role, state and lag, and counts the members that it leaves out', () => {
   const members = Array.from({ length: 9 }, (_, i) => ({ ...s1, id: `S${i + 1}` }));
   expect(draw({ ...overview, leader: undefined, hasMajority: false, members }, 44, 7)).toMatchSnapshot();

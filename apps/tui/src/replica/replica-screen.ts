@@ -1,4 +1,5 @@
 import type { NodeId } from '@synod/kernel';
+import { headCount } from '../chrome/head-count.js';
 import { exactly } from '../chrome/screen.js';
 import { blank, join, line, span, type Line, type Size, type Style } from '../layout/line.js';
 import { stack } from '../layout/stack.js';
@@ -76,11 +77,10 @@ export function replicaScreen(overview: ReplicaOverview, events: readonly Replic
 
 /** The cluster's name, how many members are up, and the leader. */
 export function header({ cluster, leader, hasMajority, members }: ReplicaOverview, width: number): Line {
-  const up = members.filter(({ state }) => state === 'up').length;
   const left = join(
     span(' Synod ', 'strong'),
     span(`${cluster} `, 'quiet'),
-    span(` ${signs.up.sign} ${up} of ${members.length} up`, up === members.length ? 'good' : 'warn'),
+    headCount(members.map(({ state }) => state)),
   );
   const leadership = leader === undefined ? line('no leader ', 'warn') : line(`▸ ${leader} leads `, 'accent');
   const problem = members.every(({ state }) => state === 'down') ? 'no server responds' : 'no majority';
