@@ -14,6 +14,7 @@ import {
 import { Consensus, liveKeys, Replacing, type Application, type RoundEnd } from '@synod/paxos';
 import { AccountRequests } from './account-requests.js';
 import { withExactNames } from './exact-names.js';
+import type { LedgerTimers } from './internal/timers.js';
 import { LedgerState } from './state/ledger-state.js';
 import { notReady } from './checks.js';
 import { AccountWaiters } from './rounds/account-waiters.js';
@@ -56,7 +57,7 @@ export function ledgerMachine(options: LedgerOptions): MachineDefinition<LedgerP
  * One server of the ledger. It passes each input to the part that handles it, and starts the rounds that are due. It is
  * also the application of its Paxos, which calls back during a step with each block and with the end of each round.
  */
-class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
+class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer>, LedgerTimers {
   readonly #self: NodeId;
   readonly #members: readonly NodeId[];
   readonly #consensus: Consensus<Transfer>;
@@ -171,6 +172,14 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
       this.#statements.dueAt,
       this.#reads.dueAt,
     );
+  }
+
+  get roundTimeoutAt(): Time | undefined {
+    return this.#consensus.roundTimeoutAt;
+  }
+
+  get queueRetryAt(): Time | undefined {
+    return this.#queueRounds.dueAt;
   }
 
   step(input: Input<LedgerProtocol>, now: Time): Output<LedgerProtocol> {

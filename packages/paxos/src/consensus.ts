@@ -340,6 +340,11 @@ export class Consensus<T> {
     );
   }
 
+  /** @internal When the round that this server leads, or waits to lead, next stops waiting. It serves only the playground. */
+  get roundTimeoutAt(): Time | undefined {
+    return this.#proposer.wakeAt;
+  }
+
   /**
    * Whether a round ended without this server's log, because its promise came too late. Later rounds of others would
    * end the same way, so it must lead one itself, or its entries would never be committed.

@@ -60,6 +60,12 @@ export class Election {
     return this.#state.name === 'probing';
   }
 
+  /** When it gives up waiting for the leader or for an election. Undefined while it leads or probes. */
+  get timeoutAt(): Time | undefined {
+    const isWaiting = !this.leader && this.#suspectAt < Infinity;
+    return isWaiting ? this.#suspectAt : undefined;
+  }
+
   get isVoter(): boolean {
     return this.#context.identity.selfIn(this.#context.log.head.config)?.role === 'voter';
   }

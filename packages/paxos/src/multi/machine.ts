@@ -68,6 +68,11 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     return this.#election.loss;
   }
 
+  /** @internal When this server will seek a new leader, unless it hears one before. It serves only the playground. */
+  get electionTimeoutAt(): Time | undefined {
+    return this.#election.timeoutAt;
+  }
+
   /** False until an instance has caught up and taken any vacant vote. */
   get isReady(): boolean {
     return this.#presence.isReady;
