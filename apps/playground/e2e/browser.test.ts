@@ -5,15 +5,17 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect } from '@jest/globals';
-import type { Page } from 'playwright-core';
-import { recordLesson } from '../src/lessons/lesson.js';
-import { lessons } from '../src/lessons/lessons.js';
 import { systemNames } from '../src/run/script.js';
 import {
+  beginRun,
+  breakServer,
   browserTest,
   cellShows,
   choose,
+  clock,
   dropFiles,
+  overflowing,
+  pay,
   press,
   savedTrace,
   settled,
@@ -28,61 +30,7 @@ const examples = fileURLToPath(new URL('../../../examples/', import.meta.url));
 const synod = fileURLToPath(new URL('../../cli/bin/synod.js', import.meta.url));
 const all = '"[S1, S2, S3, S4, S5]"';
 
-/** The page on a new run of a system, at the highest speed. */
-async function ownRun(system: string, servers = 3): Promise<Page> {
-  const page = await open();
-  await press(page, system);
-  await choose(page, 'Number of servers', `${servers} servers`);
-  await choose(page, 'Speed', '32×');
-  return page;
-}
-
-async function pay(page: Page, from: string, to: string, amount: string): Promise<void> {
-  await choose(page, 'Sender', from);
-  await choose(page, 'Receiver', to);
-  await page.getByLabel('Amount').fill(amount);
-  await press(page, 'Transfer');
-}
-
-async function breakServer(page: Page, server: string, fault: string): Promise<void> {
-  await page.getByRole('group', { name: 'Server', exact: true }).getByRole('button', { name: server }).click();
-  await press(page, fault);
-  await settled(page);
-}
-
-const clock = (page: Page) => page.getByTestId('clock').innerText();
-
-/** The parts of the page whose contents do not fit into them. */
-function overflowing(page: Page): Promise<string[]> {
-  return page
-    .locator('html, aside, .guide .moment, .form, .form .row, .transport, .inspector .story')
-    .evaluateAll((elements) => {
-      const overflows = (element: Element) =>
-        element.scrollHeight > element.clientHeight + 1 || element.scrollWidth > element.clientWidth + 1;
-      return elements.filter(overflows).map(({ tagName, className }) => `${tagName} ${className}`);
-    });
-}
-
-describe.each([
-  { width: 1280, height: 720 },
-  { width: 1920, height: 1080 },
-])('in a window of $width by $height', (viewport) => {
-  browserTest.each(lessons.map((_, index) => index + 1))(
-    'lesson %i plays to each of its stops, and all of it fits',
-    async (number) => {
-      const { moments } = await recordLesson(lessons[number - 1]!);
-      const page = await open('', { viewport });
-      await choose(page, 'Lesson', `${number}. ${lessons[number - 1]!.title}`);
-      await choose(page, 'Speed', '32×');
-      for (const [index, { title }] of moments.entries()) {
-        if (index > 0) await press(page, 'Next');
-        await page.getByRole('heading', { name: title, exact: true }).waitFor();
-        await settled(page);
-        expect([title, await overflowing(page)]).toEqual([title, []]);
-      }
-    },
-  );
-});
+const ownRun = async (system: string, servers = 3) => beginRun(await open(), system, servers);
 
 describe.each(systemNames)('twenty random runs of %s', (system) => {
   browserTest(
@@ -122,11 +70,11 @@ describe('a person', () => {
     await cellShows(page, 'S3 Commands', 'x = 1');
   });
 
-  browserTest('cuts and mends a link, and splits and heals the cluster', async () => {
+  browserTest('cuts and reconnects a link, and splits and heals the cluster', async () => {
     const page = await ownRun('Bank', 5);
     await press(page, 'Cut link to');
     expect(await page.locator('.link.cut').count()).toBe(1);
-    await press(page, 'Mend link to');
+    await press(page, 'Reconnect to');
     await pay(page, 'S3', 'S1', '60');
     await press(page, 'Split …');
     await page.getByRole('checkbox', { name: 'S2' }).check();
@@ -183,7 +131,7 @@ describe('a person', () => {
   });
 
   browserTest('uses only the keyboard, whose shortcuts rest while a field has the focus', async () => {
-    const page = await open();
+    const page = await open('#lesson=1');
     const focused = () => page.evaluate(() => document.activeElement!.ariaLabel ?? '');
     const tabTo = async (label: string) => {
       for (let tabs = 0; (await focused()) !== label; tabs++) {
@@ -305,13 +253,13 @@ describe('a transaction file', () => {
   );
 
   browserTest('is refused with its line, and its text stays text', async () => {
-    const page = await open();
+    const page = await open('#lesson=1');
     const markup = '<img src=x onerror=alert(1)>';
     await dropFiles(page, { [`${markup}.csv`]: `1,"(S1, S2, 5)",${all}\n,"(S1, <i>S2</i>, 5)",` });
     expect(await page.getByRole('alert').innerText()).toMatch(
       /^<img src=x onerror=alert\(1\)>\.csv: .*\nline 2: .*<i>S2<\/i>/,
     );
-    await page.getByText('Lesson 1, stop 1 of 7').waitFor();
+    await page.getByText('Lesson 2, stop 1 of').waitFor();
     await dropFiles(page, { 'a.csv': '', 'b.csv': '' });
     await page.getByText('Drop one transaction file at a time.').waitFor();
     await page
@@ -347,12 +295,6 @@ describe('a slip', () => {
   });
 });
 
-browserTest('each of seven servers shows its own balance, and counts those that have no room', async () => {
-  const page = await ownRun('Bank', 7);
-  await pay(page, 'S7', 'S1', '60');
-  await cellShows(page, 'S7 Balances', /^S7 40.*\+\d$/);
-});
-
 browserTest('all sets of a file can be played at once', async () => {
   const page = await open();
   await dropFiles(page, { 'sets.csv': [1, 2, 3].map((set) => `${set},"(S1, S2, ${set})",${all}`).join('\n') });
@@ -384,7 +326,7 @@ describe('the address', () => {
   browserTest('is opened when it is entered into an open page, or pasted from another computer', async () => {
     const page = await open();
     await page.evaluate(() => (location.hash = '#lesson=5'));
-    await page.getByText('Lesson 5, stop 1').waitFor();
+    await page.getByText('Lesson 6, stop 1').waitFor();
     await press(page, 'Share');
     await page
       .getByLabel('Address to open')
@@ -397,6 +339,6 @@ describe('the address', () => {
     const address = await addressOf(await randomRun('bank', 7));
     const page = await open(address.slice(0, -20));
     await page.getByRole('alert').getByText('Its run is damaged or cut short.').waitFor();
-    await page.getByText('Lesson 1, stop 1 of 7').waitFor();
+    await page.getByText('Lesson 1, stop 1 of').waitFor();
   });
 });

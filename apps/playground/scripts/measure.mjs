@@ -1,4 +1,4 @@
-// `npm run measure`: prints the playground's figures for docs/reference/performance.md, and takes the README's picture.
+// `npm run measure`: prints the playground's figures for docs/internals/benchmarks.md, and takes the README's picture.
 import { execSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -71,10 +71,11 @@ async function timeSteps([key, count]) {
 
 async function takePicture() {
   const page = await open(1.5);
+  await page.getByLabel('Lesson', { exact: true }).selectOption({ index: 1 });
   await page.getByLabel('Speed').selectOption('32');
   for (let stop = 2; stop <= 6; stop++) {
     await page.keyboard.press('n');
-    await page.getByText(`Lesson 1, stop ${stop}`).waitFor();
+    await page.getByText(`Lesson 2, stop ${stop}`).waitFor();
   }
   await page.getByLabel('Speed').selectOption('1');
   await page.screenshot({ path: picture });

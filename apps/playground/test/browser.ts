@@ -59,6 +59,51 @@ export async function press(page: Page, name: string): Promise<void> {
   await page.locator('.page[aria-busy=false]').waitFor();
 }
 
+/** Goes from the first stop of the lesson that is shown to a later one. */
+export async function playStops(page: Page, lesson: number, last: number): Promise<void> {
+  for (let stop = 2; stop <= last; stop++) {
+    await press(page, 'Next');
+    await page.getByText(`Lesson ${lesson}, stop ${stop} of`).waitFor();
+    await settled(page);
+  }
+}
+
+/** A new run of a system, at the highest speed. */
+export async function beginRun(page: Page, system: string, servers: number): Promise<Page> {
+  await press(page, system);
+  await choose(page, 'Number of servers', `${servers} servers`);
+  await choose(page, 'Speed', '32×');
+  return page;
+}
+
+export async function pay(page: Page, from: string, to: string, amount: string): Promise<void> {
+  await choose(page, 'Sender', from);
+  await choose(page, 'Receiver', to);
+  await page.getByLabel('Amount').fill(amount);
+  await press(page, 'Transfer');
+}
+
+export async function breakServer(page: Page, server: string, fault: string): Promise<void> {
+  await page.getByRole('group', { name: 'Server', exact: true }).getByRole('button', { name: server }).click();
+  await press(page, fault);
+  await settled(page);
+}
+
+export function clock(page: Page): Promise<string> {
+  return page.getByTestId('clock').innerText();
+}
+
+/** The parts of the page whose contents do not fit into them. */
+export function overflowing(page: Page): Promise<string[]> {
+  const parts = 'html, aside, .guide .moment, .form, .form .row, .transport, .legend, .inspector .story';
+  const cells = '.timers td > div, .plain, .plain .chip, [data-cell$=Accepted] .chip';
+  return page.locator(`${parts}, ${cells}`).evaluateAll((elements) => {
+    const overflows = (element: Element): boolean =>
+      element.scrollHeight > element.clientHeight + 1 || element.scrollWidth > element.clientWidth + 1;
+    return elements.filter(overflows).map(({ tagName, className }) => `${tagName} ${className}`);
+  });
+}
+
 export async function choose(page: Page, label: string, option: string): Promise<void> {
   await page.getByLabel(label, { exact: true }).selectOption({ label: option });
 }

@@ -2,6 +2,7 @@ import { SynodError } from '@synod/kernel';
 import { drawIndex, nodesUpTo, seededRandom } from '@synod/simulator';
 import { Run } from '../src/run/run.js';
 import { serverCounts, type Action, type SystemName } from '../src/run/script.js';
+import { lastFrame } from './reading.js';
 
 interface Options {
   /** How many actions are tried. Those that are refused leave no trace. */
@@ -35,6 +36,8 @@ export async function randomRun(
     const server = pick(servers);
     const inFlight = run.recording.messages.slice(-50).filter(({ landedAt }) => landedAt === undefined);
     const chance = random();
+    const pending = lastFrame(run).servers.flatMap(({ disk }) => disk.fields.Pending ?? []);
+    if (chance < 0.05 && pending.length > 0) return pick(pending).withdrawal!;
     if (chance < 0.35) return request(server);
     if (chance < 0.55 && inFlight.length > 0)
       return { type: pick(['drop', 'delay', 'duplicate'] as const), message: pick(inFlight).id };

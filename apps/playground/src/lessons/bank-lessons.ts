@@ -1,7 +1,7 @@
 import type { Action } from '../run/script.js';
 import type { Lesson } from './lesson.js';
 
-function transfer(from: string, to: string, amount: number): Action {
+export function transfer(from: string, to: string, amount: number): Action {
   return { type: 'transfer', from, to, amount: String(amount) };
 }
 
@@ -11,7 +11,7 @@ export const shortage: Lesson = {
   async direct(director) {
     director.stop(
       'Three servers, three accounts',
-      'Each server is the home of one account of 100. This is Synod’s own code, on a simulated network. The table shows what is on each disk.',
+      'Each server is the home of one account of 100. This lesson shows when the bank needs a round of Paxos, and when it does not. The table shows what is on each disk.',
     );
     await director.act(transfer('S2', 'S1', 30), transfer('S3', 'S1', 45));
     await director.answered('S2', 'done');
@@ -43,10 +43,10 @@ export const shortage: Lesson = {
       'S1 has put both logs into one block, and asks all servers to accept it.',
       accept,
     );
-    const vote = await director.ended({ type: 'accepted', says: 'to commit block 1' });
+    const vote = await director.handled({ type: 'accepted', says: 'to commit block 1' });
     director.stop(
       'A majority chooses the block',
-      'S1 has two of three votes, and each stands on a disk. So no later round can choose another block at this height, and S1 announces the commit.',
+      'S1 has two of three votes, and each stands on a disk. So no later round can choose another block at this height. S1 commits the block, and will pay as soon as it has written that to its disk.',
       vote,
     );
     await director.stored('block 1', ['S1', 'S2', 'S3']);
@@ -150,7 +150,7 @@ export const dyingProposer: Lesson = {
     await director.stored('block 2', ['S1']);
     director.stop(
       'S1 returns, and finds its own block',
-      'Block 1 is the one that S1 proposed before it died, and block 2 holds the payment of S3. Had S3 proposed its own log first, the chains could have forked.',
+      'Block 1 is the one that S1 proposed before it died, and block 2 holds the payment of S3. Had S3 proposed its own log first, the chains could have forked. S3 is still short, so it tries another round.',
     );
   },
 };
@@ -161,7 +161,7 @@ export const minority: Lesson = {
   async direct(director) {
     director.stop(
       'A block needs three of five',
-      'Any two majorities share a server. So when the cluster is split, at most one side can commit.',
+      'Any two majorities share a server. So when the cluster is split, at most one side can commit, and the minority has to wait.',
     );
     await director.act({ type: 'split', group: ['S1', 'S2'] });
     await director.calm();

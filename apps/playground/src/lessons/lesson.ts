@@ -14,12 +14,29 @@ export interface Lesson {
   readonly direct: (director: Director) => Promise<void>;
 }
 
+/** The parts of the page that a stop shows, in a lesson that introduces them one at a time. The ring is always shown. */
+export interface Stage {
+  /** The rows of the table. Without any, there is no table. */
+  readonly rows: readonly string[];
+  readonly showsDiagram: boolean;
+  /** Groups of servers that the ring outlines, to show where they overlap. */
+  readonly majorities: readonly Majority[];
+}
+
+export interface Majority {
+  readonly label: string;
+  readonly servers: readonly NodeId[];
+}
+
 export interface Moment {
   readonly time: Time;
   readonly title: string;
+  /** A blank line begins a paragraph. */
   readonly text: string;
   /** The id of the message that it is about. */
   readonly message: number | undefined;
+  /** Undefined if the whole page is shown. */
+  readonly stage: Stage | undefined;
 }
 
 export interface RecordedLesson {
@@ -47,13 +64,15 @@ export async function recordLesson({ setup, direct }: Lesson): Promise<RecordedL
 export class Director implements RecordedLesson {
   readonly run: Run;
   readonly moments: Moment[] = [];
+  /** What the following stops show. */
+  stage: Stage | undefined;
 
   constructor(run: Run) {
     this.run = run;
   }
 
   stop(title: string, text: string, message?: Message): void {
-    this.moments.push({ time: this.run.now, title, text, message: message?.id });
+    this.moments.push({ time: this.run.now, title, text, message: message?.id, stage: this.stage });
   }
 
   async act(...actions: Action[]): Promise<void> {
@@ -63,6 +82,11 @@ export class Director implements RecordedLesson {
   /** Lets messages that were just sent get a visible distance from their sender. */
   async letTravel(): Promise<void> {
     await this.run.advance(this.run.now + 5);
+  }
+
+  /** Lets a moment pass, so that another stop can explain the same picture. */
+  async linger(): Promise<void> {
+    await this.run.advance(this.run.now + 0.1);
   }
 
   async until(goal: string, isReached: () => boolean): Promise<void> {
@@ -79,14 +103,19 @@ export class Director implements RecordedLesson {
 
   /** Waits until the next such message is lost, or is handled and its effect is on the disk. Returns it. */
   async ended(wanted: Wanted): Promise<Message> {
+    const message = await this.handled(wanted);
+    await this.until(`${message.to} has written`, () => !this.server(message.to).isWriting);
+    return message;
+  }
+
+  /** Like `ended`, but does not wait for the receiver's disk. */
+  async handled(wanted: Wanted): Promise<Message> {
     const since = this.run.now;
     const isEnded = ({ end }: Message): boolean =>
       end !== undefined && end.time >= since && end.sentence.includes(wanted.says ?? '');
     const find = (): Message | undefined => this.#matching(wanted).find(isEnded);
     await this.until(`a ${wanted.type} ends with "${wanted.says ?? 'anything'}"`, () => find() !== undefined);
-    const message = find()!;
-    await this.until(`${message.to} has written`, () => !this.server(message.to).isWriting);
-    return message;
+    return find()!;
   }
 
   async drop(messages: readonly Message[]): Promise<void> {

@@ -4,7 +4,7 @@ import { answerAt, heights, messagesOf, row } from '../../test/reading.js';
 import { Run } from '../run/run.js';
 import { traceOf } from '../run/trace.js';
 import { Director, recordLesson } from './lesson.js';
-import { lessons } from './lessons.js';
+import { course, lessons } from './lessons.js';
 
 async function lesson(number: number) {
   const { run, moments } = await recordLesson(lessons[number - 1]!);
@@ -12,7 +12,7 @@ async function lesson(number: number) {
     const { time, message } = moments.find((moment) => moment.title === title)!;
     return { ...run.recording.frameAt(time), time, message: run.recording.message(message ?? 0)! };
   };
-  return { run, stop };
+  return { run, stop, moments };
 }
 
 test.each(lessons.map(({ title }, index): [number, string] => [index + 1, title]))(
@@ -26,6 +26,56 @@ test.each(lessons.map(({ title }, index): [number, string] => [index + 1, title]
     expect(traceOf(await Run.replay(run.script))).toBe(traceOf(run));
   },
 );
+
+// An address holds a lesson's number, a time and a message's id, so these must stay what they are.
+test.each([
+  [1, 'A shortage starts a round', [1500.01, 1500.02, 1602.18]],
+  [2, 'Two proposers duel', [1500.01, 1602.18, 1705.11, 1705.12]],
+  [3, 'The proposer dies after one accept', [1500.01, 1602.18, 1641.6, 1653.3, 1705, 1733.02, 1867.47]],
+  [4, 'A minority cannot commit', [1500.01, 2000.01, 2102.94, 2135.05, 2135.06, 4105.28]],
+  [5, 'A silent node does not stop a read', [1500.01, 1658.86, 1658.87]],
+  [
+    6,
+    'A read imposes what it has found',
+    [1500.01, 1652.58, 1659.92, 1659.93, 1659.94, 1659.95, 1754.92, 1854.93, 1883.38],
+  ],
+  [7, 'A leader fails, and another takes over', [1500.01, 1617.71, 1634.95, 2460.52]],
+  [8, 'A disk that lies breaks an invariant', [1500.01, 2000.01, 2102.83]],
+])('a shared address of lesson %i opens "%s", with its actions at the same times', async (number, title, times) => {
+  const { run } = await lesson(number);
+  expect([lessons[number - 1]!.title, run.script.actions.map(({ at }) => at)]).toEqual([title, times]);
+});
+
+test('the course has each lesson once, and begins with the one for beginners', () => {
+  expect(course).toEqual([9, 1, 2, 3, 4, 5, 6, 7, 8]);
+});
+
+test('the first lesson commits one block with two of three servers, and shows each row once it has a meaning', async () => {
+  const { stop, moments } = await lesson(9);
+  const waiting = stop('Something to agree on');
+  expect([row(waiting, 'Local log'), heights(waiting), waiting.servers[2]!.state]).toEqual([
+    ['', 'S2 → S1: 60', ''],
+    [0, 0, 0],
+    'down',
+  ]);
+  expect(row(stop('A majority promises'), 'Promised')).toEqual(['(1, S1)', '(1, S1)', '']);
+  const vote = 'block 1 under (1, S1)';
+  expect(row(stop('S1 proposes a block'), 'Accepted')).toEqual([vote, '', '']);
+  for (const title of ['A majority chooses the block', 'No other block can be chosen'])
+    expect([row(stop(title), 'Accepted'), heights(stop(title))]).toEqual([
+      [vote, vote, ''],
+      [0, 0, 0],
+    ]);
+  expect([heights(stop('The block is committed')), row(stop('The block is committed'), 'Local log')[0]]).toEqual([
+    [1, 1, 0],
+    'S1 → S3: 150',
+  ]);
+  expect(heights(stop('S3 catches up'))).toEqual([1, 1, 1]);
+  const firstWith = (word: string) => moments.findIndex(({ text }) => text.includes(word));
+  expect(['ballot', 'promise', 'accept', 'commit'].map(firstWith)).toEqual([3, 4, 5, 8]);
+  const firstRow = (name: string) => moments.findIndex(({ stage }) => stage?.rows.includes(name));
+  expect(['Chain', 'Promised', 'Accepted'].map(firstRow)).toEqual([2, 4, 5]);
+});
 
 test('a lesson fails if a moment that it waits for does not occur', async () => {
   const director = new Director(new Run({ system: 'bank', servers: 3, seed: 1 }));
@@ -42,7 +92,10 @@ test('a shortage starts a round, which gathers the payments of all servers', asy
     ['S1', true],
   ]);
   expect(stop('One block holds everybody’s payments').message.contents().join()).toMatch(/S2 → S1: 30.*S3 → S1: 45/);
+  const chosen = stop('A majority chooses the block');
+  expect([answerAt(chosen, 'S1'), heights(chosen)]).toEqual(['waits for the answer', [0, 0, 0]]);
   const end = stop('Now S1 can pay');
+  expect(answerAt(end, 'S1')).toBe('paid after a round');
   expect(heights(end)).toEqual([1, 1, 1]);
   expect(row(end, 'Local log')).toEqual(['S1 → S2: 150', '', '']);
   expect(row(end, 'Balances')[0]).toBe('S1 25, S2 70, S3 55');
@@ -102,7 +155,10 @@ test('a minority commits nothing while the majority does, and catches up later',
 });
 
 test('a read that has asked a silent server ends with another majority', async () => {
-  const { stop } = await lesson(5);
+  const { run, stop } = await lesson(5);
+  const asked = stop('The first write asks first');
+  expect(messagesOf(run, 'read').filter(({ sentAt }) => sentAt < asked.time)).toHaveLength(2);
+  expect(row(asked, 'Tag of 101')).toEqual(['', '', '']);
   const silence = stop('S3 falls silent');
   expect([silence.message.end!.isLost, answerAt(silence, 'S2')]).toEqual([true, 'waits for the answer']);
   const end = stop('Any majority will do');
@@ -111,7 +167,12 @@ test('a read that has asked a silent server ends with another majority', async (
 });
 
 test('a read returns an unfinished write only after imposing it, so that a later read finds it too', async () => {
-  const { stop } = await lesson(6);
+  const { run, stop } = await lesson(6);
+  const written = stop('All five hold "old"');
+  const readsOfWriter = messagesOf(run, 'read').filter(({ from }) => from === 'S1');
+  expect(new Set(readsOfWriter.map(({ sentAt }) => sentAt)).size).toBe(2);
+  expect(readsOfWriter.filter(({ sentAt }) => sentAt > written.time)).toEqual([]);
+  expect(new Set(row(written, 'Tag of 101'))).toEqual(new Set(['(1, S1)']));
   const halfway = ['(2, S1)', '(2, S1)', '(1, S1)', '(1, S1)', '(1, S1)'];
   expect(row(stop('The writer dies halfway'), 'Tag of 101')).toEqual(halfway);
   const found = stop('A read finds "new" on one server');
@@ -131,6 +192,7 @@ test('a read returns an unfinished write only after imposing it, so that a later
 test('another leader takes over, and commits the open command once', async () => {
   const { run, stop } = await lesson(7);
   const first = run.recording.frames[0]!.servers.findIndex(({ role }) => role === 'leader');
+  expect(heights(stop('One round trip commits a command'))).toEqual([1, 1, 1]);
   const death = stop('The leader dies');
   expect([death.servers[first]!.state, heights(death)]).toEqual(['down', [1, 1, 1]]);
   const end = stop('The old leader returns as a follower');

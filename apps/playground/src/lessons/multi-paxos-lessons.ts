@@ -19,12 +19,13 @@ export const failover: Lesson = {
     );
     await director.act({ type: 'submit', server: client, command: 'x = 1' });
     const vote = await director.ended({ type: 'accepted', says: 'committed block 1' });
+    await director.stored('block 1', all);
+    await director.answered(client, 'done');
     director.stop(
       'One round trip commits a command',
-      `${client} forwarded its client’s command to the leader. With one vote besides its own, ${first} has committed it.`,
+      `${client} forwarded its client’s command to the leader. With one vote besides its own, ${first} committed it as block 1, and told the followers by a heartbeat. Each server wrote the block to its chain a little later, because a chosen block is safe already.`,
       vote,
     );
-    await director.stored('block 1', all);
     await director.calm();
     await director.act({ type: 'submit', server: client, command: 'x = 2' });
     const [accept] = await director.sent({ type: 'accept', from: first });
@@ -59,7 +60,7 @@ export const failover: Lesson = {
     await director.until(`${first} follows`, () => director.server(first).role === `follows ${second}`);
     director.stop(
       'The old leader returns as a follower',
-      `${first} hears the heartbeats of ${second}, which tell it that block 2 is committed. All three chains are equal.`,
+      `${first} has restarted and asked for votes, but got none, because ${second} leads. It has learnt from ${second} that block 2 is committed, so all three chains are equal.`,
     );
   },
 };

@@ -18,10 +18,16 @@ export const silentNode: Lesson = {
       'Each server stores token 101 with a tag, which orders its values. A value is a name and a range, with the number in it that has the least hash. Only S1 writes it. Reads and writes each need a majority, which is two.',
     );
     await director.act(write('abc'));
+    const answer = await director.handled({ type: 'value', to: 'S1', says: 'began to write' });
+    director.stop(
+      'The first write asks first',
+      'S1 has only just started, so it has asked a majority two things: whether the token was dropped, and what its newest tag is. A new value needs a higher tag. Later writes skip both round trips.',
+      answer,
+    );
     const ack = await director.ended({ type: 'ack', says: 'ended the write' });
     director.stop(
       'A write ends at a majority',
-      'S1 has asked for the newest tag, and has sent its value with a higher one. One acknowledgement and its own disk are enough.',
+      'S1 has sent its value to all servers, with the tag (1, S1). One acknowledgement and its own disk are a majority, so the write has ended.',
       ack,
     );
     await director.calm();
@@ -59,6 +65,10 @@ export const imposingRead: Lesson = {
     );
     await director.act(write('old'));
     await director.stored('101 (1, S1)', ['S1', 'S2', 'S3', 'S4', 'S5']);
+    director.stop(
+      'All five hold "old"',
+      'S1 has only just started, so two round trips came before its write. It asked a majority whether the token was dropped, and what its newest tag is. It now knows both, so its next write begins at once.',
+    );
     await director.calm();
     await director.act(write('new'));
     await director.sent({ type: 'write', from: 'S1' });
@@ -70,7 +80,7 @@ export const imposingRead: Lesson = {
     await director.stored('101 (2, S1)', ['S2']);
     director.stop(
       'The writer dies halfway',
-      'All servers held "old". S1 began to write "new", reached only S2, and crashed. Of the servers that run, three still hold "old".',
+      'S1 began to write "new", reached only S2, and crashed. Of the servers that run, three still hold "old".',
       arrived,
     );
     await director.calm();

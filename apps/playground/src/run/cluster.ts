@@ -1,4 +1,5 @@
-import { SynodError, type NodeId, type Observer, type Output, type Protocol, type Time } from '@synod/kernel';
+import { SynodError } from '@synod/kernel';
+import type { Machine, MachineDefinition, NodeId, Observer, Output, Protocol, Time } from '@synod/kernel';
 import { nodesUpTo, Simulation } from '@synod/simulator';
 import { Checks } from './checks.js';
 import { Clients } from './clients.js';
@@ -36,6 +37,8 @@ export class Cluster<P extends Protocol> implements Host<P> {
   readonly #system: System<P>;
   readonly #messages: MessageLog;
   readonly #processes = new Map<NodeId, Process<P>>();
+  /** Each process has a clock of its own, which is `clockBehindMs` behind that of the run. */
+  readonly #machines = new Map<NodeId, { readonly machine: Machine<P>; readonly clockBehindMs: number }>();
   readonly #disks = new Map<NodeId, DiskView>();
   /** The servers whose disks may have changed since the last frame. */
   readonly #written: Set<NodeId>;
@@ -66,7 +69,9 @@ export class Cluster<P extends Protocol> implements Host<P> {
       definition: (server, random, clock) => {
         const process = this.#system.start(server, random, clock);
         this.#processes.set(server, process);
-        return process.definition;
+        return observed(process.definition, (machine, now) => {
+          this.#machines.set(server, { machine, clockBehindMs: this.now - now });
+        });
       },
       observer: (server) => this.#observer(server),
       // The page shows a violation, so the simulator need not throw one.
@@ -164,6 +169,7 @@ export class Cluster<P extends Protocol> implements Host<P> {
         if (output.persist.length > 0) this.#writing.set(server, output);
         const sentence = process().narrator.follow(input, output);
         if (input.kind === 'deliver') this.#messages.handled(server, input.message, sentence);
+        this.#recordTimer(server);
         process().observer?.stepped?.(input, output, now);
       },
       written: () => this.#written.add(server),
@@ -172,6 +178,12 @@ export class Cluster<P extends Protocol> implements Host<P> {
         process().observer?.released?.(output, input);
       },
     };
+  }
+
+  #recordTimer(server: NodeId): void {
+    const { machine, clockBehindMs } = this.#machines.get(server)!;
+    const timer = this.#processes.get(server)!.timerOf(machine);
+    this.recording.setTimer(server, this.now, timer && { ...timer, dueAt: timer.dueAt + clockBehindMs });
   }
 
   /** A server has stopped by itself. That is right only if its disk has lied, and it has found out. */
@@ -186,6 +198,7 @@ export class Cluster<P extends Protocol> implements Host<P> {
     // A write in progress may have reached the disk.
     this.#written.add(server);
     this.#writing.delete(server);
+    this.recording.setTimer(server, this.now, undefined);
     this.#messages.abandon(server);
     this.clients.abandon(server);
   }
@@ -196,3 +209,22 @@ export class Cluster<P extends Protocol> implements Host<P> {
 }
 
 const none: readonly never[] = [];
+
+/** The same definition, which also tells `onBuilt` of each machine that it builds, and of the time on its clock. */
+function observed<P extends Protocol>(
+  definition: MachineDefinition<P>,
+  onBuilt: (machine: Machine<P>, now: Time) => void,
+): MachineDefinition<P> {
+  return {
+    ...definition,
+    recover(reader, now) {
+      const builder = definition.recover(reader, now);
+      const build = (): Machine<P> => {
+        const machine = builder.build();
+        onBuilt(machine, now);
+        return machine;
+      };
+      return { add: (key, record) => builder.add(key, record), build };
+    },
+  };
+}

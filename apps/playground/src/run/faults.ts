@@ -58,14 +58,14 @@ export class Faults {
       case 'heal':
         if (this.cuts.size === 0) throw refusal('No link is cut.');
         this.setLinks(() => true);
-        return note(undefined, 'all links mended');
+        return note(undefined, 'all reconnected');
       default:
         this.requireServer(fault.server);
         return note(fault.server, this.#changeServer(fault));
     }
   }
 
-  /** Mends the links for which `isOpen` holds, and cuts all others. */
+  /** Reconnects the links for which `isOpen` holds, and cuts all others. */
   setLinks(isOpen: (a: NodeId, b: NodeId) => boolean): void {
     const simulation = this.#simulation;
     const cuts = new Set<string>();
@@ -148,7 +148,7 @@ export class Faults {
     if (server === peer) throw refusal('A link needs two different servers.');
     const changed = linkName(server, peer);
     this.setLinks((a, b) => (linkName(a, b) === changed ? type === 'mend' : !this.isCut(a, b)));
-    this.#surroundings.note(server, `link to ${peer} ${type === 'cut' ? 'cut' : 'mended'}`);
+    this.#surroundings.note(server, `link to ${peer} ${type === 'cut' ? 'cut' : 'back'}`);
   }
 
   #split(group: readonly NodeId[]): void {

@@ -1,5 +1,5 @@
-import type { Time } from '@synod/kernel';
-import type { Frame, Incident, Message } from './records.js';
+import type { NodeId, Time } from '@synod/kernel';
+import type { Frame, Incident, Message, Timer, TimerChange } from './records.js';
 import { lastAtOrBefore } from './search.js';
 import { Track } from './track.js';
 
@@ -9,6 +9,8 @@ export class Recording {
   readonly messages: Message[] = [];
   readonly incidents: Incident[] = [];
   readonly frames: Frame[] = [];
+  /** They are kept apart from the frames, because most heartbeats move a timer and change nothing else. */
+  readonly #timers = new Map<NodeId, TimerChange[]>();
   readonly #withHeartbeats = new Track();
   readonly #withoutHeartbeats = new Track();
   #hash = 0x811c9dc5;
@@ -50,11 +52,26 @@ export class Recording {
     this.frames.push(frame);
   }
 
+  /** Records a server's timer, if it has changed. */
+  setTimer(server: NodeId, time: Time, timer: Timer | undefined): void {
+    const changes = this.#timers.get(server) ?? [];
+    this.#timers.set(server, changes);
+    const before = changes.at(-1)?.timer;
+    const isSame = before?.purpose === timer?.purpose && before?.dueAt === timer?.dueAt;
+    if (!isSame) changes.push({ time, timer });
+  }
+
+  /** A server's timer at a moment, and when it was set. */
+  timerAt(server: NodeId, time: Time): TimerChange {
+    const changes = this.#timers.get(server) ?? [];
+    return changes[lastAtOrBefore(changes, time)] ?? { time, timer: undefined };
+  }
+
   frameAt(time: Time): Frame {
     return this.frames[Math.max(0, lastAtOrBefore(this.frames, time))]!;
   }
 
-  /** The frames that are in force at some moment of this span. */
+  /** The frames that apply at some moment of this span. */
   framesIn(from: Time, to: Time): Frame[] {
     return this.frames.slice(Math.max(0, lastAtOrBefore(this.frames, from)), lastAtOrBefore(this.frames, to) + 1);
   }

@@ -1,5 +1,6 @@
 // What a run leaves behind for the page to show.
 import type { NodeId, Time } from '@synod/kernel';
+import type { Request } from './script.js';
 
 /** A part of a message's way, at constant speed. A delay begins another. */
 export interface Leg {
@@ -44,6 +45,8 @@ export interface Item {
   /** More about it, for where there is room. */
   readonly detail?: string;
   readonly isEmphasised?: boolean;
+  /** The request that takes it back, if it is a pending transfer. */
+  readonly withdrawal?: Request;
 }
 
 export interface DiskView {
@@ -65,6 +68,18 @@ export interface ServerView {
   readonly disk: DiskView;
   /** The requests of its clients, oldest first. */
   readonly calls: readonly CallView[];
+}
+
+/** The moment at which a server will next act by itself, unless a message changes its plan. */
+export interface Timer {
+  readonly purpose: 'heartbeat' | 'retry' | 'timeout' | 'election';
+  readonly dueAt: Time;
+}
+
+/** A server's timer, from one moment until its next change. */
+export interface TimerChange {
+  readonly time: Time;
+  readonly timer: Timer | undefined;
 }
 
 export interface CheckView {

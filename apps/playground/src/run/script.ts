@@ -26,6 +26,7 @@ const setup = z.object({
 
 const request = z.discriminatedUnion('type', [
   z.object({ type: z.literal('transfer'), from: name, to: name, amount: text }),
+  z.object({ type: z.literal('withdraw'), account: name, id: name }),
   z.object({ type: z.literal('play-set') }),
   z.object({ type: z.literal('write'), server, token: text, name: text, low: text, mid: text, high: text }),
   z.object({ type: z.literal('read'), server, token: text }),

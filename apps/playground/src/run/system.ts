@@ -1,11 +1,11 @@
 // The contract between a run and the system that it runs.
-import type { Clock, MachineDefinition, NodeId, Observer, Protocol, Random } from '@synod/kernel';
+import type { Clock, Machine, MachineDefinition, NodeId, Observer, Protocol, Random } from '@synod/kernel';
 import type { Narrator } from '@synod/kernel/internal/narrator';
 import type { Flight, Simulation } from '@synod/simulator';
 import type { Checks } from './checks.js';
 import type { Clients } from './clients.js';
 import type { Faults } from './faults.js';
-import type { DiskView, SetView } from './records.js';
+import type { DiskView, SetView, Timer } from './records.js';
 import type { Request, Setup } from './script.js';
 import type { Tasks } from './tasks.js';
 
@@ -26,6 +26,8 @@ export interface Host<P extends Protocol> {
 export interface Process<P extends Protocol> {
   readonly definition: MachineDefinition<P>;
   readonly narrator: Pick<Narrator<P>, 'contentsOf' | 'follow'>;
+  /** The timer that matters most, by the machine's own clock. A heartbeat counts only if there is no other. */
+  timerOf(machine: Machine<P>): Timer | undefined;
   /** Feeds the checks. */
   readonly observer?: Observer<P>;
   /** See `ServerView.role`. */

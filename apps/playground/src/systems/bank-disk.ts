@@ -72,7 +72,10 @@ export function viewOfBankDisk(server: NodeId, disk: BankDisk): DiskView {
       Accepted: acceptedItem ? [acceptedItem] : [],
       Chain: chain.map(itemOf),
       'Local log': log.map(({ value }) => ({ text: showTransfer(value) })),
-      Pending: pending.map((transfer) => ({ text: showTransfer(transfer) })),
+      Pending: pending.map((transfer) => ({
+        text: showTransfer(transfer),
+        withdrawal: { type: 'withdraw', account: transfer.from, id: transfer.id },
+      })),
       Balances: [...balances].map(([account, balance]) => {
         return { text: `${account} ${balance}`, isEmphasised: homes.get(account) === server };
       }),

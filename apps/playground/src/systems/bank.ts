@@ -1,11 +1,12 @@
 import { hash } from 'node:crypto';
-import type { NodeId, Random } from '@synod/kernel';
+import type { Machine, NodeId, Random } from '@synod/kernel';
 import { LedgerAudit, ledgerMachine, showTransfer, transferKey } from '@synod/ledger';
 import type { Account, LedgerProtocol, LedgerResult, Transfer, TransferCommand, TransferOutcome } from '@synod/ledger';
+import type { LedgerTimers } from '@synod/ledger/internal/timers';
 import { PaxosNarrator } from '@synod/paxos/internal/narrator';
 import type { Flight } from '@synod/simulator';
 import type { EndCall } from '../run/clients.js';
-import type { DiskView, SetView } from '../run/records.js';
+import type { DiskView, SetView, Timer } from '../run/records.js';
 import { refusal, type Request } from '../run/script.js';
 import type { Host, Process, System } from '../run/system.js';
 import { readBankDisk, viewOfBankDisk, type BankDisk } from './bank-disk.js';
@@ -65,6 +66,7 @@ export class Bank implements System<LedgerProtocol> {
     return {
       definition,
       narrator: new PaxosNarrator(server, members, showTransfer),
+      timerOf,
       observer: { stepped: (input) => this.#ledger.stepped(server, input) },
     };
   }
@@ -91,11 +93,10 @@ export class Bank implements System<LedgerProtocol> {
 
   request(request: Request): void {
     if (request.type === 'play-set' && this.#file) return this.#file.playNext();
+    if (request.type === 'withdraw') return this.#withdraw(request.account, request.id);
     if (request.type !== 'transfer') throw refusal(`The bank cannot do that here: ${request.type}.`);
     const { from, to } = request;
-    const home = this.#ledger.homes.get(from);
-    if (home === undefined) throw refusal(`There is no account ${from}.`);
-    this.#host.faults.requireUp(home);
+    const home = this.#runningHomeOf(from);
     const digits = request.amount.trim();
     if (!/^\d+$/.test(digits)) throw refusal('The amount must be a whole number, such as 45.');
     const transfer = { id: `t${++this.#transfers}`, from, to, amount: BigInt(digits) };
@@ -104,6 +105,34 @@ export class Bank implements System<LedgerProtocol> {
       { type: 'transfer', transfer, short: 'queue', durability: 'local', gather: undefined },
       () => {},
     );
+  }
+
+  #runningHomeOf(account: string): NodeId {
+    const home = this.#ledger.homes.get(account);
+    if (home === undefined) throw refusal(`There is no account ${account}.`);
+    this.#host.faults.requireUp(home);
+    return home;
+  }
+
+  #withdraw(account: string, id: string): void {
+    const home = this.#runningHomeOf(account);
+    const transfer = this.#disks.get(home)!.pending.find((each) => each.from === account && each.id === id);
+    if (!transfer) throw refusal('That transfer is not pending.');
+    const end = this.#host.clients.begin(home, `withdraw ${showTransfer(transfer)}`);
+    this.#host.simulation.invoke(home, { type: 'withdraw', account, id }, (result) => {
+      if (result.type === 'error') return end('refused', 'refused', `refused: ${result.error.message}`);
+      const isWithdrawn = result.type === 'outcome' && result.outcome.status === 'rejected';
+      if (!isWithdrawn) return end('refused', 'too late', 'too late: it was paid');
+      this.#withdrawn(home, transfer);
+      end('done', 'withdrawn', 'withdrawn');
+    });
+  }
+
+  #withdrawn(home: NodeId, transfer: Transfer): void {
+    this.#check(checks.once, home, () => this.#audit.refused(transfer));
+    this.#pending.get(transferKey(transfer))?.end('refused', 'not paid', 'not paid, because it was withdrawn');
+    this.#pending.delete(transferKey(transfer));
+    this.#file?.leftQueue(transfer, 'rejected', 'withdrawn');
   }
 
   #transfer(home: NodeId, command: TransferCommand, done: (result: LedgerResult) => void): void {
@@ -138,7 +167,7 @@ export class Bank implements System<LedgerProtocol> {
       if (waiting?.home !== server) continue;
       this.#pending.delete(transferKey(value));
       waiting.end('done', 'paid', 'paid after waiting for money');
-      this.#file?.paid(waiting.transfer);
+      this.#file?.leftQueue(waiting.transfer, 'consensus', '');
     }
   }
 
@@ -149,4 +178,15 @@ export class Bank implements System<LedgerProtocol> {
       if (problem !== undefined) throw new Error(problem);
     });
   }
+}
+
+function timerOf(machine: Machine<LedgerProtocol>): Timer | undefined {
+  const {
+    roundTimeoutAt = Infinity,
+    queueRetryAt = Infinity,
+    wakeAt = Infinity,
+  } = machine as typeof machine & LedgerTimers;
+  if (roundTimeoutAt < queueRetryAt) return { purpose: 'timeout', dueAt: roundTimeoutAt };
+  if (queueRetryAt < Infinity) return { purpose: 'retry', dueAt: queueRetryAt };
+  return wakeAt < Infinity ? { purpose: 'heartbeat', dueAt: wakeAt } : undefined;
 }

@@ -18,7 +18,7 @@ export class FilePlay {
   /** The transfers that an attempt at their set has decided, by id. */
   readonly #decided = new Map<string, PlayedTransfer>();
   /** The ids of the transfers that have left their queue. That may be known before their answer `pending` is. */
-  readonly #paid = new Set<string>();
+  readonly #left = new Set<string>();
 
   constructor(host: Host<LedgerProtocol>, ledger: SimulatedLedger, file: NonNullable<Setup['file']>) {
     this.#host = host;
@@ -50,10 +50,10 @@ export class FilePlay {
     this.#host.tasks.begin(this.#play(index));
   }
 
-  /** A pending transfer was executed. */
-  paid({ id }: Transfer): void {
-    this.#paid.add(id);
-    this.#show(id, 'consensus', '');
+  /** A pending transfer was executed or withdrawn. */
+  leftQueue({ id }: Transfer, status: 'consensus' | 'rejected', reason: string): void {
+    this.#left.add(id);
+    this.#show(id, status, reason);
   }
 
   async #play(index: number): Promise<void> {
@@ -108,7 +108,7 @@ export class FilePlay {
   #record(played: PlayedTransfer): void {
     const { transfer, fate, reason } = played;
     if (fate !== 'skipped') this.#decided.set(transfer.id, played);
-    if (!this.#paid.has(transfer.id)) this.#show(transfer.id, fate, reason);
+    if (!this.#left.has(transfer.id)) this.#show(transfer.id, fate, reason);
   }
 
   /** Does nothing for a transfer that is not from the file. */

@@ -4,7 +4,7 @@ import { multiKeys, multiPaxos, multiRecordCodec } from '@synod/paxos/multi';
 import type { Block, Head, MultiOutput, MultiPaxos, MultiProtocol, MultiRecord } from '@synod/paxos/multi';
 import { Agreement, History } from '@synod/replica/internal/invariants';
 import type { Flight } from '@synod/simulator';
-import type { DiskView, Item } from '../run/records.js';
+import type { DiskView, Item, Timer } from '../run/records.js';
 import { refusal, type Request } from '../run/script.js';
 import type { Host, Process, System } from '../run/system.js';
 import { commandsOf, MultiNarrator, showCommands } from './multi-narrator.js';
@@ -64,6 +64,7 @@ export class MultiPaxosLog implements System<MultiProtocol> {
     return {
       definition: multiPaxos(options, (started) => (machine = started)),
       narrator: new MultiNarrator(server, this.#host.servers.length, () => machine),
+      timerOf: () => timerOf(machine),
       observer: { released: (output) => applyUpTo((output as MultiOutput).head) },
       role: () => roleOf(server, machine),
     };
@@ -149,6 +150,12 @@ export class MultiPaxosLog implements System<MultiProtocol> {
 function roleOf(server: NodeId, { route }: MultiPaxos): string {
   if (!route) return 'no leader';
   return route.ballot.server === server ? 'leader' : `follows ${route.ballot.server}`;
+}
+
+/** A server without an election timeout leads, or asks for votes at each of its ticks. */
+function timerOf({ electionTimeoutAt, wakeAt, route }: MultiPaxos): Timer | undefined {
+  if (electionTimeoutAt !== undefined) return { purpose: 'election', dueAt: electionTimeoutAt };
+  return wakeAt === undefined ? undefined : { purpose: route ? 'heartbeat' : 'election', dueAt: wakeAt };
 }
 
 function itemOf(block: Block): Item {

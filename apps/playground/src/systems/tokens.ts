@@ -67,6 +67,8 @@ export class Tokens implements System<RegisterProtocol> {
     return {
       definition,
       narrator,
+      // A node has a timer only while it waits for answers.
+      timerOf: ({ wakeAt }) => (wakeAt === undefined ? undefined : { purpose: 'timeout', dueAt: wakeAt }),
       observer: {
         stepped: (input, output, now) => {
           if (input.kind !== 'deliver') return;

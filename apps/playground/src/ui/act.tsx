@@ -1,6 +1,7 @@
 import { useRef, useState, type FormEvent, type ReactNode } from 'react';
 import { limits, type Action } from '../run/script.js';
 import { writers } from '../systems/tokens.js';
+import { adviceFor } from './advice.js';
 import { Button, Select } from './controls.js';
 import type { View, ViewProps } from './view.js';
 
@@ -52,12 +53,21 @@ function Field({ label, value, onChange, isNumber }: FieldProps): ReactNode {
   );
 }
 
+/** While the guide advises a transfer, the form is filled in with it. */
 function TransferForm({ view }: ViewProps): ReactNode {
   const { accounts } = view.frame;
   const [from, setFrom] = useChoice(accounts, 0);
   const [to, setTo] = useChoice(accounts, 1);
   const [amount, setAmount] = useState('60');
   const picker = useRef<HTMLInputElement>(null);
+  const advised = adviceFor(view.run.script)?.transfer;
+  const [filledIn, setFilledIn] = useState<typeof advised>();
+  if (advised && advised !== filledIn) {
+    setFilledIn(advised);
+    setFrom(advised.from);
+    setTo(advised.to);
+    setAmount(advised.amount);
+  }
   return (
     <form onSubmit={submitting(view, { type: 'transfer', from, to, amount })}>
       <header>

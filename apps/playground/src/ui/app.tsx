@@ -1,30 +1,42 @@
 import { useCallback, useState, useSyncExternalStore, type ReactNode } from 'react';
 import { Act } from './act.js';
 import { Break } from './break.js';
-import { Button, Icon } from './controls.js';
+import { Button, classes, Icon } from './controls.js';
 import { Diagram } from './diagram.js';
 import { Disks } from './disks.js';
 import { Guide } from './guide.js';
 import { Header } from './header.js';
-import { useAddress, useDroppedFiles, useKeys, usePlayback } from './hooks.js';
+import { useAddress, useDroppedFiles, usePlayback } from './hooks.js';
 import { Inspector } from './inspector.js';
 import { Invariants } from './invariants.js';
-import { shownMessage, trackOf, type Player } from './player.js';
+import { useKeys } from './keys.js';
+import { shownMessage, stageOf, trackOf, type Player } from './player.js';
 import { Ring } from './ring.js';
 import { Transport } from './transport.js';
-import type { View } from './view.js';
+import type { Selection, View } from './view.js';
 
 export function App({ player }: { readonly player: Player }): ReactNode {
   const state = useSyncExternalStore(player.subscribe, player.getState);
   const [chosenServer, chooseServer] = useState('S1');
+  const [selection, setSelection] = useState<Selection & { readonly openings: number }>();
   usePlayback(player, state);
   useAddress(player);
-  useKeys(player);
+  useKeys(player, setSelection);
   const isDragging = useDroppedFiles(useCallback((files) => void player.openFiles(files), [player]));
 
   const { run, cursor, notice, motion, isBusy } = state;
   const frame = run.recording.frameAt(cursor);
   const server = frame.servers.some(({ id }) => id === chosenServer) ? chosenServer : 'S1';
+  const stage = stageOf(state);
+  // A selection ends with its run, and when the page has gone on to another message or server.
+  const shownId = selection?.kind === 'message' ? state.picked : server;
+  const isOutdated = selection !== undefined && (selection.id !== shownId || selection.openings !== state.openings);
+  if (isOutdated) setSelection(undefined);
+  const select = (selected: Selection | undefined): void => {
+    if (selected?.kind === 'server') chooseServer(selected.id);
+    if (selected?.kind === 'message') player.pick(selected.id);
+    setSelection(selected && { ...selected, openings: state.openings });
+  };
   const view: View = {
     ...state,
     player,
@@ -33,22 +45,27 @@ export function App({ player }: { readonly player: Player }): ReactNode {
     message: shownMessage(state),
     server,
     chooseServer,
+    stage,
+    selection: isOutdated ? undefined : selection,
+    select,
   };
   return (
-    <div className="page" data-motion={motion} aria-busy={isBusy}>
+    <div className={classes('page', stage && 'staged')} data-motion={motion} aria-busy={isBusy}>
       <Header view={view} />
       <aside>
         <Guide view={view} />
-        <Act view={view} />
-        <Break view={view} />
-        <Invariants view={view} />
+        {!stage && <Act view={view} />}
+        {!stage && <Break view={view} />}
+        {!stage && <Invariants view={view} />}
       </aside>
       <main>
-        <Ring view={view} />
-        <Diagram view={view} />
+        <div className="drawings">
+          <Ring view={view} />
+          {(!stage || stage.showsDiagram) && <Diagram view={view} />}
+        </div>
         <Transport view={view} />
-        <Inspector view={view} />
-        <Disks view={view} />
+        {!stage && <Inspector view={view} />}
+        {(!stage || stage.rows.length > 0) && <Disks view={view} />}
       </main>
       {notice && (
         <div className={`notice ${notice.kind}`}>

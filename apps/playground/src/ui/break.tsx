@@ -48,11 +48,15 @@ export function Break({ view }: ViewProps): ReactNode {
       </div>
       <div className="row even">
         <Button isToggle onPress={() => player.act({ type: isCut ? 'mend' : 'cut', server, peer })}>
-          {isCut ? 'Mend link to' : 'Cut link to'}
+          {isCut ? 'Reconnect to' : 'Cut link to'}
         </Button>
         <Select label="Other end of the link" options={peers} value={peer} onChange={choosePeer} />
         <Button onPress={() => setSplitting(true)}>Split …</Button>
-        <Button hint="Mends all links." isInactive={frame.cuts.size === 0} onPress={() => player.act({ type: 'heal' })}>
+        <Button
+          hint="Reconnects all links."
+          isInactive={frame.cuts.size === 0}
+          onPress={() => player.act({ type: 'heal' })}
+        >
           Heal
         </Button>
       </div>
@@ -86,11 +90,11 @@ function SplitDialog({ view, servers, onClose }: SplitProps): ReactNode {
           </label>
         ))}
       </div>
-      <footer>
+      <div className="bar">
         <Button isPrimary isInactive={group.length === 0 || group.length === servers.length} onPress={split}>
           Split
         </Button>
-      </footer>
+      </div>
     </Dialog>
   );
 }

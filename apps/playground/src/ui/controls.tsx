@@ -10,6 +10,10 @@ const iconPaths = {
   theme: 'M8 1.5a6.5 6.5 0 100 13 6.5 6.5 0 000-13zM8 3v10A5 5 0 018 3z',
   check: 'M6.4 12.4L2.3 8.3l1.3-1.3 2.8 2.8 6-6 1.3 1.3z',
   cross: 'M4.3 3L8 6.7 11.7 3 13 4.3 9.3 8l3.7 3.7-1.3 1.3L8 9.3 4.3 13 3 11.7 6.7 8 3 4.3z',
+  minus: 'M3 7.1h10v1.8H3z',
+  plus: 'M7.1 3h1.8v4.1H13v1.8H8.9V13H7.1V8.9H3V7.1h4.1z',
+  left: 'M10 2.7L11.3 4l-4 4 4 4-1.3 1.3L4.7 8z',
+  right: 'M6 2.7L4.7 4l4 4-4 4L6 13.3 11.3 8z',
   list: 'M2 3h12v1.6H2zM2 7.2h12v1.6H2zM2 11.4h12V13H2z',
 };
 
@@ -117,12 +121,12 @@ export function Dialog({ title, onClose, children }: DialogProps): ReactNode {
   }, []);
   return (
     <dialog ref={dialog} aria-labelledby={titleId} onClose={onClose}>
-      <header>
+      <div className="bar">
         <h2 id={titleId}>{title}</h2>
         <Button label="Close" onPress={onClose}>
           <Icon name="cross" />
         </Button>
-      </header>
+      </div>
       {children}
     </dialog>
   );
@@ -137,6 +141,11 @@ export function asButton(label: string, onPress: () => void): Record<string, unk
     // Not `onClick`, because a moving shape may have left the pointer by the time the button is released.
     onPointerDown: onPress,
     onClick: onPress,
+    // A click must not bring the focus, or Space would press the shape again, and not play.
+    onMouseDown: (event: MouseEvent) => {
+      event.preventDefault();
+      if (document.activeElement instanceof HTMLElement) document.activeElement.blur();
+    },
     onKeyDown: (event: KeyboardEvent) => {
       if (event.key !== 'Enter' && event.key !== ' ') return;
       event.preventDefault();

@@ -1,90 +1,96 @@
-import type { NodeId, Time } from '@synod/kernel';
-import { useLayoutEffect, useRef, useState, type ReactNode } from 'react';
-import { progressOf, type Frame, type Incident, type Message } from '../run/records.js';
-import { classes } from './controls.js';
+import { useRef, type ReactNode } from 'react';
+import type { Incident, Message } from '../run/records.js';
+import { asButton, Button, classes, Icon } from './controls.js';
+import { arrowOf, badgeRadius, layOut, margin, namesWidth, placeBadges, placeLabels } from './diagram-layout.js';
+import type { Arrow, Label, Layout, Point } from './diagram-layout.js';
+import { useZoom, type Zoom } from './diagram-zoom.js';
 import { Badge, classesOf, Legend, LossSign } from './message-badge.js';
-import { isLostBy, troublesOf, type View, type ViewProps } from './view.js';
+import { isMessageFaded, isServerFaded, troublesOf, type View, type ViewProps } from './view.js';
 
-// Lengths are in the units of the drawing, whose height is fixed and whose width follows the panel.
-const height = 270;
-const margin = { left: 40, right: 76, top: 42, bottom: 40 };
-const unitsPerMs = 3.8;
-/** An estimate for the labels' font, so that they can be kept apart without measuring them. */
-const unitsPerCharacter = 6.2;
-const longestLabel = 26;
 /** A gap is marked as shortened if it is longer than this. */
 const longGapMs = 40;
-
-/** Where things go in the part of the run that is in view. */
-interface Layout {
-  readonly width: number;
-  /** The time at the left edge, or a little before it. */
-  readonly since: Time;
-  readonly x: (time: Time) => number;
-  readonly y: (server: NodeId) => number;
-}
+const gapLabelWidth = 44;
 
 /** The space-time diagram: a lane for each server, with time running to the right, up to the moment that is shown. */
 export function Diagram({ view }: ViewProps): ReactNode {
+  const { run, track, cursor, frame } = view;
   const box = useRef<HTMLDivElement>(null);
-  const [width, setWidth] = useState(2 * height);
-  useLayoutEffect(() => {
-    const element = box.current!;
-    const measure = (): void => setWidth((height * element.clientWidth) / Math.max(1, element.clientHeight));
-    const observer = new ResizeObserver(measure);
-    observer.observe(element);
-    return () => observer.disconnect();
-  }, []);
-
-  const { track, cursor, frame } = view;
-  const layout = layOut(view, width);
-  const messages = track.messagesIn(layout.since, cursor);
+  const zoom = useZoom(box, view);
+  const servers = frame.servers.map(({ id }) => id);
+  const layout = layOut(zoom.viewport, track, cursor, servers);
+  const { width, height, since, until } = layout;
+  const messages = track.messagesIn(since, until);
+  const arrows = messages.map((message) => arrowOf(message, layout, cursor));
+  const labels = placeLabels(run.recording.incidentsIn(since - 0.001, until), layout);
+  const badges = placeBadges(arrows, labels, layout, view.message);
   const now = layout.x(cursor);
   return (
     <section className="panel diagram" aria-label="Space-time diagram">
-      <div ref={box}>
+      <div ref={box} className="canvas" {...zoom.handlers}>
         <svg
           viewBox={`0 0 ${width} ${height}`}
-          role="img"
+          role="group"
           aria-label="The messages so far. Step through them with the arrow keys."
         >
           <Gaps view={view} layout={layout} />
-          {frame.servers.map(({ id }) => (
+          {servers.map((id) => (
             <line key={id} className="lane" x1={0} x2={width - 12} y1={layout.y(id)} y2={layout.y(id)} />
           ))}
           <Troubles view={view} layout={layout} />
           <line className="now" x1={now} x2={now} y1={margin.top - 22} y2={height - margin.bottom + 22} />
-          {messages.map((message) => (
-            <Arrow key={message.id} view={view} layout={layout} message={message} />
+          <rect className="backdrop" width={width} height={height} />
+          {arrows.map((arrow) => (
+            <Way key={arrow.message.id} view={view} arrow={arrow} />
           ))}
-          <Incidents view={view} layout={layout} />
-          <text className="axis" x={width - 12} y={18}>
+          {[...badges].map(([message, { x, y }]) => (
+            <g key={message.id} {...selectable(view, message)} transform={`translate(${x} ${y})`}>
+              <Badge type={message.type} radius={badgeRadius} />
+            </g>
+          ))}
+          {labels.map((label, index) => (
+            <IncidentMark key={`${label.incident.time} ${index}`} view={view} layout={layout} label={label} />
+          ))}
+          <rect className="gutter" width={namesWidth} height={height} />
+          <text className="axis" x={12} y={18}>
             time →
           </text>
-          <rect className="gutter" width={margin.left - 4} height={height} />
-          {frame.servers.map(({ id }) => (
-            <text key={id} className="lane-name" x={12} y={layout.y(id) + 4}>
-              {id}
-            </text>
+          {servers.map((id) => (
+            <g
+              key={id}
+              className={classes('lane-name', isServerFaded(view, id) && 'faded')}
+              transform={`translate(19 ${layout.y(id)})`}
+              {...asButton(`Lane of ${id}`, () => view.select({ kind: 'server', id }))}
+            >
+              <circle className="halo" r={13} />
+              <text y={4.5}>{id}</text>
+            </g>
           ))}
         </svg>
       </div>
+      <Tools view={view} zoom={zoom} />
       <Legend messages={messages} />
     </section>
   );
 }
 
-function layOut({ track, cursor, frame }: View, width: number): Layout {
-  const left = margin.left + 12;
-  const span = Math.max(1, width - left - margin.right) / unitsPerMs;
-  const first = Math.max(0, track.positionOf(cursor) - span);
-  const laneGap = (height - margin.top - margin.bottom) / (frame.servers.length - 1);
-  return {
-    width,
-    since: track.timeAt(first - left / unitsPerMs),
-    x: (time) => left + (track.positionOf(time) - first) * unitsPerMs,
-    y: (server) => margin.top + laneGap * frame.servers.findIndex(({ id }) => id === server),
-  };
+function Tools({ view, zoom }: { readonly view: View; readonly zoom: Zoom }): ReactNode {
+  return (
+    <div className="tools">
+      {view.selection && <Button onPress={() => view.select(undefined)}>Show all</Button>}
+      <Button label="Pan to earlier" isInactive={!zoom.hasEarlier} onPress={() => zoom.panBy(-0.5)}>
+        <Icon name="left" />
+      </Button>
+      <Button label="Pan to later" isInactive={!zoom.hasLater} onPress={() => zoom.panBy(0.5)}>
+        <Icon name="right" />
+      </Button>
+      <Button label="Zoom out" isInactive={!zoom.canZoomOut} onPress={() => zoom.zoomBy(Math.SQRT1_2)}>
+        <Icon name="minus" />
+      </Button>
+      <Button label="Zoom in" isInactive={!zoom.canZoomIn} onPress={() => zoom.zoomBy(Math.SQRT2)}>
+        <Icon name="plus" />
+      </Button>
+    </div>
+  );
 }
 
 interface PartProps {
@@ -94,18 +100,24 @@ interface PartProps {
 
 /** Says how long each stretch of idle time has lasted, because it is not drawn to scale. */
 function Gaps({ view: { track, cursor }, layout }: PartProps): ReactNode {
-  const marks = track.marks.slice(track.markIndexAt(layout.since), track.markIndexAt(cursor) + 1);
-  return marks.map(({ time }, index) => {
-    const end = marks[index + 1]?.time ?? cursor;
+  const marks = track.marks.slice(track.markIndexAt(layout.since), track.markIndexAt(layout.until) + 1);
+  const { height } = layout;
+  let lastLabelAt = namesWidth - gapLabelWidth / 2;
+  return marks.map(({ time }) => {
+    const end = Math.min(track.markAfter(time)?.time ?? cursor, cursor);
     const ms = end - time;
     if (ms < longGapMs) return undefined;
     const middle = (layout.x(time) + layout.x(end)) / 2;
+    const hasLabel = middle - lastLabelAt >= gapLabelWidth;
+    if (hasLabel) lastLabelAt = middle;
     return (
       <g key={time} className="gap">
         <rect x={middle - 7} y={margin.top - 22} width={14} height={height - margin.top - margin.bottom + 44} rx={3} />
-        <text x={middle} y={height - 5}>
-          {ms < 1_000 ? `${ms.toFixed(0)} ms` : `${(ms / 1_000).toFixed(1)} s`}
-        </text>
+        {hasLabel && (
+          <text x={middle} y={height - 5}>
+            {ms < 1_000 ? `${ms.toFixed(0)} ms` : `${(ms / 1_000).toFixed(1)} s`}
+          </text>
+        )}
       </g>
     );
   });
@@ -113,7 +125,7 @@ function Gaps({ view: { track, cursor }, layout }: PartProps): ReactNode {
 
 /** Draws a band over each lane for as long as its server is down, paused or silent. */
 function Troubles({ view: { run, cursor, frame }, layout }: PartProps): ReactNode {
-  const frames = run.recording.framesIn(layout.since, cursor);
+  const frames = run.recording.framesIn(layout.since, layout.until);
   return frame.servers.map(({ id }, lane) => {
     const troubles = frames.map(({ servers }) => troublesOf(servers[lane]!)[0]);
     const changes = frames.flatMap(({ time }, index) => {
@@ -139,92 +151,59 @@ function Troubles({ view: { run, cursor, frame }, layout }: PartProps): ReactNod
   });
 }
 
-function Arrow({ view, layout, message }: PartProps & { readonly message: Message }): ReactNode {
-  const { cursor, player } = view;
-  const until = Math.min(cursor, message.landedAt ?? Infinity);
-  const pointAt = (time: Time): { x: number; y: number } => {
-    const fromY = layout.y(message.from);
-    return { x: layout.x(time), y: fromY + (layout.y(message.to) - fromY) * progressOf(message, time) };
+/** The properties of a shape that stands for a message. */
+function selectable(view: View, message: Message): Record<string, unknown> {
+  return {
+    className: classes(
+      classesOf(message),
+      message === view.message && 'chosen',
+      isMessageFaded(view, message) && 'faded',
+    ),
+    'data-message': message.id,
+    // Not `onClick`, because a moving shape may have left the pointer by the time the button is released.
+    onPointerDown: () => view.select({ kind: 'message', id: message.id }),
   };
-  const corners = message.legs.map(({ since }) => since).filter((since) => since <= until);
-  const points = [...corners, until].map(pointAt);
-  const start = points[0]!;
-  const isLost = isLostBy(message, cursor);
-  const isUnsent = message.landedAt === message.sentAt;
-  // One that never left gets a stub in the direction of its receiver.
-  if (isUnsent) points[1] = { x: start.x + 16, y: start.y + (layout.y(message.to) - start.y) * 0.3 };
+}
+
+function Way({ view, arrow: { message, points, cross } }: { readonly view: View; readonly arrow: Arrow }): ReactNode {
   const tip = points.at(-1)!;
-  const hasLanded = until === message.landedAt;
-  const hasArrived = hasLanded && !isLost;
   const before = points.at(-2)!;
-  const middle = { x: (before.x + tip.x) / 2, y: (before.y + tip.y) / 2 };
-  const sign = hasLanded ? middle : tip;
   const degrees = (Math.atan2(tip.y - before.y, tip.x - before.x) * 180) / Math.PI;
-  const line = points.map(({ x, y }) => `${x},${y}`).join(' ');
-  const hasBadge = !isUnsent && !message.isHeartbeat;
+  const hasNose = !cross && tip.y !== before.y;
   return (
-    <g
-      className={classes(classesOf(message), message === view.message && 'chosen')}
-      data-message={message.id}
-      onPointerDown={() => player.pick(message.id)}
-    >
-      <polyline className="reach" points={line} />
-      <polyline className="way" points={line} />
-      {hasArrived && (
+    <g {...selectable(view, message)}>
+      <polyline className="reach" points={lineThrough(cross ? [...points, cross] : points)} />
+      <polyline className="way" points={lineThrough(points)} />
+      {hasNose && (
         <path className="nose" d="M0 0L-8 -3.2L-8 3.2z" transform={`translate(${tip.x} ${tip.y}) rotate(${degrees})`} />
       )}
-      {isLost && (
-        <g transform={`translate(${tip.x} ${tip.y})`}>
+      {cross && <polyline className="missed" points={lineThrough([tip, cross])} />}
+      {cross && (
+        <g transform={`translate(${cross.x} ${cross.y})`}>
           <LossSign size={3.5} />
-        </g>
-      )}
-      {hasBadge && (
-        <g transform={`translate(${sign.x} ${sign.y})`}>
-          <Badge type={message.type} radius={6.5} />
         </g>
       )}
     </g>
   );
 }
 
-function Incidents({ view: { run, cursor, frame }, layout }: PartProps): ReactNode {
-  const incidents = run.recording.incidentsIn(layout.since - 0.001, cursor);
-  /** Where the last label of each row ends. A label that would overlap it moves to the right. */
-  const rowEnds = new Map<string, number>();
-  return incidents.map((incident, index) => {
-    const { time, kind, server } = incident;
-    const x = layout.x(time);
-    const label = shortened(incident);
-    const isBelow = isLabelBelow(incident, frame);
-    const row = `${server} ${isBelow}`;
-    const labelX = Math.max(x - 4, rowEnds.get(row) ?? -Infinity);
-    // A crowd of labels would leave the panel, and their marks are enough.
-    const hasRoom = labelX - x < 130;
-    const gap = kind === 'request' ? 2 : 16; // an answer must stand nearer to its own request than to the next
-    if (hasRoom) rowEnds.set(row, labelX + label.length * unitsPerCharacter + gap);
-    const y = server === undefined ? margin.top - 20 : layout.y(server);
-    return (
-      <g key={`${time} ${index}`} className={classes('incident', kind)}>
-        {server === undefined ? (
-          <line x1={x} x2={x} y1={y} y2={height - margin.bottom + 22} />
-        ) : (
-          <IncidentSign kind={kind} x={x} y={y} />
-        )}
-        {hasRoom && (
-          <text x={labelX} y={isBelow ? y + 16 : y - 8}>
-            {label}
-          </text>
-        )}
-      </g>
-    );
-  });
+function lineThrough(points: readonly Point[]): string {
+  return points.map(({ x, y }) => `${x},${y}`).join(' ');
 }
 
-/** The outer lanes have their labels outside, away from the messages. Between them, what a disk has stored stands below. */
-function isLabelBelow({ kind, server }: Incident, { servers }: Frame): boolean {
-  if (kind === 'violation') return true;
-  if (server === servers[0]!.id) return false;
-  return server === servers.at(-1)!.id || kind === 'milestone';
+function IncidentMark({ view, layout, label }: PartProps & { readonly label: Label }): ReactNode {
+  const { incident, sign, start, text } = label;
+  const { kind, server } = incident;
+  return (
+    <g className={classes('incident', kind, isServerFaded(view, server) && 'faded')}>
+      {server === undefined ? (
+        <line x1={sign.x} x2={sign.x} y1={sign.y} y2={layout.height - margin.bottom + 22} />
+      ) : (
+        <IncidentSign kind={kind} x={sign.x} y={sign.y} />
+      )}
+      {start && <text {...start}>{text}</text>}
+    </g>
+  );
 }
 
 function IncidentSign({
@@ -247,9 +226,4 @@ function IncidentSign({
     case 'violation':
       return <circle cx={x} cy={y} r={9} />;
   }
-}
-
-function shortened({ label }: Incident): string {
-  const characters = [...label];
-  return characters.length > longestLabel ? `${characters.slice(0, longestLabel - 1).join('')}…` : label;
 }

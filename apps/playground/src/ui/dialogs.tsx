@@ -1,9 +1,10 @@
 import { useEffect, useRef, useState, type FormEvent, type ReactNode } from 'react';
+import { terms } from '../lessons/definitions.js';
 import { writeAddress } from '../run/address.js';
 import { limits, showCount } from '../run/script.js';
 import { traceOf } from '../run/trace.js';
 import { Button, Dialog } from './controls.js';
-import { keys } from './hooks.js';
+import { keys } from './keys.js';
 import type { Player } from './player.js';
 
 export function ShareDialog({ player, onClose }: { readonly player: Player; readonly onClose: () => void }): ReactNode {
@@ -54,11 +55,11 @@ export function ShareDialog({ player, onClose }: { readonly player: Player; read
         />
         <button>Open</button>
       </form>
-      <footer>
+      <div className="bar">
         <Button hint="Every message and what came of it, as text." onPress={() => saveTrace(player)}>
           Save the trace
         </Button>
-      </footer>
+      </div>
     </Dialog>
   );
 }
@@ -89,6 +90,15 @@ export function HelpDialog({ onClose }: { readonly onClose: () => void }): React
           <div key={key}>
             <dt>{key}</dt>
             <dd>{effect}</dd>
+          </div>
+        ))}
+      </dl>
+      <h3>Terms</h3>
+      <dl className="listing">
+        {terms.map(({ name, definition }) => (
+          <div key={name}>
+            <dt>{name}</dt>
+            <dd>{definition}</dd>
           </div>
         ))}
       </dl>

@@ -1,30 +1,48 @@
 import type { NodeId } from '@synod/kernel';
-import { useState, type ReactNode } from 'react';
+import { useRef, useState, type ReactNode } from 'react';
+import { definitionOfRow } from '../lessons/definitions.js';
 import type { CallView, Item, ServerView } from '../run/records.js';
-import { classes, Dialog, Icon } from './controls.js';
+import { Button, classes, Dialog, Icon } from './controls.js';
+import { useSize } from './hooks.js';
+import type { Player } from './player.js';
+import { Term } from './term.js';
+import { TimerButton } from './timers.js';
 import { troublesOf, type ViewProps } from './view.js';
 
-/** About how many characters fit into one line of all columns together. */
-const charactersPerRow = 128;
+/** The widths of the column of names and of an average character, in multiples of the font size. */
+const widths = { names: 7, character: 0.56 };
+/** A column with fewer characters than this cannot hold an accepted block and its ballot in one line. */
+const narrowColumn = 22;
+/** With fewer than this, it cannot hold a timer in one line either. */
+const crampedColumn = 15;
+/** Up to this many accounts, a cell shows all balances. */
+const mostBalances = 8;
 /** The room that a chip takes besides its text, in characters. */
 const chipCharacters = 2;
 
 /** The fields that have two lines, and are shown from their beginning. The others show their latest items. */
-function isTall(field: string): boolean {
-  return field === 'Balances' || field === 'Commands' || field.startsWith('Value');
+function isTall(field: string, isNarrow: boolean): boolean {
+  return field === 'Commands' || field.startsWith('Value') || (field === 'Accepted' && isNarrow);
 }
 
 /** What each server has on its disk, side by side, and what its latest client has heard. */
 export function Disks({ view }: ViewProps): ReactNode {
-  const { frame, run, track, cursor, chooseServer } = view;
+  const { frame, run, track, cursor, chooseServer, stage, player } = view;
+  const panel = useRef<HTMLElement>(null);
+  const { width } = useSize(panel);
   const [opened, open] = useState<NodeId>();
   const { servers, violation } = frame;
   const before = run.recording.frameAt(track.stopBefore(cursor).time);
-  const lineLength = Math.floor(charactersPerRow / servers.length);
+  const lineLength = Math.floor((width - widths.names) / widths.character / servers.length);
+  const isNarrow = lineLength < narrowColumn;
+  const fields = stage?.rows ?? Object.keys(servers[0]!.disk.fields);
   const columnOf = ({ id, state }: ServerView): string => classes(state, violation?.server === id && 'violator');
   const openedServer = servers.find(({ id }) => id === opened);
   return (
-    <section className="panel disks">
+    <section
+      ref={panel}
+      className={classes('panel disks', isNarrow && 'narrow', lineLength < crampedColumn && 'cramped')}
+    >
       <table aria-label="What is on each disk">
         <thead>
           <tr>
@@ -34,14 +52,13 @@ export function Disks({ view }: ViewProps): ReactNode {
                 <button
                   type="button"
                   title={`Show all of ${server.id}`}
-                  aria-label={`Show all of ${server.id}`}
+                  aria-label={`Show all of ${server.id} ${statusOf(server).text}`.trim()}
                   onClick={() => {
                     chooseServer(server.id);
                     open(server.id);
                   }}
                 >
-                  <strong>{server.id}</strong>
-                  <Status server={server} />
+                  <strong>{server.id}</strong> <span className={statusOf(server).kind}>{statusOf(server).text}</span>
                   <Icon name="list" />
                 </button>
               </th>
@@ -49,42 +66,62 @@ export function Disks({ view }: ViewProps): ReactNode {
           </tr>
         </thead>
         <tbody>
-          {Object.keys(servers[0]!.disk.fields).map((field) => (
-            <tr key={field} className={isTall(field) ? 'tall' : undefined}>
-              <th scope="row">{field}</th>
+          {fields.map((field) => (
+            <tr key={field} className={isTall(field, isNarrow) ? 'tall' : undefined}>
+              <RowName row={field} />
               {servers.map((server, index) => (
                 <td key={server.id} className={columnOf(server)} data-cell={`${server.id} ${field}`}>
                   <Cell
                     field={field}
                     items={server.disk.fields[field]!}
                     earlier={before.servers[index]!.disk.fields[field]!}
-                    room={lineLength * (isTall(field) ? 2 : 1)}
+                    room={lineLength * (isTall(field, isNarrow) ? 2 : 1)}
                   />
                 </td>
               ))}
             </tr>
           ))}
-          <tr className="tall clients">
-            <th scope="row">Client</th>
-            {servers.map((server) => (
-              <td key={server.id} className={columnOf(server)} data-cell={`${server.id} Client`}>
-                <div onClick={() => open(server.id)}>
-                  {server.calls.length > 0 && <Call call={server.calls.at(-1)!} />}
-                </div>
-              </td>
-            ))}
-          </tr>
+          {!stage && (
+            <tr className="timers">
+              <RowName row="Next timer" />
+              {servers.map((server) => (
+                <td key={server.id} className={columnOf(server)} data-cell={`${server.id} Next timer`}>
+                  <TimerButton view={view} server={server} />
+                </td>
+              ))}
+            </tr>
+          )}
+          {!stage && (
+            <tr className="tall clients">
+              <RowName row="Client" />
+              {servers.map((server) => (
+                <td key={server.id} className={columnOf(server)} data-cell={`${server.id} Client`}>
+                  <div onClick={() => open(server.id)}>
+                    {server.calls.length > 0 && <Call call={server.calls.at(-1)!} />}
+                  </div>
+                </td>
+              ))}
+            </tr>
+          )}
         </tbody>
       </table>
-      {openedServer && <ServerDialog server={openedServer} onClose={() => open(undefined)} />}
+      {openedServer && <ServerDialog player={player} server={openedServer} onClose={() => open(undefined)} />}
     </section>
   );
 }
 
-function Status({ server }: { readonly server: ServerView }): ReactNode {
+function RowName({ row }: { readonly row: string }): ReactNode {
+  return (
+    <th scope="row">
+      <Term definition={definitionOfRow(row)}>{row}</Term>
+    </th>
+  );
+}
+
+function statusOf(server: ServerView): { readonly kind: 'trouble' | 'writing' | 'role'; readonly text: string } {
   const troubles = troublesOf(server);
-  if (troubles.length > 0) return <span className="trouble">{troubles.join(', ')}</span>;
-  return server.isWriting ? <span className="writing">writing …</span> : <span>{server.role}</span>;
+  if (troubles.length > 0) return { kind: 'trouble', text: troubles.join(', ') };
+  return server.isWriting ? { kind: 'writing', text: 'writing …' } : { kind: 'role', text: server.role };
 }
 
 interface ChipsProps {
@@ -101,12 +138,10 @@ function Cell(props: ChipsProps): ReactNode {
   return props.field === 'Balances' ? <Balances {...props} /> : <Chips {...props} />;
 }
 
-/** If they do not all fit into their two lines, the server's own accounts come first, and the rest is counted. */
-function Balances({ items, earlier, room }: ChipsProps): ReactNode {
-  const widest = Math.max(...items.map(({ text }) => text.length)) + chipCharacters;
-  const places = 2 * Math.max(1, Math.floor(room / 2 / widest));
+/** If a file has opened many accounts, the server's own accounts come first, and the rest is counted. */
+function Balances({ items, earlier }: ChipsProps): ReactNode {
   const ownFirst = items.toSorted((a, b) => Number(b.isEmphasised) - Number(a.isEmphasised));
-  const shown = items.length <= places ? items : ownFirst.slice(0, places - 1);
+  const shown = items.length <= mostBalances ? items : ownFirst.slice(0, mostBalances - 1);
   const isNew = ({ text }: Item): boolean => !earlier.some((before) => before.text === text);
   return (
     <div className="plain" title={items.map(({ text }) => text).join(', ')}>
@@ -159,7 +194,13 @@ function Call({ call: { request, outcome, answer } }: { readonly call: CallView 
   );
 }
 
-function ServerDialog({ server, onClose }: { readonly server: ServerView; readonly onClose: () => void }): ReactNode {
+interface ServerDialogProps {
+  readonly player: Player;
+  readonly server: ServerView;
+  readonly onClose: () => void;
+}
+
+function ServerDialog({ player, server, onClose }: ServerDialogProps): ReactNode {
   return (
     <Dialog title={`${server.id}: its disk and its clients`} onClose={onClose}>
       <dl className="listing">
@@ -168,9 +209,10 @@ function ServerDialog({ server, onClose }: { readonly server: ServerView; readon
             <dt>{field}</dt>
             <dd>
               {items.length === 0 && '–'}
-              {items.map(({ text, detail }, index) => (
+              {items.map(({ text, detail, withdrawal }, index) => (
                 <p key={index}>
                   {text} <span>{detail}</span>
+                  {withdrawal && <Button onPress={() => player.act(withdrawal)}>Withdraw</Button>}
                 </p>
               ))}
             </dd>

@@ -1,16 +1,19 @@
 import { counted } from '@synod/kernel/internal/narrator';
 import { useEffect, useRef, type ReactNode } from 'react';
 import type { Moment } from '../lessons/lesson.js';
-import { lessons } from '../lessons/lessons.js';
+import { neighbourOf, placeOf } from '../lessons/lessons.js';
 import type { SetView } from '../run/records.js';
 import type { SystemName } from '../run/script.js';
+import { adviceFor } from './advice.js';
 import { Button, classes } from './controls.js';
+import { Explained } from './term.js';
+import { Retries, serversThatRetry } from './timers.js';
 import type { View, ViewProps } from './view.js';
 
 const introductions: Readonly<Record<SystemName, { readonly title: string; readonly text: string }>> = {
   bank: {
     title: 'The bank',
-    text: 'Each server pays from its own account without asking anybody. Transfer more than an account holds, and its server leads a round of Paxos. You can also drop a transaction file on this page.',
+    text: 'A server pays from its own account without a message. If it is short, it leads a round of Paxos to collect what the others have paid it. You can also drop a transaction file on this page.',
   },
   tokens: {
     title: 'The token manager',
@@ -25,16 +28,28 @@ const introductions: Readonly<Record<SystemName, { readonly title: string; reado
 /** Says what is going on: the lesson, the transaction file, or the system. */
 export function Guide({ view }: ViewProps): ReactNode {
   const { lesson, run } = view;
-  if (lesson?.moments) return <LessonGuide view={view} number={lesson.number} moments={lesson.moments} />;
+  if (lesson.moments) return <LessonGuide view={view} number={lesson.number} moments={lesson.moments} />;
   if (run.setup.file) return <FileGuide view={view} name={run.setup.file.name} />;
   const { title, text } = introductions[run.setup.system];
+  const waiting = serversThatRetry(view);
   return (
     <section className="panel guide" aria-label="Guide">
-      <p className="eyebrow">{lesson ? `Your own run, from lesson ${lesson.number}` : 'Your own run'}</p>
-      <h2>{title}</h2>
-      <p className="text">{text}</p>
+      <p className="eyebrow">Your own run</p>
+      <div className="moment">
+        <h2>{title}</h2>
+        {waiting.length > 0 ? (
+          <Retries view={view} servers={waiting} />
+        ) : (
+          <Explained text={adviceFor(run.script)?.text ?? text} />
+        )}
+      </div>
       <footer>
-        {lesson && <Button onPress={() => view.player.openLesson(lesson.number)}>Back to the lesson</Button>}
+        <Button
+          hint={`Lesson ${placeOf(lesson.number)}, where you left it.`}
+          onPress={() => view.player.openLesson(lesson.number)}
+        >
+          Back to the lesson
+        </Button>
         <Button onPress={() => view.player.openSetup(run.setup)}>Start again</Button>
       </footer>
     </section>
@@ -50,18 +65,19 @@ function LessonGuide({
   readonly number: number;
   readonly moments: readonly Moment[];
 }): ReactNode {
-  const { player, cursor, motion } = view;
+  const { player, run, cursor, motion } = view;
   const index = moments.findLastIndex(({ time }) => time <= cursor);
   const { title, text, time } = moments[index]!;
   const isLast = index === moments.length - 1;
+  const isEnd = isLast && neighbourOf(number, 1) === undefined;
   return (
     <section className="panel guide" aria-label="Guide">
       <p className="eyebrow">
-        Lesson {number}, stop {index + 1} of {moments.length}
+        Lesson {placeOf(number)}, stop {index + 1} of {moments.length}
       </p>
       <div className={classes('moment', time !== cursor && !isLast && 'passed')} aria-live="polite">
         <h2>{title}</h2>
-        <p className="text">{text}</p>
+        <Explained key={time} text={text} />
       </div>
       <footer>
         <ol className="dots" aria-hidden="true">
@@ -72,21 +88,17 @@ function LessonGuide({
         <Button isInactive={cursor === moments[0]!.time} onPress={() => player.previousMoment()}>
           Back
         </Button>
-        <Button isPrimary onPress={() => (isLast ? afterLesson(view, number) : player.nextMoment())}>
-          {nextLabel(isLast, number, motion === 'playing')}
+        <Button isPrimary onPress={() => (isEnd ? player.openSetup(run.setup) : player.nextMoment())}>
+          {nextLabel(isLast, isEnd, motion === 'playing')}
         </Button>
       </footer>
     </section>
   );
 }
 
-function nextLabel(isLastStop: boolean, lesson: number, isPlaying: boolean): string {
+function nextLabel(isLastStop: boolean, isEnd: boolean, isPlaying: boolean): string {
   if (!isLastStop) return isPlaying ? 'Skip' : 'Next';
-  return lesson < lessons.length ? 'Next lesson' : 'Your own run';
-}
-
-function afterLesson({ player, run }: View, number: number): Promise<void> {
-  return number < lessons.length ? player.openLesson(number + 1) : player.openSetup(run.setup);
+  return isEnd ? 'Your own run' : 'Next lesson';
 }
 
 function FileGuide({ view, name }: { readonly view: View; readonly name: string }): ReactNode {

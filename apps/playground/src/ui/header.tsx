@@ -1,5 +1,5 @@
 import { useState, type ReactNode } from 'react';
-import { lessons } from '../lessons/lessons.js';
+import { course, lessons, placeOf } from '../lessons/lessons.js';
 import { serverCounts, systemNames, type Setup, type SystemName } from '../run/script.js';
 import { Button, Icon, Segments, Select } from './controls.js';
 import { HelpDialog, ShareDialog } from './dialogs.js';
@@ -13,7 +13,7 @@ const systemTitles: Readonly<Record<SystemName, string>> = {
 
 /** The choice that stands for a run outside the lessons. */
 const noLesson = 0;
-const lessonChoices = [...lessons.map((_, index) => index + 1), noLesson];
+const lessonChoices = [...course, noLesson];
 
 /** Chooses what runs. */
 export function Header({ view }: ViewProps): ReactNode {
@@ -23,7 +23,7 @@ export function Header({ view }: ViewProps): ReactNode {
   const close = (): void => setDialog(undefined);
   const begin = (changes: Partial<Setup>): Promise<void> => player.openSetup({ ...setup, ...changes });
   const chooseSystem = (system: SystemName): void => {
-    const isChosenAlready = system === setup.system && !lesson?.moments;
+    const isChosenAlready = system === setup.system && !lesson.moments;
     if (!isChosenAlready) void begin({ system, file: undefined });
   };
   return (
@@ -34,8 +34,8 @@ export function Header({ view }: ViewProps): ReactNode {
       <Select
         label="Lesson"
         options={lessonChoices}
-        value={lesson?.moments ? lesson.number : noLesson}
-        show={(number) => (number === noLesson ? 'Your own run' : `${number}. ${lessons[number - 1]!.title}`)}
+        value={lesson.moments ? lesson.number : noLesson}
+        show={(number) => (number === noLesson ? 'Your own run' : `${placeOf(number)}. ${lessons[number - 1]!.title}`)}
         onChange={(number) => (number === noLesson ? begin({}) : player.openLesson(number))}
       />
       <Segments

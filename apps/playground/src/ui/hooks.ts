@@ -1,5 +1,6 @@
-// What connects the player to the browser: its frames, its keys, its address and dropped files.
-import { useEffect, useState, useSyncExternalStore } from 'react';
+// What connects the player to the browser: its frames, its address, its sizes and dropped files.
+import { useEffect, useLayoutEffect, useState, useSyncExternalStore, type RefObject } from 'react';
+import { course } from '../lessons/lessons.js';
 import { writeAddress } from '../run/address.js';
 import type { Player, PlayerState } from './player.js';
 
@@ -68,7 +69,7 @@ export function useAddress(player: Player): void {
     });
     const open = (): void => {
       entered = player.getState().openings + 1;
-      void (location.hash === '' ? player.openLesson(1) : player.openAddress(location.hash));
+      void (location.hash === '' ? player.openLesson(course[0]!) : player.openAddress(location.hash));
     };
     addEventListener('hashchange', open);
     return () => {
@@ -79,65 +80,21 @@ export function useAddress(player: Player): void {
   }, [player]);
 }
 
-/** The keys of the page, as the help lists them. */
-export const keys = [
-  ['Space or K', 'play or pause'],
-  ['→ and ←', 'one message forwards or back'],
-  ['N and P', 'the lesson’s next or previous stop'],
-  ['Home', 'back to the start'],
-  ['H', 'show or hide heartbeats'],
-  ['Tab and Enter', 'reach and pick a message, a server or a button'],
-] as const;
-
-export function useKeys(player: Player): void {
-  useEffect(() => {
-    const press = (event: KeyboardEvent): void => {
-      if (event.ctrlKey || event.metaKey || event.altKey || isMeantForTarget(event)) return;
-      const act = actionOf(player, event.key.toLowerCase());
-      if (!act) return;
-      event.preventDefault();
-      void act();
+/** The size of an element, in multiples of the page's font size. It is kept up to date. */
+export function useSize(element: RefObject<HTMLElement | null>): { readonly width: number; readonly height: number } {
+  const [size, setSize] = useState({ width: 40, height: 20 });
+  useLayoutEffect(() => {
+    const measured = element.current!;
+    const measure = (): void => {
+      const rem = Number.parseFloat(getComputedStyle(document.documentElement).fontSize);
+      setSize({ width: measured.clientWidth / rem, height: measured.clientHeight / rem });
     };
-    // Otherwise Space would press the button again that was clicked last, and not pause.
-    const release = ({ detail: clicks, target }: MouseEvent): void => {
-      if (clicks > 0 && target instanceof Element) target.closest('button')?.blur();
-    };
-    const listening = new AbortController();
-    addEventListener('keydown', press, { signal: listening.signal });
-    addEventListener('click', release, { signal: listening.signal });
-    return () => listening.abort();
-  }, [player]);
-}
-
-function isMeantForTarget({ target, key }: KeyboardEvent): boolean {
-  if (!(target instanceof Element)) return false;
-  if (target.closest('dialog, input:not([type=checkbox])')) return true;
-  const isLetter = /^[a-z]$/i.test(key);
-  if (target.closest('select')) return !isLetter || !target.closest('.top');
-  return key === ' ' && target.closest('button, input, summary, [role=button]') !== null;
-}
-
-function actionOf(player: Player, key: string): (() => unknown) | undefined {
-  const { motion, showsHeartbeats } = player.getState();
-  switch (key) {
-    case ' ':
-    case 'k':
-      return () => (motion === 'playing' ? player.pause() : player.play());
-    case 'arrowright':
-      return () => player.stepForward();
-    case 'arrowleft':
-      return () => player.stepBack();
-    case 'n':
-      return () => player.nextMoment();
-    case 'p':
-      return () => player.previousMoment();
-    case 'home':
-      return () => player.rewind();
-    case 'h':
-      return () => player.showHeartbeats(!showsHeartbeats);
-    default:
-      return undefined;
-  }
+    measure();
+    const observer = new ResizeObserver(measure);
+    observer.observe(measured);
+    return () => observer.disconnect();
+  }, [element]);
+  return size;
 }
 
 /** Returns whether files are being dragged over the page. */

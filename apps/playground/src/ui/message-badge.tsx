@@ -1,6 +1,8 @@
 import type { ReactNode } from 'react';
+import { messageDefinitions } from '../lessons/definitions.js';
 import type { Message } from '../run/records.js';
 import { classes } from './controls.js';
+import { Term } from './term.js';
 
 /** How messages of one type are drawn. A request is filled and has a capital letter; a reply is hollow. */
 interface Look {
@@ -88,7 +90,7 @@ export function Legend({ messages }: { readonly messages: readonly Message[] }):
         .filter((type) => used.has(type))
         .map((type) => (
           <li key={type}>
-            <InlineBadge type={type} /> {type}
+            <InlineBadge type={type} /> <Term definition={messageDefinitions[type]}>{type}</Term>
           </li>
         ))}
     </ul>

@@ -1,9 +1,10 @@
 import { deflateSync } from 'node:zlib';
 import { describe, expect, test } from '@jest/globals';
-import { answerAt, transfer } from '../../test/reading.js';
+import { answerAt, heights, row, transfer } from '../../test/reading.js';
 import { writeAddress } from '../run/address.js';
-import { startTime } from '../run/script.js';
+import { serverCounts, startTime, type Action } from '../run/script.js';
 import { traceOf } from '../run/trace.js';
+import { adviceFor } from './advice.js';
 import { Player, shownMessage } from './player.js';
 
 const setup = { system: 'bank', servers: 3, seed: 1 } as const;
@@ -35,7 +36,7 @@ describe('time', () => {
   test('halts at each stop of a lesson, even if a frame is late', async () => {
     const player = await Player.create();
     player.setSpeed(32);
-    for (const { time, message } of player.getState().lesson!.moments!.slice(1)) {
+    for (const { time, message } of player.getState().lesson.moments!.slice(1)) {
       await player.nextMoment();
       expect((await playToRest(player, 10_000)).getState()).toMatchObject({ cursor: time, picked: message });
     }
@@ -86,6 +87,136 @@ describe('time', () => {
     player.pause();
     await player.act(transfer('S3', 'S1', 1));
     expect(player.getState().motion).toBe('paused');
+  });
+});
+
+const timerAt = (player: Player, server: string) =>
+  player.getState().run.recording.timerAt(server, player.getState().cursor).timer;
+
+/** A player at rest, on whose bank these actions were done one after the other. */
+async function afterActions(...actions: Action[]): Promise<Player> {
+  const player = await Player.create();
+  await player.openSetup(setup);
+  for (const action of actions) {
+    await player.act(action);
+    await playToRest(player);
+  }
+  return player;
+}
+
+describe('a timer', () => {
+  test('shows the retry of a transfer that has become payable, and a jump to it pays', async () => {
+    const player = await afterActions(transfer('S1', 'S2', 150), transfer('S2', 'S3', 10), transfer('S2', 'S1', 60));
+    expect([row(shown(player), 'Pending')[0], timerAt(player, 'S1')!.purpose, timerAt(player, 'S2')!.purpose]).toEqual([
+      'S1 → S2: 150',
+      'retry',
+      'heartbeat',
+    ]);
+    const { dueAt } = timerAt(player, 'S1')!;
+    await player.jumpTo(dueAt);
+    await playToRest(player);
+    expect(
+      player.getState().run.recording.messages.findLast(({ type }) => type === 'prepare')!.sentAt - dueAt,
+    ).toBeLessThan(100);
+    expect(answerAt(shown(player), 'S1')).toBe('paid after waiting for money');
+  });
+
+  test('shows the election timeout of a follower, none while it is down, and a whole one after its restart', async () => {
+    const player = await Player.create();
+    await player.openSetup({ ...setup, system: 'multi-paxos' });
+    expect(['S1', 'S2', 'S3'].map((server) => timerAt(player, server)!.purpose)).toEqual([
+      'election',
+      'election',
+      'heartbeat',
+    ]);
+    await player.act({ type: 'crash', server: 'S1' });
+    expect(timerAt(player, 'S1')).toBeUndefined();
+    await player.act({ type: 'restart', server: 'S1' });
+    await playToRest(player);
+    const waitMs = timerAt(player, 'S1')!.dueAt - player.getState().cursor;
+    expect([waitMs > 400, waitMs < 1_000]).toEqual([true, true]);
+  });
+
+  test('does not jump past a stop of a lesson', async () => {
+    const player = await Player.create();
+    await player.openLesson(1);
+    await player.jumpTo(startTime + 5_000);
+    expect(player.getState()).toMatchObject({ cursor: player.getState().lesson.moments![1]!.time, motion: 'resting' });
+  });
+});
+
+describe('a pending transfer', () => {
+  const withdrawalAt = (player: Player) => shown(player).servers[0]!.disk.fields.Pending![0]!.withdrawal!;
+
+  test('can be withdrawn, once, which frees the one behind it and survives sharing', async () => {
+    const player = await afterActions(transfer('S1', 'S2', 150), transfer('S1', 'S3', 20));
+    const withdrawal = withdrawalAt(player);
+    await player.act(withdrawal);
+    await playToRest(player);
+    expect(shown(player).servers[0]!.calls.map(({ answer }) => answer)).toEqual([
+      'not paid, because it was withdrawn',
+      'paid after waiting for money',
+      'withdrawn',
+    ]);
+    expect([row(shown(player), 'Pending')[0], timerAt(player, 'S1')!.purpose]).toEqual(['', 'heartbeat']);
+    await player.act(withdrawal);
+    expect(player.getState().notice!.text).toBe('That transfer is not pending.');
+    const other = await Player.create();
+    await other.openAddress(await writeAddress(player.address));
+    expect(traceOf(other.getState().run)).toBe(traceOf(player.getState().run));
+  });
+
+  test('of a file is shown as rejected once it is withdrawn', async () => {
+    const player = await Player.create();
+    await player.openFiles([new File(['1,"(S1, S2, 150)","[S1, S2, S3, S4, S5]"'], 'short.csv')]);
+    await player.playAllSets();
+    await player.act(withdrawalAt(player));
+    expect(shown(await playToRest(player)).sets[0]!.transfers).toMatchObject([
+      { status: 'rejected', reason: 'withdrawn' },
+    ]);
+  });
+});
+
+test.each(serverCounts)('the advice for a new bank of %i servers leads to a committed block', async (servers) => {
+  const player = await Player.create();
+  await player.openSetup({ ...setup, servers });
+  const advice = () => adviceFor(player.getState().run.script);
+  while (advice()) {
+    await player.act(advice()!.transfer);
+    await playToRest(player);
+  }
+  expect([heights(shown(player)), answerAt(shown(player), 'S1')]).toEqual([
+    Array(servers).fill(1),
+    'paid after a round',
+  ]);
+});
+
+describe('a lesson', () => {
+  test.each<[string, (player: Player) => Promise<void>]>([
+    ['an action', (player) => player.act({ type: 'crash', server: 'S2' })],
+    ['a new run', (player) => player.openSetup({ ...setup, system: 'tokens' })],
+    ['another lesson', (player) => player.openLesson(5)],
+    ['a file', (player) => player.openFiles([new File(['1,"(S1, S2, 1)","[S1]"'], 'a.csv')])],
+  ])('that was left for %s opens again where it was', async (_, leave) => {
+    const player = await Player.create();
+    await player.openLesson(3);
+    await player.seek(player.getState().lesson.moments![2]!.time);
+    await player.stepForward();
+    const before = player.address;
+    await leave(player);
+    expect(player.address).not.toEqual(before);
+    await player.openLesson(3);
+    expect(player.address).toEqual(before);
+  });
+
+  test('leads on to the next after its last stop, and back from its first', async () => {
+    const player = await Player.create();
+    const { time } = player.getState().lesson.moments!.at(-1)!;
+    await player.seek(time);
+    await player.nextMoment();
+    expect(player.getState()).toMatchObject({ lesson: { number: 1 }, cursor: startTime });
+    await player.previousMoment();
+    expect(player.getState()).toMatchObject({ lesson: { number: 9 }, cursor: time });
   });
 });
 
@@ -190,7 +321,7 @@ describe('an address', () => {
   ])('with %s is refused, and the present run stays', async (_, address, refusal) => {
     expect(await opened(address)).toMatchObject({
       notice: { kind: 'error', text: expect.stringContaining(refusal) },
-      lesson: { number: 1 },
+      lesson: { number: 9 },
     });
   });
 });

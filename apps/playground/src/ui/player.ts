@@ -1,6 +1,6 @@
 import { SynodError, type Time } from '@synod/kernel';
-import { recordLesson, type Moment } from '../lessons/lesson.js';
-import { lessons } from '../lessons/lessons.js';
+import { recordLesson, type Moment, type Stage } from '../lessons/lesson.js';
+import { course, lessons, neighbourOf } from '../lessons/lessons.js';
 import { readAddress, type Address } from '../run/address.js';
 import type { Message, SetView } from '../run/records.js';
 import { Run, tooManyEvents } from '../run/run.js';
@@ -12,7 +12,7 @@ import { setupFromFile } from '../systems/transaction-file.js';
 const pace = { busy: 16, idle: 800 };
 /** A write takes at most this long, so what it sends is still shown at the slow pace. */
 const writeMs = 4;
-/** Longer than any timeout after which a server does something by itself. */
+/** Longer than the timeouts of a round and of an election. A later retry shows as a timer, to which a person can jump. */
 const quietMs = 2_500;
 
 /** Less than the time between two actions. */
@@ -37,12 +37,14 @@ export interface PlayerState {
   readonly showsHeartbeats: boolean;
   /** The id of the message that was picked. Without one, the page shows the last that has arrived. */
   readonly picked: number | undefined;
-  /** `moments` is undefined once an action has left the lesson's course. */
-  readonly lesson: { readonly number: number; readonly moments: readonly Moment[] | undefined } | undefined;
+  /** The lesson that was shown last, by its number in addresses. `moments` is undefined once a person has left it. */
+  readonly lesson: { readonly number: number; readonly moments: readonly Moment[] | undefined };
   readonly notice: Notice | undefined;
   /** Whether something is being done that may take a while, such as a replay. */
   readonly isBusy: boolean;
 }
+
+type Opened = Pick<PlayerState, 'run' | 'lesson'>;
 
 /** Holds the run and the moment that the page shows, and carries out what a person asks for, one thing at a time. */
 export class Player {
@@ -50,18 +52,19 @@ export class Player {
   readonly #listeners = new Set<() => void>();
   #queue: Promise<void> = Promise.resolve();
   #queued = 0;
+  /** Where each lesson was left, by its number. */
+  readonly #bookmarks = new Map<number, Address>();
   /** When playing began. Quiet before that does not count, so that a person can always play on. */
   #playingSince: Time = startTime;
 
-  private constructor(run: Run, moments: readonly Moment[]) {
+  private constructor({ run, lesson }: Opened) {
     const view = { cursor: startTime, motion: 'resting', speed: 1, showsHeartbeats: false, picked: undefined } as const;
-    this.#state = { ...view, run, openings: 0, lesson: { number: 1, moments }, notice: undefined, isBusy: false };
+    this.#state = { ...view, run, openings: 0, lesson, notice: undefined, isBusy: false };
   }
 
   /** A player at the start of the first lesson. */
   static async create(): Promise<Player> {
-    const { run, moments } = await recordLesson(lessons[0]!);
-    return new Player(run, moments);
+    return new Player(await recorded(course[0]!));
   }
 
   readonly getState = (): PlayerState => this.#state;
@@ -74,19 +77,24 @@ export class Player {
   /** What another page needs to show the same. */
   get address(): Address {
     const { run, lesson, cursor, showsHeartbeats, picked } = this.#state;
-    const source = lesson?.moments
+    const source = lesson.moments
       ? { lesson: lesson.number }
       : { script: run.script, fingerprint: run.recording.fingerprint };
     return { source, cursor: cursor === startTime ? undefined : cursor, showsHeartbeats, message: picked };
   }
 
+  /** Opens a lesson where it was left, or else at its start. */
   openLesson(number: number): Promise<void> {
-    return this.#busyWith(async () => this.#show(await this.#lesson(number)));
+    return this.#busyWith(async () => {
+      const bookmark = this.#bookmarks.get(number);
+      if (bookmark) await this.#open(bookmark);
+      else this.#show(await recorded(number));
+    });
   }
 
   /** Begins a run without a lesson. */
   openSetup(setup: Setup): Promise<void> {
-    return this.#enqueue(() => this.#show({ run: new Run(setup), lesson: undefined }));
+    return this.#enqueue(() => this.#show(this.#outsideLessons(new Run(setup))));
   }
 
   /** Begins a run of the bank with a transaction file. If the file is refused, the present run stays. */
@@ -95,7 +103,7 @@ export class Player {
       const [file] = files;
       if (!file || files.length > 1) throw refusal('Drop one transaction file at a time.');
       const setup = await setupFromFile(file, this.#state.run.setup.seed);
-      this.#show({ run: new Run(setup), lesson: undefined });
+      this.#show(this.#outsideLessons(new Run(setup)));
     });
   }
 
@@ -114,19 +122,19 @@ export class Player {
   /** Acts at the moment that is shown. In the past, that begins another future. A refusal leaves the recorded one. */
   act(action: Action): Promise<void> {
     return this.#busyWith(async () => {
-      const { run: former, lesson, motion } = this.#state;
+      const { run: former, motion } = this.#state;
       const time = this.#timeFor(action);
       const run = time < former.now ? await former.branch(time) : former;
       await run.act(action);
       // After one message was interfered with, a person often wants to do the same to the next.
       const resumes = motion === 'resting' && !isInterference(action);
       this.#playingSince = run.now;
+      this.#setBookmark();
       this.#set({
-        run,
+        ...this.#outsideLessons(run),
         cursor: run.now,
         motion: resumes ? 'playing' : motion,
         picked: isInterference(action) ? action.message : undefined,
-        lesson: lesson && { ...lesson, moments: undefined },
         notice: hintAfter(action, run, motion),
       });
     });
@@ -184,6 +192,19 @@ export class Player {
     return this.#enqueue(() => this.#moveTo(Math.min(time, this.#state.run.now), 'paused'));
   }
 
+  /** Goes straight to the end of a timer, and plays what it sets off. */
+  jumpTo(time: Time): Promise<void> {
+    return this.#enqueue(async () => {
+      const { run, cursor } = this.#state;
+      await run.advance(time);
+      // A lesson must not lose a stop, and a paused server's timer may be overdue.
+      const moment = this.#momentAhead();
+      if (moment && moment.time <= time) return this.#moveTo(moment.time, 'resting');
+      this.#moveTo(Math.max(cursor, Math.min(time, run.now)), 'resting');
+      this.play();
+    });
+  }
+
   rewind(): Promise<void> {
     return this.seek(startTime);
   }
@@ -204,21 +225,23 @@ export class Player {
     });
   }
 
-  /** Plays until the lesson's next moment. If it is playing already, it jumps there. */
+  /** Plays until the lesson's next moment, or jumps there if it is playing already. After the last comes the next lesson. */
   nextMoment(): Promise<void> {
-    return this.#enqueue(() => {
+    return this.#enqueue(async () => {
       const moment = this.#momentAhead();
-      if (!moment) return;
+      if (!moment) return this.#turnLesson(1);
       if (this.#state.motion === 'playing') this.#moveTo(moment.time, 'resting');
       else this.play();
     });
   }
 
+  /** From a lesson's first moment, it goes to the last one of the lesson before. */
   previousMoment(): Promise<void> {
-    return this.#enqueue(() => {
+    return this.#enqueue(async () => {
       const { lesson, cursor } = this.#state;
-      const moment = lesson?.moments?.findLast(({ time }) => time < cursor);
-      if (moment) this.#moveTo(moment.time, 'resting');
+      const moment = lesson.moments?.findLast(({ time }) => time < cursor);
+      if (!moment) return this.#turnLesson(-1);
+      this.#moveTo(moment.time, 'resting');
     });
   }
 
@@ -287,9 +310,7 @@ export class Player {
 
   async #open({ source, cursor = startTime, showsHeartbeats, message }: Address): Promise<void> {
     const opened =
-      'lesson' in source
-        ? await this.#lesson(source.lesson)
-        : { run: await Run.replay(source.script), lesson: undefined };
+      'lesson' in source ? await recorded(source.lesson) : this.#outsideLessons(await Run.replay(source.script));
     const { run } = opened;
     const differs = 'script' in source && run.recording.fingerprint !== source.fingerprint;
     await run.advance(cursor);
@@ -304,26 +325,42 @@ export class Player {
     this.#set({ notice: { kind: 'error', text } });
   }
 
-  async #lesson(number: number): Promise<Pick<PlayerState, 'run' | 'lesson'>> {
-    const lesson = lessons[number - 1];
-    if (!lesson) throw refusal(`There is no lesson ${number}. The lessons are numbered from 1 to ${lessons.length}.`);
-    const { run, moments } = await recordLesson(lesson);
-    return { run, lesson: { number, moments } };
+  /** Goes on to the start of the next lesson, or back to the end of the one before. */
+  async #turnLesson(step: 1 | -1): Promise<void> {
+    const { number, moments } = this.#state.lesson;
+    const neighbour = neighbourOf(number, step);
+    if (!moments || neighbour === undefined) return;
+    const opened = await recorded(neighbour);
+    this.#show(opened);
+    // Whoever has finished a lesson, and chooses it again, wants to see it from its start.
+    this.#bookmarks.delete(number);
+    if (step === -1) this.#moveTo(opened.lesson.moments!.at(-1)!.time, 'resting');
   }
 
-  #show(opened: Pick<PlayerState, 'run' | 'lesson'>): void {
+  #outsideLessons(run: Run): Opened {
+    return { run, lesson: { number: this.#state.lesson.number, moments: undefined } };
+  }
+
+  /** Call it before the page leaves what it shows. */
+  #setBookmark(): void {
+    const { number, moments } = this.#state.lesson;
+    if (moments) this.#bookmarks.set(number, this.address);
+  }
+
+  #show(opened: Opened): void {
+    this.#setBookmark();
     const openings = this.#state.openings + 1;
     this.#set({ ...opened, openings, cursor: startTime, motion: 'resting', picked: undefined, notice: undefined });
   }
 
   #moveTo(cursor: Time, motion: PlayerState['motion']): void {
-    const moment = this.#state.lesson?.moments?.find(({ time }) => time === cursor);
+    const moment = this.#state.lesson.moments?.find(({ time }) => time === cursor);
     this.#set({ cursor, motion, picked: moment?.message, notice: undefined });
   }
 
   #momentAhead(): Moment | undefined {
     const { lesson, cursor } = this.#state;
-    return lesson?.moments?.find(({ time }) => time > cursor);
+    return lesson.moments?.find(({ time }) => time > cursor);
   }
 
   get #track(): Track {
@@ -362,6 +399,13 @@ export class Player {
   }
 }
 
+async function recorded(number: number): Promise<Opened> {
+  const lesson = lessons[number - 1];
+  if (!lesson) throw refusal(`There is no lesson ${number}. The lessons are numbered from 1 to ${lessons.length}.`);
+  const { run, moments } = await recordLesson(lesson);
+  return { run, lesson: { number, moments } };
+}
+
 /** Explains why an action seems to have no effect. */
 function hintAfter(action: Action, run: Run, motion: PlayerState['motion']): Notice | undefined {
   if (isRequest(action) && motion === 'paused') return { kind: 'info', text: 'Time is paused. Play or step to go on.' };
@@ -376,12 +420,17 @@ export function trackOf({ run, showsHeartbeats }: PlayerState): Track {
   return run.recording.track(showsHeartbeats);
 }
 
+/** The parts of the page that the last stop has introduced. Undefined if all are shown. */
+export function stageOf({ lesson, cursor }: PlayerState): Stage | undefined {
+  return lesson.moments?.findLast(({ time }) => time <= cursor)?.stage;
+}
+
 /** The message that the page describes. */
 export function shownMessage(state: PlayerState): Message | undefined {
   const { run, picked, cursor, lesson } = state;
   if (picked !== undefined) return run.recording.message(picked);
   // A stop of a lesson that names no message is not about the one that happened to arrive last.
-  const isAtStop = lesson?.moments?.some(({ time }) => time === cursor);
+  const isAtStop = lesson.moments?.some(({ time }) => time === cursor);
   return isAtStop ? undefined : trackOf(state).stopAt(cursor).message;
 }
 

@@ -1,9 +1,19 @@
 import type { NodeId } from '@synod/kernel';
 import type { ReactNode } from 'react';
+import type { Majority } from '../lessons/lesson.js';
 import { linkName, progressOf, type Message, type ServerView } from '../run/records.js';
 import { asButton, classes } from './controls.js';
 import { Badge, classesOf, LossSign } from './message-badge.js';
-import { describeMessage, isLostBy, troublesOf, type View, type ViewProps } from './view.js';
+import { TimerArc } from './timers.js';
+import {
+  describeMessage,
+  isLostBy,
+  isMessageFaded,
+  isServerFaded,
+  troublesOf,
+  type View,
+  type ViewProps,
+} from './view.js';
 
 interface Point {
   readonly x: number;
@@ -27,7 +37,18 @@ export function Ring({ view }: ViewProps): ReactNode {
   const messages = track.messagesIn(cursor - lossMs, cursor).filter(isInView);
   return (
     <section className="panel ring" aria-label="Servers and messages in flight">
-      <svg viewBox="-175 -150 350 300" role="group">
+      <svg viewBox="-165 -150 330 300" role="group">
+        <rect
+          className="backdrop"
+          x={-999}
+          y={-999}
+          width={1998}
+          height={1998}
+          onClick={() => view.select(undefined)}
+        />
+        {view.stage?.majorities.map((majority, index) => (
+          <Outline key={majority.label} majority={majority} places={places} isFirst={index === 0} />
+        ))}
         {links.map(([a, b]) => (
           <Link key={linkName(a, b)} from={places.get(a)!} to={places.get(b)!} isCut={frame.cuts.has(linkName(a, b))} />
         ))}
@@ -63,6 +84,27 @@ function Link({ from, to, isCut }: { readonly from: Point; readonly to: Point; r
   return <line className={classes('link', isCut && 'cut')} x1={from.x} y1={from.y} x2={to.x} y2={to.y} />;
 }
 
+interface OutlineProps {
+  readonly majority: Majority;
+  readonly places: ReadonlyMap<NodeId, Point>;
+  readonly isFirst: boolean;
+}
+
+/** A band around the servers of a majority. It is translucent, so that two of them show where they overlap. */
+function Outline({ majority: { label, servers }, places, isFirst }: OutlineProps): ReactNode {
+  const points = servers.map((server) => places.get(server)!);
+  const [a, b] = points as [Point, Point];
+  const degrees = (Math.atan((b.y - a.y) / (b.x - a.x)) * 180) / Math.PI;
+  return (
+    <g className={classes('majority', isFirst && 'first')}>
+      <polyline points={points.map(({ x, y }) => `${x},${y}`).join(' ')} />
+      <text transform={`translate(${(a.x + b.x) / 2} ${(a.y + b.y) / 2}) rotate(${degrees})`} y={isFirst ? -40 : 48}>
+        {label}
+      </text>
+    </g>
+  );
+}
+
 function Server({
   view,
   server,
@@ -84,17 +126,19 @@ function Server({
         'server',
         state,
         isLeader && 'leader',
-        id === view.server && 'chosen',
+        id === view.server && !view.stage && 'chosen',
+        isServerFaded(view, id) && 'faded',
         isViolator && 'violator',
       )}
       transform={`translate(${place.x} ${place.y})`}
-      {...asButton([id, ...words].join(', '), () => view.chooseServer(id))}
+      {...asButton([id, ...words].join(', '), () => view.select({ kind: 'server', id }))}
     >
       <circle className="halo" r={serverRadius + 4.5} />
       <circle className="body" r={serverRadius} />
+      {!view.stage && <TimerArc view={view} server={server} radius={serverRadius - 3} />}
       <text className="name" y={5}>
         {id}
-      </text>
+      </text>{' '}
       <text className={classes('caption', (troubles.length > 0 || isViolator) && 'trouble')} y={captionY}>
         {words.join(', ')}
       </text>
@@ -121,9 +165,16 @@ function Flying({ view, message, from, to }: FlyingProps): ReactNode {
   const isLost = isLostBy(message, view.cursor);
   return (
     <g
-      className={classes(classesOf(message), message === view.message && 'chosen', isLost && 'lost')}
+      className={classes(
+        classesOf(message),
+        message === view.message && 'chosen',
+        isLost && 'lost',
+        isMessageFaded(view, message) && 'faded',
+      )}
       transform={`translate(${x} ${y})`}
-      {...asButton(`${isLost ? 'lost ' : ''}${describeMessage(message)}`, () => view.player.pick(message.id))}
+      {...asButton(`${isLost ? 'lost ' : ''}${describeMessage(message)}`, () =>
+        view.select({ kind: 'message', id: message.id }),
+      )}
     >
       <path className="nose" d="M7 -6L15 0L7 6z" transform={`rotate(${degrees})`} />
       <Badge type={message.type} radius={messageRadius} />

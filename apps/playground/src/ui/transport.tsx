@@ -6,7 +6,7 @@ import type { ViewProps } from './view.js';
 
 /** The controls of time. */
 export function Transport({ view }: ViewProps): ReactNode {
-  const { player, run, track, cursor, motion, speed, showsHeartbeats } = view;
+  const { player, run, track, cursor, motion, speed, showsHeartbeats, stage } = view;
   const isPlaying = motion === 'playing';
   const { marks } = track;
   return (
@@ -39,7 +39,7 @@ export function Transport({ view }: ViewProps): ReactNode {
       <span className="clock" data-testid="clock">
         {showTime(cursor)}
       </span>
-      <span className="events">{showCount(run.events)} events</span>
+      {!stage && <span className="events">{showCount(run.events)} events</span>}
       <Select
         label="Speed"
         options={speeds}
@@ -47,14 +47,16 @@ export function Transport({ view }: ViewProps): ReactNode {
         show={(option) => `${option}×`}
         onChange={(option) => player.setSpeed(option)}
       />
-      <label className="switch">
-        <input
-          type="checkbox"
-          checked={showsHeartbeats}
-          onChange={({ target }) => player.showHeartbeats(target.checked)}
-        />
-        Heartbeats
-      </label>
+      {!stage && (
+        <label className="switch">
+          <input
+            type="checkbox"
+            checked={showsHeartbeats}
+            onChange={({ target }) => player.showHeartbeats(target.checked)}
+          />
+          Heartbeats
+        </label>
+      )}
     </section>
   );
 }

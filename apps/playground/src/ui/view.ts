@@ -1,4 +1,5 @@
 import type { NodeId, Time } from '@synod/kernel';
+import type { Stage } from '../lessons/lesson.js';
 import type { Frame, Message, ServerView } from '../run/records.js';
 import type { Track } from '../run/track.js';
 import type { Player, PlayerState } from './player.js';
@@ -12,7 +13,16 @@ export interface View extends PlayerState {
   /** The server that the buttons for faults apply to. */
   readonly server: NodeId;
   readonly chooseServer: (server: NodeId) => void;
+  /** Undefined if the whole page is shown. */
+  readonly stage: Stage | undefined;
+  readonly selection: Selection | undefined;
+  readonly select: (selection: Selection | undefined) => void;
 }
+
+/** What a person has clicked in a drawing. All that has nothing to do with it is faded. */
+export type Selection =
+  | { readonly kind: 'server'; readonly id: NodeId }
+  | { readonly kind: 'message'; readonly id: number };
 
 export interface ViewProps {
   readonly view: View;
@@ -25,6 +35,19 @@ export function troublesOf({ state, isSilent, hasLyingDisk }: ServerView): strin
   if (isSilent) troubles.push('silent');
   if (hasLyingDisk) troubles.push('disk lies');
   return troubles;
+}
+
+export function isMessageFaded({ selection }: View, { id, from, to }: Message): boolean {
+  if (!selection) return false;
+  return selection.kind === 'message' ? selection.id !== id : selection.id !== from && selection.id !== to;
+}
+
+/** Both ends of a selected message stay clear. */
+export function isServerFaded({ selection, run }: View, server: NodeId | undefined): boolean {
+  if (!selection || server === undefined) return false;
+  if (selection.kind === 'server') return selection.id !== server;
+  const { from, to } = run.recording.message(selection.id)!;
+  return server !== from && server !== to;
 }
 
 export function isLostBy({ end, landedAt }: Message, time: Time): boolean {
