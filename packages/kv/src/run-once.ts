@@ -5,9 +5,12 @@ import { jobsOf } from './jobs/client-jobs.js';
  * Runs a task for one of all the callers that give the same name. That caller holds a lock meanwhile, and then records
  * the completion. The others wait for the record, and resolve without running the task. The call outlasts outages.
  *
- * If the runner dies, throws or loses its lock, the next caller runs the task. So a task can start several times, and is
- * recorded once. It is complete only if it returns before its signal fires, or if it has lost its lock without ever reading
- * `signal`, `guard` or `token`. Nothing runs the task if no caller is left: for that, see {@link defineJob}.
+ * If the task throws, or its process dies or loses the lock, the next caller runs the task again. So the task can start any
+ * number of times, unless `attempts` sets a limit, but its completion is recorded only once. If no caller is left, nobody
+ * retries it: use {@link defineJob} for that.
+ *
+ * A task counts as complete if it returns before its signal fires. After a lost lock it also counts as complete if it returns
+ * without ever having read `signal`, `guard` or `token`, because it then cannot have stopped early.
  *
  * @param kv - A client from {@link openKv} or `startTestKv`.
  * @throws Whatever `task` threw, or a {@link SynodError}: `cancelled` by the signal or by `close`, `deadline` or the
