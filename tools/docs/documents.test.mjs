@@ -51,13 +51,26 @@ test('the index of the manual links to every page', () => {
 });
 
 describe('docs/reference/guarantees.md', () => {
-  // Each list item is a promise. It links to test files, and the title of each link is the name of a test.
-  const promises = read('docs/reference/guarantees.md').match(/^- .*(\n {2}.*)*/gm);
+  // Each list item is a guarantee, and begins with a bold name. evidence.md has an item with the same name, and below it
+  // one line for each test: a link to the file, and a part of the test's name.
+  const itemsIn = (page) => read(page).match(/^- .*(\n {2}.*)*/gm);
+  const nameOf = (item) => /^- \*\*(.+?)\*\*/.exec(item)?.[1];
+  const guarantees = itemsIn('docs/reference/guarantees.md');
+  const evidence = itemsIn('docs/internals/evidence.md');
 
-  test.each(promises.map((item) => [item.split('\n')[0].slice(2), item]))('names existing tests for: %s', (_, item) => {
-    const tests = [...item.matchAll(/\]\(\.\.\/\.\.\/(\S+\.test\.ts)(?: (['"])(.+)\2)?\)/g)];
-    expect(tests.length).toBeGreaterThan(0);
-    expect(tests.filter(([, file, , name]) => !name || !read(file).includes(name)).map(([link]) => link)).toEqual([]);
+  test('has an item in evidence.md for each guarantee, in the same order', () => {
+    expect(guarantees.filter((item) => nameOf(item) === undefined)).toEqual([]);
+    expect(evidence.map(nameOf).filter((name) => name !== undefined)).toEqual(guarantees.map(nameOf));
+  });
+
+  test.each(evidence.map((item) => [item.split('\n')[0].slice(2), item]))('names existing tests for: %s', (_, item) => {
+    const lines = item.split('\n').slice(1);
+    const missing = lines.filter((line) => {
+      const [, file, name] = /^ {2}- \[.+?\]\(\.\.\/\.\.\/(\S+\.test\.ts)\): (.+)$/.exec(line) ?? [];
+      return file === undefined || !read(file).includes(name);
+    });
+    expect(lines.length).toBeGreaterThan(0);
+    expect(missing).toEqual([]);
   });
 });
 
