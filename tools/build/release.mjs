@@ -1,24 +1,77 @@
 // `npm run release`: builds all packages, gives them a version, and publishes the public ones. It leaves git to the caller.
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative, sep } from 'node:path';
 import { parseArgs } from 'node:util';
-import { repository } from './shipped.mjs';
+import { repository, shippedWorkspaces } from './shipped.mjs';
+
+/** @typedef {ReturnType<typeof shippedWorkspaces>[number]} Workspace */
 
 const usage = 'usage: npm run release -- VERSION --registry URL [--source-url URL]';
 const { version, registry, sourceUrl } = readArguments();
 
 // A clean clone has no Nx yet.
 execFileSync(process.execPath, [join(repository, 'tools', 'build', 'bootstrap.mjs')], { stdio: 'inherit' });
-const { releasePublish, releaseVersion } = await import('nx/release');
+const { releaseVersion } = await import('nx/release');
 setRootVersion();
 await releaseVersion({ specifier: version, gitCommit: false, gitTag: false, stageChanges: false });
-if (sourceUrl) process.env.SYNOD_SOURCE_URL = sourceUrl;
-const tag = version.includes('-') ? 'next' : 'latest';
-const results = await releasePublish({ registry, tag });
-const failed = Object.keys(results).filter((name) => results[name]?.code !== 0);
-if (failed.length > 0) fail(`not published: ${failed.join(', ')}. The same command publishes what is missing.`);
+const workspaces = inOrderOfDependencies(shippedWorkspaces());
+if (sourceUrl) {
+  process.env.SYNOD_SOURCE_URL = sourceUrl;
+  for (const { folder } of workspaces) setRepository(folder, sourceUrl);
+}
+for (const { folder, manifest } of workspaces) publish(folder, manifest.name);
 console.log(`Published ${version} to ${registry}. Commit the new versions, and tag that commit.`);
+
+/**
+ * npm asks for a second factor only if its input and output are a terminal, so it gets those of this process.
+ *
+ * @param {string} folder
+ * @param {string} name
+ */
+function publish(folder, name) {
+  // The scope's own registry, which a user's .npmrc may name, would otherwise win over `--registry`.
+  const target = ['--registry', registry, `--@synod:registry=${registry}`];
+  const known = spawnSync('npm', ['view', `${name}@${version}`, 'version', '--prefer-online', ...target], { encoding: 'utf8' });
+  if (known.stdout?.trim() === version) return console.log(`${name}@${version} is published already.`);
+  const tag = version.includes('-') ? 'next' : 'latest';
+  const args = ['publish', '--workspace', folder, '--tag', tag, '--loglevel', 'warn', ...target];
+  const { status } = spawnSync('npm', args, { cwd: repository, stdio: 'inherit' });
+  if (status !== 0) fail(`${name} was not published. The same command publishes what is missing.`);
+}
+
+/**
+ * A package comes after those that it needs, so that an interrupted release leaves none that cannot be installed.
+ *
+ * @param {Workspace[]} all
+ * @returns {Workspace[]}
+ */
+function inOrderOfDependencies(all) {
+  /** @type {Set<Workspace>} */
+  const ordered = new Set();
+  const add = (/** @type {Workspace} */ workspace) => {
+    const needed = all.filter(({ manifest }) => manifest.name in (workspace.manifest.dependencies ?? {}));
+    for (const other of needed.filter((each) => !ordered.has(each))) add(other);
+    ordered.add(workspace);
+  };
+  for (const workspace of all) add(workspace);
+  return [...ordered];
+}
+
+/**
+ * Trusted publishing refuses a package whose `repository` is not the one that runs the release.
+ *
+ * @param {string} folder
+ * @param {string} filesUrl such as `https://HOST/OWNER/synod/blob/v1.0.0`
+ */
+function setRepository(folder, filesUrl) {
+  const home = filesUrl.replace(/(\/-)?\/(blob|tree)\/.*$|\/$/, '');
+  const file = join(folder, 'package.json');
+  const manifest = JSON.parse(readFileSync(file, 'utf8'));
+  const directory = relative(repository, folder).replaceAll(sep, '/');
+  manifest.repository = { type: 'git', url: `git+${home}.git`, directory };
+  writeFileSync(file, `${JSON.stringify(manifest, undefined, 2)}\n`);
+}
 
 function readArguments() {
   try {

@@ -2,10 +2,12 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer, request } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import { freePorts } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
+import { Pty } from '@synod/pty';
 import { repository } from '../build/shipped.mjs';
 import { exampleIn, onFreePorts } from '../docs/example-on-free-ports.mjs';
 import {
@@ -22,6 +24,7 @@ import {
 jest.setTimeout(installTimeoutMs);
 
 const version = '9.8.7';
+const sourceUrl = 'https://example.org/owner/synod/blob/v9.8.7';
 const manifests = ['packages', 'apps'].flatMap((parent) =>
   readdirSync(join(repository, parent)).map((folder) => readJson(join(repository, parent, folder, 'package.json'))),
 );
@@ -56,6 +59,14 @@ test('every public package is published in the new version, and no private one',
   expect(published).toMatchObject({ '@synod/kv': version, '@synod/pty': undefined });
 });
 
+test('each published package names its repository and its folder, as trusted publishing requires', async () => {
+  for (const { name } of manifests.filter((manifest) => !manifest.private)) {
+    const { versions } = await (await fetch(registry + name.replace('/', '%2f'))).json();
+    const { url, directory } = versions[version].repository;
+    expect([url, readJson(join(repository, directory, 'package.json')).name]).toEqual(['git+https://example.org/owner/synod.git', name]);
+  }
+});
+
 test('the clone is left with new versions and no other change', async () => {
   const changed = (await run('git', ['diff', '--name-only'], clone)).trim().split('\n');
   expect(changed.filter((file) => !/package(-lock)?\.json$|^\.npmrc$/.test(file))).toEqual([]);
@@ -78,7 +89,7 @@ test.each(['@synod/kv', '@synod/replica', '@synod/client', '@synod/cli'])(
 
     const prose = readFileSync(readme, 'utf8').replaceAll(/^```.*?^```/gms, '');
     const links = [...prose.matchAll(/\]\(([^#)][^)]*)\)/g)].map(([, target]) => target);
-    const files = links.filter((link) => link.startsWith('https://example.org/')).map((link) => new URL(link).pathname);
+    const files = links.filter((link) => link.startsWith(sourceUrl)).map((link) => link.slice(sourceUrl.length).split('#')[0]);
     expect(links.filter((link) => !/^https?:/.test(link))).toEqual([]);
     expect(files).not.toEqual([]);
     expect(files.filter((file) => !existsSync(join(repository, file)))).toEqual([]);
@@ -102,6 +113,44 @@ test('@synod/kv brings no terminal UI, ledger or CSV parser, and has the size th
   expectStatedSize(project, '@synod/kv');
 });
 
+test('where the registry wants a second factor, a release fails without a terminal, and npm asks for it on one', async () => {
+  const published = [];
+  const guard = createServer((incoming, answer) => {
+    const isWrite = incoming.method === 'PUT';
+    if (isWrite && incoming.headers['npm-otp'] !== '123456') {
+      incoming.resume().on('end', () => answer.writeHead(401, { 'www-authenticate': 'OTP' }).end('{}'));
+      return;
+    }
+    if (isWrite) published.push(decodeURIComponent(incoming.url.slice(1)));
+    const forwarded = request(new URL(incoming.url, registry), { method: incoming.method, headers: incoming.headers });
+    forwarded.on('response', (response) => response.pipe(answer.writeHead(response.statusCode, response.headers)));
+    incoming.pipe(forwarded);
+  }).listen(0, '127.0.0.1');
+  await once(guard, 'listening');
+  const address = `//127.0.0.1:${guard.address().port}/`;
+  writeFileSync(join(clone, '.npmrc'), `${address}:_authToken=none\n`, { flag: 'a' });
+  const args = ['run', 'release', '--', '9.8.8-beta.1', '--registry', `http:${address}`];
+  const count = manifests.filter((manifest) => !manifest.private).length;
+  let terminal;
+  try {
+    await expect(run('npm', args, clone)).rejects.toThrow(/EOTP.*was not published/s);
+    terminal = new Pty('npm', args, { columns: 120, rows: 2_000, directory: clone });
+    for (let asked = 1; asked <= count; asked++) {
+      await terminal.until((screen) => screen.filter((line) => line.includes('Enter OTP:')).length >= asked);
+      terminal.press('123456\r');
+    }
+    expect(await terminal.exit).toMatchObject({ exitCode: 0 });
+  } finally {
+    terminal?.kill();
+    guard.close().closeAllConnections();
+  }
+  const tooEarly = (name, index) => {
+    const needed = Object.keys(manifests.find((manifest) => manifest.name === name).dependencies ?? {});
+    return needed.some((other) => published.indexOf(other) > index);
+  };
+  expect([new Set(published).size, published.filter(tooEarly)]).toEqual([count, []]);
+});
+
 async function startVerdaccio(port) {
   // Later versions need Node 22.
   const home = await npmInstall(['verdaccio@6.8.0']);
@@ -119,7 +168,7 @@ async function startVerdaccio(port) {
 }
 
 function release() {
-  const args = [version, '--registry', registry, '--source-url', 'https://example.org'];
+  const args = [version, '--registry', registry, '--source-url', sourceUrl];
   return run('npm', ['run', 'release', '--', ...args], clone);
 }
 
