@@ -1,14 +1,13 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { freePorts } from '@synod/cluster';
 
 /**
- * The first TypeScript block of a README.
+ * The first TypeScript block of a README. Throws if the file is missing.
  *
  * @param {string} readme the file
  * @returns {string | undefined}
  */
 export function exampleIn(readme) {
-  if (!existsSync(readme)) return undefined;
   return readFileSync(readme, 'utf8').match(/^```ts\n(.*?)^```/ms)?.[1];
 }
 

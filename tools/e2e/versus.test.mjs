@@ -225,18 +225,21 @@ describe('whoever is installed is measured, and leaves nothing', () => {
     contenders: 5,
     semaphore: 150,
     watchers: 5,
-    leases: 5,
+    leases: 500,
     freezes: 1,
     largeValues: 5,
     idle: 1,
   })) {
     const itsRows = kvRows.filter(({ ours }) => ours.scenario?.name === name);
-    const contender = { ...itsRows[0].ours, scenario: { name, count, holdMs: 100 } };
+    // Linux counts CPU time in ticks of 10 ms, so the work must last long enough to use one.
+    const contender = { ...itsRows[0].ours, scenario: { name, count, holdMs: 4_000 } };
     (whyMissing(contender) ? test.skip : test)(
       `the scenario of ${name} gives each of its rows a figure (large)`,
       async () => {
         const figures = await measure(contender, { parent });
-        for (const row of itsRows) expect(figures[row.measure]).toBeGreaterThanOrEqual(0);
+        // No lock may be lost beside so little work. Every other figure is a time or a rate.
+        const isPlausible = (key) => (key === 'locksLost' ? figures[key] === 0 : figures[key] > 0 && figures[key] < Infinity);
+        expect(itsRows.map((row) => row.measure).filter((key) => !isPlausible(key))).toEqual([]);
         expect(readdirSync(parent)).toEqual([]);
       },
     );

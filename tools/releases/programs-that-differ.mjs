@@ -30,23 +30,36 @@ const moneyCommands = [
 ];
 
 /**
- * Shared by the releases from df7de959 on, which keep this test in different files.
+ * A released test of compare-and-set has a race: it stops after 200 calls of its mock, and expects a mismatch among them,
+ * although real pauses order the calls. It is changed to wait for that mismatch, as later releases do, and must then pass.
  *
  * @param {string} file
  */
-function awaitsNoMismatch(file) {
-  const seeds = [20260101, 20260102, 20260103, 20260104];
+function awaitsMismatch(file) {
   return {
     file,
-    reason: 'A race in the test: it expects a mismatch within 200 calls of its mock, and real pauses order the calls.',
-    isRace: true,
-    tests: seeds.map((seed) => `SEED=${seed} a history with compare-and-set is violated if its atomicity is false`),
+    edits: [
+      ['if (call === 200) stop.abort();', 'if (call >= 200 && hasMismatched) stop.abort();'],
+      ['!== expected) return false;', '!== expected) {\n hasMismatched = true;\n return false;\n }'],
+      ['const subject: Subject = {\n      read: (key) => turn()', 'let hasMismatched = false;\n const subject: Subject = {\n read: (key) => turn()'],
+    ],
   };
 }
 
 /**
+ * Faults of released tests themselves, which are repaired before they run. Each edit replaces a text that occurs once.
+ *
+ * @type {Record<string, { file: string, edits: string[][] }[]>}
+ */
+export const repairs = {
+  df7de959: [awaitsMismatch('apps/cli/src/verify/record/workload.test.ts')],
+  a0db18cf: [awaitsMismatch('packages/lab/src/record/workload.test.ts')],
+  '5a8709b2': [awaitsMismatch('packages/lab/src/record/workload.test.ts')],
+};
+
+/**
  * The tests of each release that fail against today's packages for a reviewed reason: a corrected result, a reworded
- * message, or an addition to something that the test compares exactly. Anything else is a break, and must be mended.
+ * message, or an addition to something that the test compares exactly. Anything else is a break, and must be fixed.
  * A listed test that passes fails the check, unless `isRace` says that its outcome depends on timing.
  *
  * @type {Record<string, { file: string, reason: string, tests: string[], isRace?: boolean }[]>}
@@ -384,7 +397,6 @@ export const differences = {
   ],
   df7de959: [
     ...refusedWhileBusy,
-    awaitsNoMismatch('apps/cli/src/verify/record/workload.test.ts'),
     {
       file: 'packages/replica/src/replica.test.ts',
       reason: 'Added: a command may have 1.5 MiB, as in etcd, so this one is not refused for its size.',
@@ -448,7 +460,6 @@ export const differences = {
   a0db18cf: [
     ...refusedWhileBusy,
     ...moneyCommands,
-    awaitsNoMismatch('packages/lab/src/record/workload.test.ts'),
     {
       file: 'apps/kv-server/e2e/client.test.ts',
       reason:
@@ -464,7 +475,6 @@ export const differences = {
   '5a8709b2': [
     ...refusedWhileBusy,
     ...moneyCommands,
-    awaitsNoMismatch('packages/lab/src/record/workload.test.ts'),
     {
       file: 'packages/ledger/src/file/transaction-file.test.ts',
       reason: 'Corrected: a new account keeps the spelling of its name, as in 0.3.0.',

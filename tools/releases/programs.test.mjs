@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { onFreePorts } from '../docs/example-on-free-ports.mjs';
 import { jest, nodeFlags } from '../jest/command.mjs';
 import jestConfig from '../jest/jest.config.mjs';
-import { compileErrors, differences } from './programs-that-differ.mjs';
+import { compileErrors, differences, repairs } from './programs-that-differ.mjs';
 import { extractPublicTests } from './public-tests.mjs';
 import { testedReleases } from './releases.mjs';
 
@@ -42,6 +42,7 @@ describe.each(testedReleases)('what was written for %s', (release) => {
     await succeed('git', ['archive', '--output', join(root, 'release.tar'), release], repository);
     await succeed('tar', ['-xf', 'release.tar'], root);
     projects = ['packages', 'apps'].flatMap((parent) => readdirSync(join(root, parent)).map((it) => `${parent}/${it}`));
+    for (const { file, edits } of repairs[release] ?? []) repair(join(root, file), edits);
     tests = extractPublicTests(root, projects);
     examples = await extractExamples(root, ['.', ...projects]);
     linkToToday(root, projects);
@@ -107,6 +108,14 @@ describe.each(testedReleases)('what was written for %s', (release) => {
     limitMs,
   );
 });
+
+function repair(file, edits) {
+  for (const [before, after] of edits) {
+    const parts = readFileSync(file, 'utf8').split(before);
+    if (parts.length !== 2) throw new Error(`${file} has "${before}" ${parts.length - 1} times, and not once`);
+    writeFileSync(file, parts.join(after));
+  }
+}
 
 /** Writes the first TypeScript block of each README to a file. The later blocks are fragments. */
 async function extractExamples(root, projects) {
