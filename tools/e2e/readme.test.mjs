@@ -30,7 +30,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test('the first screen has `npm start` and `npm test` as the only set-up, and a picture of the terminal UI', () => {
+test('the first screen has `npm start` and `npm test` as the only set-up, and a program of about ten lines', () => {
   const [introduction] = readme.split(/^## /m);
   expect(introduction.split('\n').length).toBeLessThanOrEqual(45);
   expect(
@@ -38,7 +38,7 @@ test('the first screen has `npm start` and `npm test` as the only set-up, and a 
       .join('')
       .match(/^[^#\n]*\w/gm),
   ).toEqual(['npm start', 'npm test']);
-  expect(introduction).toMatch(/!\[.+\]\(docs\/samples\/terminal-\w+\.svg\)/);
+  expect(blocks(introduction, 'ts')[0].split('\n').length).toBeLessThanOrEqual(12);
 });
 
 test(
@@ -83,7 +83,7 @@ test(
 test(
   'the program that runs a job once prints what the README shows',
   async () => {
-    const section = sectionOf('In your program');
+    const [section] = readme.split(/^## /m);
     const [, file] = /Save it .*?as `(.+?)`/.exec(section);
     linkClone(folder);
     writeFileSync(join(folder, file), blocks(section, 'ts')[0]);
@@ -104,7 +104,7 @@ function blocks(text, language) {
 
 /** The program and its arguments. `npx` is left out, because it would not pass a signal on. */
 function wordsOf(command) {
-  return command.replace(/^npx synod /, 'node apps/cli/bin/synod.js ').split(' ');
+  return command.replace(/^npx --no-install synod /, 'node apps/cli/bin/synod.js ').split(' ');
 }
 
 function open(command) {
