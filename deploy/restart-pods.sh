@@ -25,7 +25,7 @@ await() {
 
 replicas=$(get statefulset/synod '{.spec.replicas}')
 [[ -n $replicas ]] || fail "there is no StatefulSet synod in the namespace $namespace"
-# A pod that is down goes first: the change may be what mends it.
+# A pod that is down goes first: the change may be what fixes it.
 pods=()
 for ((i = 0; i < replicas; i++)); do
   if is_ready "synod-$i"; then pods+=("synod-$i"); else pods=("synod-$i" ${pods[@]+"${pods[@]}"}); fi

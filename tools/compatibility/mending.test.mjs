@@ -61,8 +61,8 @@ test('verify reports old values and a wrong statement index, and the server mend
   const failure = await synod(place, 'verify', 'data/S1').catch((error) => error);
   expect(failure.code).toBe(1);
   expect(failure.stdout.trim().split('\n')).toEqual([
-    expect.stringMatching(/^data\/S1 needs mending: ledger of cluster fixture, 2 transfers/),
-    expect.stringMatching(/^LevelDB has brought back old values of 1 record; the server mends them when it starts/),
+    expect.stringMatching(/^data\/S1 needs repair: ledger of cluster fixture, 2 transfers/),
+    expect.stringMatching(/^LevelDB has brought back old values of 1 record; the server repairs them when it starts/),
     expect.stringMatching(/^the statement index disagrees with the blocks for 1 account; .*"alice"/),
   ]);
 

@@ -129,7 +129,7 @@ export class CurrentLayout {
 function logLayout(layout: Layout, { server, events }: Instruments): void {
   const number = String(numberOf(layout));
   const isRemoved = !layout.previous && !layout.nodes.some(({ id }) => id === server);
-  const state = layout.previous ? 'is chosen, and the keys that move are sealed' : 'is in force';
+  const state = layout.previous ? 'is chosen, and the keys that move are sealed' : 'is active';
   const message = `layout ${number} ${state}${isRemoved ? `; ${server} is not part of it, and can be stopped` : ''}`;
   events.add(isRemoved ? 'warn' : 'info', layout.previous ? 'layout-sealed' : 'layout-opened', message, {
     layout: number,

@@ -77,7 +77,7 @@ function loneStore(images: readonly Image[], { id, rename }: PlanChoices): Pick<
   const wasAlone = images[0]!.cluster === alone.cluster;
   if (id !== undefined && !wasAlone) {
     // If each server of a cluster became a store of its own, their data would part ways.
-    const advice = 'Add it for a server of a cluster, or leave --id out to make a store that runs alone';
+    const advice = 'Add it for a server of a cluster, or leave --id out to make a single-node store';
     throw wrong(`--id: needs --config. ${advice}`);
   }
   return { id: alone.cluster, servers: [{ id: id ?? newInstanceId(), address: alone.address, admin: undefined }] };

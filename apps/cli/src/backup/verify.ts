@@ -57,7 +57,7 @@ export async function verify(path: string): Promise<Report> {
 export function adviseOnDamage(error: unknown): never {
   if (!(error instanceof SynodError && error.code === 'corrupt')) throw error;
   const advice =
-    'Keep the directory. Restore a store that runs alone from its last backup (`synod restore FILE --data DIR`), ' +
+    'Keep the directory. Restore a single-node store from its last backup (`synod restore FILE --data DIR`), ' +
     'and replace a server of a cluster: see docs/operating/replacing.md';
   throw new SynodError('corrupt', `${error.message}. ${advice}`, { cause: error });
 }
@@ -66,8 +66,8 @@ function oldValuesIn({ mended: { keys, isReported } }: Disk): Finding[] {
   if (keys.length === 0) return [];
   const records = counted(keys.length, 'record');
   const message = isReported
-    ? `LevelDB had brought back old values of ${records}, and the server has mended them`
-    : `LevelDB has brought back old values of ${records}; the server mends them when it starts`;
+    ? `LevelDB had brought back old values of ${records}, and the server has repaired them`
+    : `LevelDB has brought back old values of ${records}; the server repairs them when it starts`;
   return [{ kind: 'old-values', isMended: isReported, message, names: keys }];
 }
 

@@ -60,15 +60,15 @@ export function addBackup(program: Command, end: (code: ExitCode) => void): void
 
   const restoring = program
     .command('restore')
-    .description('make a store that runs alone, or the data directory of one server of a new cluster, from a backup')
+    .description('make a single-node store, or the data directory of one server of a new cluster, from a backup')
     .argument('<file>', 'backup file; use the same one for every server')
-    .option('--config <file>', 'cluster.yaml or token scheme of the new cluster; omit it for a store that runs alone')
+    .option('--config <file>', 'cluster.yaml or token scheme of the new cluster; omit it for a single-node store')
     .option('--id <server>', 'server whose directory to make (with --config)')
     .requiredOption('--data <dir>', 'data directory to make; must be empty or absent')
     .option('--rename', "give a replica or a key-value store the name in --config, in place of the backup's", false)
     .addOption(bumpOption());
   withJson(restoring).action(async (file: string, choices: Choices<'data'> & PlanChoices) => {
-    const { id = 'a store that runs alone', data, json } = choices;
+    const { id = 'a single-node store', data, json } = choices;
     const render = (restored: Restored): string[] => [
       `restored ${id} in ${data} from backup ${restored.id} of ${restored.time}: ${describe(restored)}`,
       ...restored.omissions.map((omission) => `not in the backup: ${omission}`),
@@ -104,7 +104,7 @@ export function addBackup(program: Command, end: (code: ExitCode) => void): void
     const report = await verify(path);
     const { findings = [] } = report;
     const isSound = findings.every(({ isMended }) => isMended);
-    const verdict = `${path} ${isSound ? 'is sound' : 'needs mending'}: ${describe(report)}`;
+    const verdict = `${path} ${isSound ? 'is sound' : 'needs repair'}: ${describe(report)}`;
     // A disk of registers omits something only while it copies, and must not pass for a whole one then.
     const omissions = report.system === 'registers' ? report.omissions.map((omission) => `not in it: ${omission}`) : [];
     const lines = [verdict, ...omissions, ...findings.map(describeFinding), ...describeDoubts(report)];

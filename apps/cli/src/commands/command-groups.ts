@@ -38,7 +38,7 @@ export const commandGroups: readonly CommandGroup[] = [
       {
         name: 'playground',
         usage: '[options]',
-        description: 'run the protocols in a browser, to poke and to step through',
+        description: 'run the protocols in a browser, with lessons, faults and stepping',
       },
     ],
   },
@@ -134,7 +134,7 @@ export const commandGroups: readonly CommandGroup[] = [
         name: 'restore',
         usage: '[options] <file>',
         description:
-          'make a store that runs alone, or the data directory of one server of a new cluster, from a backup',
+          'make a single-node store, or the data directory of one server of a new cluster, from a backup',
       },
       {
         name: 'recover',

@@ -18,7 +18,7 @@ interface PlaygroundChoices {
 export function addPlayground(program: Command): void {
   program
     .command('playground')
-    .description('run the protocols in a browser, to poke and to step through')
+    .description('run the protocols in a browser, with lessons, faults and stepping')
     .option('--out <file>', 'keep the page in this file (default: a temporary one)')
     .option('--no-open', 'only print the path of the page')
     .action(playground);

@@ -40,7 +40,7 @@ export function checkOwnOptions(options: NodeOptions): void {
   demand('advertiseClient', isAddress(advertiseClient), 'be host:port, for example db1.example.com:2379');
   demand('clientCertificate', ['required', 'optional'].includes(clientCertificate!), 'be required or optional');
   demand('clientCertificate', tls !== undefined, 'go with tls');
-  demand('cluster', options.cluster !== alone.cluster, 'not be the name of a store that runs alone');
+  demand('cluster', options.cluster !== alone.cluster, 'not be the name of a single-node store');
   if (!isInMemory(options)) return;
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || ['memory', ...memoryOptionNames].includes(name)) continue;

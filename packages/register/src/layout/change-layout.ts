@@ -204,7 +204,7 @@ function lastReplacementOf(id: NodeId, reports: readonly LayoutReport[]): Layout
 
 function refuseForeign({ node, isEmpty, layout }: LayoutReport, current: Layout): void {
   if (isEmpty || layout.fingerprints[0] === current.fingerprints[0]) return;
-  throw new SynodError('refused', `${node} has founded a cluster of its own: ${startEmptyAdvice}`);
+  throw new SynodError('refused', `${node} has bootstrapped a cluster of its own: ${startEmptyAdvice}`);
 }
 
 function lists({ nodes }: Placement, node: NodeId): boolean {

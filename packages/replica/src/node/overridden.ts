@@ -11,7 +11,7 @@ export function overridden({ self, options, identity }: Context): string[] {
       !replacement &&
       identity.founders === '' &&
       !member?.replaces &&
-      `\`servers\` founds no cluster, because this disk holds data of one that ${self} has joined. A new cluster needs a new data directory`,
+      `\`servers\` does not create a new cluster, because this disk holds data of a cluster that ${self} has joined. A new cluster needs a new data directory`,
     replacement &&
       member?.replaces === false &&
       `\`replacement\` has no effect, because this disk is that of the member ${self}. A replacement needs a new data directory`,

@@ -14,7 +14,7 @@ export function whyNotReady(log: MultiPaxos, hasMajority: boolean, discoveryProb
   const cause = discoveryProblem === undefined ? '' : `; ${discoveryProblem}`;
   if (identity.end) return identity.end.message;
   if (options.mayServe?.() === false) return `${self} is starting${cause}`;
-  if (hasMajority) return `${self} is catching up, or waits for a voter that is`;
+  if (hasMajority) return `${self} is catching up, or waits for another voter to catch up`;
   if (whyNotFounded !== undefined) return `${self} has no cluster yet: ${whyNotFounded}${cause}`;
   if (identity.isAdmitted) return `${whyNoMajority(context)}${cause}`;
   const reason = discoveryProblem ?? 'no leader has admitted it';
@@ -64,7 +64,7 @@ export function neededVoteWarning({ self, options, roles, identity }: Context): 
   if (stranded.length === 0) return undefined;
   const names = stranded.map(({ id }) => id).sort(compareNatural);
   const voters = identity.config.members.filter(({ role }) => role === 'voter').map(({ id }) => id);
-  const what = `${self} stops with its vote, without which ${names.join(', ')} cannot serve`;
+  const what = `${self} is stopping but still has its vote, without which ${names.join(', ')} cannot serve`;
   const advice = `To go on, start ${self} again on the same data directory`;
   const needed = `The cluster needs the directories of a majority of its voters (${voters.sort(compareNatural).join(', ')})`;
   return `${what}. ${advice}. ${needed}; without them, see docs/operating/backups.md`;

@@ -174,7 +174,7 @@ export class SnapshotTaker {
   #answerRequests(): void {
     if (this.#function) return this.#answer(this.#storedHeight, { threw: false, value: undefined });
     const problem = this.#versions.isWaiting
-      ? `earlierVersions: the version in force has no \`snapshot\`, and ${this.#versions.problem}`
+      ? `earlierVersions: the active version has no \`snapshot\`, and ${this.#versions.problem}`
       : 'snapshot: is missing, so this server takes no snapshots';
     this.#answer(Infinity, { threw: true, value: new SynodError('config', problem) });
   }

@@ -9,7 +9,7 @@ export const alone = { cluster: '(alone)', address: 'alone.invalid:1' };
 
 /** What to do about a damaged store that has no peer to be refilled from. */
 export const whenDamagedAlone =
-  'A store that runs alone has no other copy: move its data directory aside, keep it, and restore the last backup with ' +
+  'A single-node store has no other copy: move its data directory aside, keep it, and restore the last backup with ' +
   '`synod restore FILE --data DIR --bump-revision 1000000000`. Without a backup, see docs/operating/replacing.md';
 
 export function isAlone({ cluster }: Pick<ServerOptions, 'cluster'>): boolean {

@@ -132,12 +132,12 @@ export class LayoutNodes {
     const failure = (message: string): SynodError =>
       new SynodError('no_quorum', message, { definite: !this.#mayHaveChanged });
     if (isInForce) {
-      const state = `layout ${numberOf(learn!)} is in force, but does not yet tolerate the failures that it should`;
+      const state = `layout ${numberOf(learn!)} is active, but does not yet tolerate the failures that it should`;
       return failure(`${state}: ${problem}; run the command again to wait for that`);
     }
     if (learn?.previous) {
       const advice = `the keys that move are paused until then, and the servers open layout ${numberOf(learn)} by themselves`;
-      return failure(`${problem}; ${advice}; run the command again to see that this file is in force`);
+      return failure(`${problem}; ${advice}; run the command again to see that this file is active`);
     }
     const advice = this.#mayHaveChanged ? 'run the command again to finish the change' : 'nothing was changed';
     return failure(`${problem}; ${advice}`);

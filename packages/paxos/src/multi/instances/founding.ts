@@ -50,14 +50,14 @@ export class Founding {
     const parties = this.#pledge.plan?.group ?? [];
     const absent = parties.filter((party) => !statementOf(party, statements)).map(({ id }) => id);
     if (absent.length > 0) {
-      return `it is founding a cluster with ${absent.join(', ')}. If they are gone for good, empty all data directories`;
+      return `it is bootstrapping a cluster with ${absent.join(', ')}. If they are permanently gone, empty all data directories`;
     }
     if (!found) return 'it sees no cluster, and `found` is false';
     if ([...statements.values()].some(({ knowsCluster }) => knowsCluster)) {
       return 'another instance has seen a cluster that is out of reach';
     }
     const needed = voters === 1 ? 'one empty instance' : `${voters} empty instances`;
-    return `a founding needs ${needed} and an answer from every address, and it sees ${statements.size}`;
+    return `bootstrapping a cluster needs ${needed} and an answer from every address, and it sees ${statements.size}`;
   }
 
   discovered(ids: readonly NodeId[] | undefined): void {
