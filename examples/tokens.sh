@@ -43,13 +43,13 @@ say() {
 
 # Shows a command, runs it, and goes on if it fails: a server that is silent is no mistake here.
 synod() {
-  echo "\$ npx synod $*"
+  echo "\$ npx --no-install synod $*"
   node "$root/bin/synod.js" "$@" 2>&1 || echo "(exit code $?)"
 }
 
 say "Three servers, each with the scheme, its own address and a folder for its data."
 for address in "$@"; do
-  echo "\$ npx synod-register-server --listen $address --config $(basename "$scheme") --data data/$address --allow-faults &"
+  echo "\$ npx --no-install synod-register-server --listen $address --config $(basename "$scheme") --data data/$address --allow-faults &"
   mkdir "$data/$address"
   node "$root/bin/synod-register-server.js" --listen "$address" --config "$scheme" \
     --data "$data/$address" --allow-faults --quiet 2>"$data/$address/stderr" &

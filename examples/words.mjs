@@ -1,6 +1,6 @@
 import { startReplica } from 'synod/replica';
 
-// Synod handles no signal. Listen before it starts, and with `on`, so that a second signal does not end the process.
+// Synod installs no signal handlers. Add yours before it starts. With `on`, a second signal does not end the process.
 const stopRequested = new Promise((resolve) => {
   process.on('SIGTERM', resolve);
   process.on('SIGINT', resolve);

@@ -33,7 +33,7 @@ function storeOptions() {
   };
 }
 
-// Synod handles no signal. Listen before it starts, and with `on`, so that a second signal does not end the process.
+// Synod installs no signal handlers. Add yours before it starts. With `on`, a second signal does not end the process.
 const stopRequested = new Promise((resolve) => {
   process.on('SIGTERM', resolve);
   process.on('SIGINT', resolve);
@@ -61,7 +61,7 @@ async function runJobs({ signal, token }) {
 async function answer(request) {
   if (!server.listening) throw new Error('stopping');
   const { ready, problem } = kv.replica.status();
-  if (ready === false) throw new Error(`not ready: ${problem}`); // a store that runs alone has no `ready`
+  if (ready === false) throw new Error(`not ready: ${problem}`); // a single-node store has no `ready`
 
   const isNote = request.url.startsWith('/notes/');
   if (request.method === 'PUT') {

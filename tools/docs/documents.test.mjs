@@ -38,6 +38,28 @@ describe.each(documents)('%s', (document) => {
   });
 });
 
+test("no document, example or sample has a command that could download a stranger's package", () => {
+  /** Each of these is the name of the package that has the command. */
+  const ownNames = ['esbuild', 'nx', 'pm2'];
+  const others = ['examples', 'deploy', 'docs/samples'].flatMap((folder) =>
+    readdirSync(join(root, folder), { recursive: true, withFileTypes: true })
+      .filter((entry) => entry.isFile())
+      .map((entry) => relative(root, join(entry.parentPath, entry.name))),
+  );
+  const byNpx = new RegExp(`\\b(?:npx|bunx|npm exec|pnpm dlx|yarn dlx) +(?!--no-install |(?:${ownNames.join('|')}) )\\S+`, 'g');
+  const byName = /\b(?:npm (?:install|i)|(?:pnpm|yarn|bun) add)(?: +-\S+)* +@?synod(?![\w-]|@(?:FILE|\$))\S*/g;
+  const found = [...documents, ...others].flatMap((path) =>
+    [byNpx, byName].flatMap((pattern) => read(path).match(pattern) ?? []).map((command) => `${path}: ${command}`),
+  );
+  expect(found).toEqual([]);
+});
+
+test('only the pages on upgrades name old releases', () => {
+  const onUpgrades = /(CHANGELOG|upgrading|stored-formats)\.md$/;
+  const naming = documents.filter((path) => !onUpgrades.test(path) && /(?<![\d.])0\.[1-5]\.0(?![.\d]\d)/.test(read(path)));
+  expect(naming).toEqual([]);
+});
+
 test('every decision stands in the list of decisions', () => {
   const list = read('docs/internals/decisions/README.md');
   const records = documents.filter((path) => /^docs\/internals\/decisions\/\d{4}/.test(path));

@@ -85,7 +85,7 @@ test("the ledger's tutorial opens an account, pays it and prints its statement",
   const page = readFileSync(join(root, 'docs/start/ledger-and-tokens.md'), 'utf8');
   const section = await onFreePorts(page.split(/^## /m).find((text) => text.startsWith('Open an account')));
   writeFileSync(join(folder, 'bank.yaml'), blocks(section, 'yaml')[0]);
-  const args = [join(root, 'apps/cli/bin/synod.js'), .../`npx synod (up .*?)`/.exec(section)[1].split(' ')];
+  const args = [join(root, 'apps/cli/bin/synod.js'), .../`npx --no-install synod (up .*?)`/.exec(section)[1].split(' ')];
   const child = spawn(process.execPath, args, { cwd: folder, stdio: ['pipe', 'pipe', 'inherit'] });
   servers.set('bank', { child, closed: once(child, 'close'), signal: 'SIGTERM' });
   for await (const line of createInterface({ input: child.stdout })) if (line.includes('PrintBalance')) break;
@@ -120,7 +120,7 @@ test("the tokens' tutorial adds a reader", async () => {
   const [[scheme], [, reader]] = [blocks(section, 'yaml'), /with `(.*?)` added/.exec(section)];
   writeFileSync(join(folder, 'before.yaml'), scheme);
   writeFileSync(join(folder, 'after.yaml'), scheme.replace(']', `, ${reader}]`));
-  for (const [, program, args] of section.matchAll(/`npx (\S+) (.*?)`/g)) {
+  for (const [, program, args] of section.matchAll(/`npx --no-install (\S+) (.*?)`/g)) {
     const child = spawn(process.execPath, [join(root, `bin/${program}.js`), ...args.split(' ')], { cwd: folder });
     servers.set(program, { child, closed: once(child, 'close'), signal: 'SIGTERM' });
     for await (const line of createInterface({ input: child.stdout })) if (/ReadToken|serving on/.test(line)) break;
@@ -168,8 +168,8 @@ async function run(command) {
     const response = await fetch(`http://${curl[2]}`, { method: curl[1] ?? 'GET', headers: { connection: 'close' } });
     return response.text();
   }
-  if (command.startsWith('npx synod ')) {
-    const args = [join(root, 'apps/cli/bin/synod.js'), ...command.split(' ').slice(2)];
+  if (command.startsWith('npx --no-install synod ')) {
+    const args = [join(root, 'apps/cli/bin/synod.js'), ...command.split(' ').slice(3)];
     const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { cwd: folder });
     return stdout + stderr;
   }

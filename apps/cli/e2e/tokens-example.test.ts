@@ -42,7 +42,7 @@ test('the example shows what it says, and leaves nothing behind', async () => {
     'server 127.0.0.1:P2 silence about token 101 lifted',
     `${large}  final x=70 (hash 60570345165277511)  tag 2@127.0.0.1:P1`,
   ]);
-  expect(printed).toContain('$ npx synod token read --id 101 --host 127.0.0.1 --port P3\n');
+  expect(printed).toContain('$ npx --no-install synod token read --id 101 --host 127.0.0.1 --port P3\n');
   expectNothingLeft();
 });
 
