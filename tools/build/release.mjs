@@ -32,7 +32,9 @@ console.log(`Published ${version} to ${registry}. Commit the new versions, and t
 function publish(folder, name) {
   // The scope's own registry, which a user's .npmrc may name, would otherwise win over `--registry`.
   const target = ['--registry', registry, `--@synod:registry=${registry}`];
-  const known = spawnSync('npm', ['view', `${name}@${version}`, 'version', '--prefer-online', ...target], { encoding: 'utf8' });
+  const known = spawnSync('npm', ['view', `${name}@${version}`, 'version', '--prefer-online', ...target], {
+    encoding: 'utf8',
+  });
   if (known.stdout?.trim() === version) return console.log(`${name}@${version} is published already.`);
   const tag = version.includes('-') ? 'next' : 'latest';
   const args = ['publish', '--workspace', folder, '--tag', tag, '--loglevel', 'warn', ...target];

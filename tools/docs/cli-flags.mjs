@@ -33,7 +33,9 @@ export async function withFlags(text) {
 
 /** @returns {Promise<Named[]>} Without the flags for TLS, which the page lists once. */
 async function allCommands() {
-  const { commandGroups } = await import(pathToFileURL(join(repository, 'apps/cli/dist/commands/command-groups.js')).href);
+  const { commandGroups } = await import(
+    pathToFileURL(join(repository, 'apps/cli/dist/commands/command-groups.js')).href
+  );
   const program = new Command('synod');
   for (const group of commandGroups) {
     const add = await group.load();
@@ -85,9 +87,13 @@ function flagsOf(commands) {
       namesByRow.set(row, [...(namesByRow.get(row) ?? []), name]);
     }
   }
-  if (commands.length === 1) return ['| Flag | Meaning |', '| - | - |', ...[...namesByRow.keys()].map((row) => `| ${row} |`)].join('\n');
-  const rows = [...namesByRow].map(([row, names]) => `| ${row} | ${names.length === commands.length ? 'all' : names.join(', ')} |`);
+  if (commands.length === 1)
+    return ['| Flag | Meaning |', '| - | - |', ...[...namesByRow.keys()].map((row) => `| ${row} |`)].join('\n');
+  const rows = [...namesByRow].map(
+    ([row, names]) => `| ${row} | ${names.length === commands.length ? 'all' : names.join(', ')} |`,
+  );
   return ['| Flag | Meaning | Commands |', '| - | - | - |', ...rows].join('\n');
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) writeFileSync(page, await withFlags(readFileSync(page, 'utf8')));
+if (process.argv[1] === fileURLToPath(import.meta.url))
+  writeFileSync(page, await withFlags(readFileSync(page, 'utf8')));

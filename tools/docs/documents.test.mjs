@@ -46,7 +46,10 @@ test("no document, example or sample has a command that could download a strange
       .filter((entry) => entry.isFile())
       .map((entry) => relative(root, join(entry.parentPath, entry.name))),
   );
-  const byNpx = new RegExp(`\\b(?:npx|bunx|npm exec|pnpm dlx|yarn dlx) +(?!--no-install |(?:${ownNames.join('|')}) )\\S+`, 'g');
+  const byNpx = new RegExp(
+    `\\b(?:npx|bunx|npm exec|pnpm dlx|yarn dlx) +(?!--no-install |(?:${ownNames.join('|')}) )\\S+`,
+    'g',
+  );
   const byName = /\b(?:npm (?:install|i)|(?:pnpm|yarn|bun) add)(?: +-\S+)* +@?synod(?![\w-]|@(?:FILE|\$))\S*/g;
   const found = [...documents, ...others].flatMap((path) =>
     [byNpx, byName].flatMap((pattern) => read(path).match(pattern) ?? []).map((command) => `${path}: ${command}`),
@@ -56,7 +59,9 @@ test("no document, example or sample has a command that could download a strange
 
 test('only the pages on upgrades name old releases', () => {
   const onUpgrades = /(CHANGELOG|upgrading|stored-formats)\.md$/;
-  const naming = documents.filter((path) => !onUpgrades.test(path) && /(?<![\d.])0\.[1-5]\.0(?![.\d]\d)/.test(read(path)));
+  const naming = documents.filter(
+    (path) => !onUpgrades.test(path) && /(?<![\d.])0\.[1-5]\.0(?![.\d]\d)/.test(read(path)),
+  );
   expect(naming).toEqual([]);
 });
 

@@ -85,7 +85,10 @@ test("the ledger's tutorial opens an account, pays it and prints its statement",
   const page = readFileSync(join(root, 'docs/start/ledger-and-tokens.md'), 'utf8');
   const section = await onFreePorts(page.split(/^## /m).find((text) => text.startsWith('Open an account')));
   writeFileSync(join(folder, 'bank.yaml'), blocks(section, 'yaml')[0]);
-  const args = [join(root, 'apps/cli/bin/synod.js'), .../`npx --no-install synod (up .*?)`/.exec(section)[1].split(' ')];
+  const args = [
+    join(root, 'apps/cli/bin/synod.js'),
+    .../`npx --no-install synod (up .*?)`/.exec(section)[1].split(' '),
+  ];
   const child = spawn(process.execPath, args, { cwd: folder, stdio: ['pipe', 'pipe', 'inherit'] });
   servers.set('bank', { child, closed: once(child, 'close'), signal: 'SIGTERM' });
   for await (const line of createInterface({ input: child.stdout })) if (line.includes('PrintBalance')) break;

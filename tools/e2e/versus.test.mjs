@@ -238,7 +238,8 @@ describe('whoever is installed is measured, and leaves nothing', () => {
       async () => {
         const figures = await measure(contender, { parent });
         // No lock may be lost beside so little work. Every other figure is a time or a rate.
-        const isPlausible = (key) => (key === 'locksLost' ? figures[key] === 0 : figures[key] > 0 && figures[key] < Infinity);
+        const isPlausible = (key) =>
+          key === 'locksLost' ? figures[key] === 0 : figures[key] > 0 && figures[key] < Infinity;
         expect(itsRows.map((row) => row.measure).filter((key) => !isPlausible(key))).toEqual([]);
         expect(readdirSync(parent)).toEqual([]);
       },

@@ -63,7 +63,10 @@ test('each published package names its repository and its folder, as trusted pub
   for (const { name } of manifests.filter((manifest) => !manifest.private)) {
     const { versions } = await (await fetch(registry + name.replace('/', '%2f'))).json();
     const { url, directory } = versions[version].repository;
-    expect([url, readJson(join(repository, directory, 'package.json')).name]).toEqual(['git+https://example.org/owner/synod.git', name]);
+    expect([url, readJson(join(repository, directory, 'package.json')).name]).toEqual([
+      'git+https://example.org/owner/synod.git',
+      name,
+    ]);
   }
 });
 
@@ -89,7 +92,9 @@ test.each(['@synod/kv', '@synod/replica', '@synod/client', '@synod/cli'])(
 
     const prose = readFileSync(readme, 'utf8').replaceAll(/^```.*?^```/gms, '');
     const links = [...prose.matchAll(/\]\(([^#)][^)]*)\)/g)].map(([, target]) => target);
-    const files = links.filter((link) => link.startsWith(sourceUrl)).map((link) => link.slice(sourceUrl.length).split('#')[0]);
+    const files = links
+      .filter((link) => link.startsWith(sourceUrl))
+      .map((link) => link.slice(sourceUrl.length).split('#')[0]);
     expect(links.filter((link) => !/^https?:/.test(link))).toEqual([]);
     expect(files).not.toEqual([]);
     expect(files.filter((file) => !existsSync(join(repository, file)))).toEqual([]);

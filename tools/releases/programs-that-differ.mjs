@@ -41,7 +41,10 @@ function awaitsMismatch(file) {
     edits: [
       ['if (call === 200) stop.abort();', 'if (call >= 200 && hasMismatched) stop.abort();'],
       ['!== expected) return false;', '!== expected) {\n hasMismatched = true;\n return false;\n }'],
-      ['const subject: Subject = {\n      read: (key) => turn()', 'let hasMismatched = false;\n const subject: Subject = {\n read: (key) => turn()'],
+      [
+        'const subject: Subject = {\n      read: (key) => turn()',
+        'let hasMismatched = false;\n const subject: Subject = {\n read: (key) => turn()',
+      ],
     ],
   };
 }

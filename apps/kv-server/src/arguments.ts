@@ -62,7 +62,8 @@ export function parseArguments(argv: readonly string[]): Arguments | undefined {
   const flags = parseFlags<Arguments>(argv, {
     name: program,
     description: "One server of a replicated key-value store that speaks etcd's v3 protocol.",
-    configuration: 'path to cluster.yaml, which lists the servers; without it and --discover, the server is a single-node store',
+    configuration:
+      'path to cluster.yaml, which lists the servers; without it and --discover, the server is a single-node store',
     isConfigOptional: true,
     manifest: new URL('../package.json', import.meta.url),
     own: [

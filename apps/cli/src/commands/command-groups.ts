@@ -133,8 +133,7 @@ export const commandGroups: readonly CommandGroup[] = [
       {
         name: 'restore',
         usage: '[options] <file>',
-        description:
-          'make a single-node store, or the data directory of one server of a new cluster, from a backup',
+        description: 'make a single-node store, or the data directory of one server of a new cluster, from a backup',
       },
       {
         name: 'recover',

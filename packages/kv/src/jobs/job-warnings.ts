@@ -69,7 +69,8 @@ export class JobWarnings {
     if (count < suspiciousInterruptions) return;
     const problem = `${this.#subjectOf(id)} was interrupted in ${count} of its last ${attempts.length} attempts`;
     const effect = 'That uses up no attempt, so the next worker starts it again';
-    const advice = 'Check whether a supervisor kills the worker, for example for its use of memory, or the run outlasts `graceMs`';
+    const advice =
+      'Check whether a supervisor kills the worker, for example for its use of memory, or the run outlasts `graceMs`';
     this.#store.context.warn('job-interrupted', `${problem}. ${effect}. ${advice}. ${this.#listAdvice}`);
   }
 

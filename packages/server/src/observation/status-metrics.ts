@@ -50,7 +50,7 @@ export function statusMetrics(self: NodeId, observation: Observation, gauges: re
     ],
     [
       'founding',
-      'The id that this server\'s cluster got at its bootstrap',
+      "The id that this server's cluster got at its bootstrap",
       one(founding ? 1 : undefined, { id: founding?.split(' ')[0] }),
     ],
     [
