@@ -248,6 +248,9 @@ test('among ledger servers of 0.3.0 a statement is complete, and times begin whe
   expect((await read()).movements.map(({ time }) => time)).toEqual([undefined, undefined, undefined]);
 
   await cluster.restart('S3', repository, async () => {});
+  // A server learns the release of S3 from its link, which may come up after S3 has begun to serve.
+  const status = () => synod({ checkout: repository, directory }, 'status', '--config', 'cluster.yaml');
+  await until(status, 'all servers are linked', { ignoreErrors: true });
   await pay('new');
   expect(await read('--since', '2020-01')).toMatchObject({
     movements: [{ id: 'new', time: expect.any(Number) }],
