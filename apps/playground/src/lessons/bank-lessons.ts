@@ -190,7 +190,7 @@ export const minority: Lesson = {
     const blocks = await director.ended({ type: 'blocks', says: 'extended its chain' });
     director.stop(
       'The links are back',
-      'Heartbeats carry the height of each chain. A server that is behind fetches the blocks that it lacks, and needs no vote for them.',
+      'The links work again, and heartbeats carry the height of each chain. A server that is behind fetches the blocks that it lacks, and needs no vote for them.',
       blocks,
     );
     await director.answered('S1', 'done');
