@@ -50,7 +50,7 @@ export function Diagram({ view }: ViewProps): ReactNode {
           {labels.map((label, index) => (
             <IncidentMark key={`${label.incident.time} ${index}`} view={view} layout={layout} label={label} />
           ))}
-          <rect className="gutter" width={namesWidth} height={height} />
+          <rect className="gutter" x={-namesWidth} width={2 * namesWidth} height={height} />
           <text className="axis" x={12} y={18}>
             time →
           </text>

@@ -35,7 +35,7 @@ export function TimerButton({ view, server }: TimerProps): ReactNode {
         title={`In ${wait}, ${server.id} ${timerEffects[timer.purpose]}. Jump there.`}
         onClick={() => void view.player.jumpTo(timer.dueAt)}
       >
-        {timer.purpose} {wait}
+        {timer.purpose} <span>{wait}</span>
       </button>
     </div>
   );
