@@ -51,7 +51,8 @@ function misplacedSigns(page: Page) {
         const { x, y, width, height } = element.getBoundingClientRect();
         return { x: x + width / 2, y: y + height / 2, radius: width / 2 };
       });
-    const [lanes, badges] = [circles('.lane'), circles('.badge')];
+    const lanes = circles('.lane');
+    const badges = circles('.badge');
     const laneAt = (y: number, within: number) => lanes.findIndex((lane) => Math.abs(lane.y - y) < within);
     const heaped = badges.filter((a) => badges.some((b) => a !== b && Math.hypot(a.x - b.x, a.y - b.y) < 2 * a.radius));
     return [
@@ -140,7 +141,7 @@ describe('a beginner', () => {
   });
 
   browserTest.each(['.retry button >> nth=0', '[data-cell="S1 Next timer"] button'])(
-    'is told of a retry that is due, and jumps to it by %s',
+    'sees that a retry is due, and jumps to it by %s',
     async (jump) => {
       const page = await ownRun('Bank');
       for (const [from, to, amount] of [
@@ -204,7 +205,8 @@ describe('the diagram', () => {
     async () => {
       const page = await atStop(3, -1);
       const count = () => page.locator('.canvas .way').count();
-      const [usual, present] = [await count(), await xOfLast(page)];
+      const usual = await count();
+      const present = await xOfLast(page);
       await press(page, 'Zoom out');
       expect(await count()).toBeGreaterThan(usual);
       await press(page, 'Zoom in');
@@ -304,7 +306,8 @@ describe('in a lecture hall', () => {
       );
       return boxes.map((box) => box!.height * zoom);
     };
-    const [usual, zoomed] = [await heightsAt(1), await heightsAt(1.5)];
+    const usual = await heightsAt(1);
+    const zoomed = await heightsAt(1.5);
     expect(Math.min(...zoomed.map((height, index) => height / usual[index]!))).toBeGreaterThan(1.2);
   });
 

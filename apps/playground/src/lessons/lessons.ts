@@ -18,17 +18,9 @@ export const lessons: readonly Lesson[] = [
 ];
 
 /** The numbers of the lessons, in the order in which they are taught. The page counts them by their place in this list. */
-export const course: readonly number[] = [
-  firstRound,
-  shortage,
-  duel,
-  dyingProposer,
-  minority,
-  silentNode,
-  imposingRead,
-  failover,
-  lyingDisk,
-].map((lesson) => lessons.indexOf(lesson) + 1);
+export const course: readonly number[] = [firstRound, ...lessons.filter((lesson) => lesson !== firstRound)].map(
+  (lesson) => lessons.indexOf(lesson) + 1,
+);
 
 /** What the page calls a lesson: 1 for the first that is taught. */
 export function placeOf(number: number): number {

@@ -69,7 +69,8 @@ export function useAddress(player: Player): void {
     });
     const open = (): void => {
       entered = player.getState().openings + 1;
-      void (location.hash === '' ? player.openLesson(course[0]!) : player.openAddress(location.hash));
+      if (location.hash === '') void player.openLesson(course[0]!);
+      else void player.openAddress(location.hash);
     };
     addEventListener('hashchange', open);
     return () => {

@@ -4,14 +4,14 @@ import { fitBoth } from '../layout/width.js';
 import { servesLedger, servesRegisters, topHeight, type Model } from '../model/model.js';
 import { stateOf } from '../model/server-model.js';
 import { stateSigns } from '../views/server-sign.js';
-import { areAllCutOff, headCount } from './head-count.js';
+import { countedState, headCount } from './head-count.js';
 
 /** The whole cluster in one line: who is up, how far the chain is, who leads, how fast it goes. */
 export function header(model: Model, columns: number): Line {
   const { cluster, servers, chain, set, plan } = model;
   const states = servers.map((server) => ({ id: server.id, state: stateOf(server) }));
   const stateNames = states.map(({ state }) => state);
-  const counted = areAllCutOff(stateNames) ? 'disconnected' : 'up';
+  const counted = countedState(stateNames);
   const others = states.filter(({ state }) => state !== counted);
   const isSealed = servers.some(({ reach, registers }) => reach === 'answers' && registers?.layoutChange === 'sealed');
   const left = join(
