@@ -43,7 +43,7 @@ async function explainProblem(director: Director): Promise<void> {
   show(director, { majorities: [], rows: ['Chain', 'Local log'] });
   director.stop(
     'Something to agree on',
-    'Each server runs one account of 100. S3 has crashed, and S2 has paid 60 to S1. The table shows each server’s disk, which survives a crash, with news in yellow. The payment is only in the local log of S2, so the others know nothing of it.\n\nServers agree on payments in batches, called blocks. Each keeps the agreed blocks in its chain, which is still empty.\n\nThe question is: what will be block 1?',
+    'Each server runs one account of 100. S3 has crashed, and S2 has paid 60 to S1. The table shows each server’s disk, which survives a crash, with the latest write in yellow. The payment is only in the local log of S2, so the others know nothing of it.\n\nServers agree on payments in batches, called blocks. Each keeps the agreed blocks in its chain, which is still empty.\n\nThe question is: what will be block 1?',
   );
 }
 
@@ -54,7 +54,7 @@ async function prepareAndPromise(director: Director): Promise<void> {
   await director.letTravel();
   director.stop(
     'A round has a ballot',
-    'S1 wants to pay 150, and has only 100. It can use what others have paid it only once a block holds that. So it starts a round, which is one attempt to agree on a block.\n\nSeveral servers may start rounds at once, so each round has a ballot that ranks it. This one is (1, S1): number 1, started by S1. Both (1, S3) and (2, S1) would be higher.\n\nThe blue P is the message “prepare”, which announces the ballot. The one for S3 will be lost.',
+    'S1 wants to pay 150, and has only 100. It cannot spend the 60 until that payment is in a block. So it starts a round, which is one attempt to agree on a block.\n\nSeveral servers may start rounds at once, so each round has a ballot of its own. This one is (1, S1): number 1, started by S1. Ballots rank by number, and then by server.\n\nThe blue P is the message “prepare”, which announces the ballot. The one for S3 will be lost.',
     prepare,
   );
   const [promise] = await director.sent({ type: 'promise', from: 'S2' });
@@ -62,7 +62,7 @@ async function prepareAndPromise(director: Director): Promise<void> {
   show(director, { rows: ['Promised', 'Chain', 'Local log'] });
   director.stop(
     'A majority promises',
-    'S2 answers with a promise, the hollow p: it will refuse every round with a lower ballot. It has first written that to its disk, in the new row. S1 has promised too, so a majority has.\n\nA promise also reports what the server knows: its local log, and any block that it has voted for. S2 has not voted yet.',
+    'S2 answers with a promise, the hollow p: it will refuse every round with a lower ballot. It has first written that to its disk, in the new row. S1 has promised too, so a majority has.\n\nA promise also reports what the server knows: its local log, and any block that it has voted for in an earlier round, with that round’s ballot. S2 has not voted yet.',
     promise,
   );
 }
@@ -92,7 +92,7 @@ async function acceptAndChoose(director: Director): Promise<void> {
   });
   director.stop(
     'No other block can be chosen',
-    'Suppose that S3 returns and starts a round with a higher ballot. It needs promises from a majority, and every majority includes S1 or S2. So a promise reports their vote.\n\nThen S3 is not free. It must propose the reported block with the highest ballot. That is always this block, because no round since has been free to propose another.\n\nA round with a lower ballot gets no majority, because S1 and S2 have promised to refuse it.',
+    'Suppose that S3 returns and starts a round with a higher ballot. It needs promises from a majority, and every majority includes S1 or S2. So a promise reports their vote.\n\nThen S3 is not free. It must propose the reported block with the highest ballot. That is this block. So the next round can only find this block too, and so can every round after it.\n\nA round with a lower ballot gets no majority, because S1 and S2 have promised to refuse it.',
   );
 }
 

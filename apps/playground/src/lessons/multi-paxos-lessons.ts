@@ -53,7 +53,7 @@ export const failover: Lesson = {
     await director.stored('block 2', followers);
     director.stop(
       'The command is committed once',
-      `${client} has sent "x = 2" to the new leader too. The log knows each command’s origin and number, so it holds the command only once.`,
+      `${client} had no answer for "x = 2", so it submitted the command again after the election. The log knows each command’s origin and number, so it holds the command only once.`,
     );
     await director.act({ type: 'restart', server: first });
     await director.stored('block 2', [first]);

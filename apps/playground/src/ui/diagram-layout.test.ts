@@ -1,6 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { perform } from '../../test/reading.js';
 import { randomRun } from '../../test/random-run.js';
+import { firstRound } from '../lessons/first-lesson.js';
+import { recordLesson } from '../lessons/lesson.js';
 import { Run } from '../run/run.js';
 import { systemNames } from '../run/script.js';
 import { arrowOf, badgeRadius, layOut, placeBadges, placeLabels } from './diagram-layout.js';
@@ -13,7 +15,7 @@ function draw({ recording }: Run, cursor: number, zoom = 1, shown?: number) {
   const layout = layOut({ width: 440, height: 250, first, zoom }, track, cursor, servers);
   const arrows = track.messagesIn(layout.since, layout.until).map((message) => arrowOf(message, layout, cursor));
   const labels = placeLabels(recording.incidentsIn(layout.since, layout.until), layout);
-  return { layout, arrows, badges: placeBadges(arrows, labels, layout, recording.message(shown ?? 0)) };
+  return { layout, arrows, labels, badges: placeBadges(arrows, labels, layout, recording.message(shown ?? 0)) };
 }
 
 test.each(systemNames)(
@@ -52,4 +54,11 @@ test('a message of a crowded election that has no badge gets one when it is show
   )!;
   expect(draw(run, cursor, 1, message.id).badges.has(message)).toBe(true);
   expect(draw(run, cursor, 2).badges.size).toBeGreaterThan(badges.size);
+});
+
+test('the label of a block stands before that of the payment that needed it', async () => {
+  const { run, moments } = await recordLesson(firstRound);
+  const { labels } = draw(run, moments.find(({ title }) => title === 'The block is committed')!.time);
+  const leftOf = (text: string) => labels.find((each) => each.incident.server === 'S1' && each.text === text)!.start!.x;
+  expect(leftOf('block 1')).toBeLessThan(leftOf('paid'));
 });

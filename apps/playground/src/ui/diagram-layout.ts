@@ -89,7 +89,7 @@ export interface Label {
 export function placeLabels(incidents: readonly Incident[], layout: Layout): Label[] {
   /** Where the last label of each row ends. A label that would overlap it moves to the right. */
   const rowEnds = new Map<number, number>();
-  return incidents.map((incident) => {
+  return incidents.toSorted(inReadingOrder).map((incident) => {
     const { time, kind, server } = incident;
     const sign = { x: layout.x(time), y: server === undefined ? margin.top - 14 : layout.y(server) };
     const text = shortened(incident.label);
@@ -103,6 +103,12 @@ export function placeLabels(incidents: readonly Incident[], layout: Layout): Lab
     if (hasRoom) rowEnds.set(y, x + width + gap);
     return { incident, sign, text, start: hasRoom ? { x, y } : undefined };
   });
+}
+
+/** A write and the answer that waited for it end at the same moment. The write is the cause, so it stands first. */
+function inReadingOrder(a: Incident, b: Incident): number {
+  if (a.time !== b.time) return a.time - b.time;
+  return Number(b.kind === 'milestone') - Number(a.kind === 'milestone');
 }
 
 /** The outer lanes have their labels outside, away from the messages. Between them, what a disk has stored stands below. */
