@@ -7,11 +7,11 @@ export function countedState(states: readonly string[]): 'up' | 'disconnected' {
   return areAllCutOff ? 'disconnected' : 'up';
 }
 
-/** `● 4 of 5 up`, or `◌ 4 of 5 running but cut off` */
+/** `● 4 of 5 up`, or `◌ 4 of 5 running, cut off` */
 export function headCount(states: readonly string[]): Span {
   const counted = countedState(states);
   const count = states.filter((state) => state === counted).length;
   const style = states.every((state) => state === 'up') ? 'good' : 'warn';
-  const words = counted === 'up' ? 'up' : 'running but cut off';
+  const words = counted === 'up' ? 'up' : 'running, cut off';
   return span(` ${stateSigns[counted].sign} ${count} of ${states.length} ${words}`, style);
 }

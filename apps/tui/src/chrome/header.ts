@@ -25,6 +25,7 @@ export function header(model: Model, columns: number): Line {
   const leader = servers.find(({ reach, ledger }) => reach === 'answers' && ledger?.status.round);
   const round = leader?.ledger?.status.round;
   const right = join(
+    ' ',
     round ? span(`▸ ${leader.id} leads ${shortBallot(round.ballot)} ${round.phase}  `, 'accent') : '',
     servesLedger(model) ? `height ${topHeight(model)}  ` : '',
     `${speed(model)}  `,

@@ -36,7 +36,11 @@ describe('the whole screen', () => {
   test('of servers that run but reach nobody says so, and names only the one that is down', () => {
     const cutOff = five.slice(1).map((id) => report(id, { status: { connected: [] } }));
     const [top] = frame(after(failover(), ...cutOff), {}, large).split('\n');
-    expect(top).toMatch(/◌ 4 of 5 running but cut off {2}✗ S1 down {3}/);
+    expect(top).toMatch(/◌ 4 of 5 running, cut off {2}✗ S1 down {3}/);
+  });
+  test('of a narrow terminal keeps the two halves of the header apart', () => {
+    const [top] = frame(failover(), {}, { columns: 60, rows: 23 }).split('\n');
+    expect(top).toMatch(/… \S/);
   });
   test('of a terminal that is too small says so', () => {
     expect(frame(freshBank(), {}, { columns: 39, rows: 19 })).toContain('Too small: 39×20');

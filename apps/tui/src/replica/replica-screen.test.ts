@@ -29,7 +29,7 @@ test('shows the leader, the members and the latest events that fit', () => {
 test('tells members that run but reach nobody from members that are down', () => {
   const cutOff = { ...overview, leader: undefined, hasMajority: false };
   expect(draw({ ...cutOff, members: [{ ...s1, state: 'disconnected' }, s2] }, 80, 10)[0]).toContain(
-    '1 of 2 running but cut off',
+    '1 of 2 running, cut off',
   );
   expect(draw({ ...cutOff, members: [{ ...s1, state: 'down' }, s2] }, 80, 10)[0]).toContain('0 of 2 up');
 });

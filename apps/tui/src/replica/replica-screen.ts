@@ -84,7 +84,8 @@ export function header({ cluster, leader, hasMajority, members }: ReplicaOvervie
   );
   const leadership = leader === undefined ? line('no leader ', 'warn') : line(`▸ ${leader} leads `, 'accent');
   const problem = members.every(({ state }) => state === 'down') ? 'no server responds' : 'no majority';
-  return fitBoth(left, hasMajority ? leadership : line(`✗ ${problem} `, 'bad'), width);
+  const right = hasMajority ? leadership : line(`✗ ${problem} `, 'bad');
+  return fitBoth(left, join(' ', right), width);
 }
 
 /** The cells `server`, `address`, `role` and `state`. */
