@@ -150,7 +150,7 @@ function targetsOf(entry, directory) {
   const sources = readdirSync(join(directory, dirname(entry['@synod/source'])), { recursive: true });
   const modules = sources
     .filter((file) => /(?<!\.test|\.d)\.ts$/.test(file))
-    .filter((file) => !file.includes('/testing/')) // the test helpers of one folder are not shipped
+    .filter((file) => !file.split('/').includes('testing')) // the test helpers of one folder are not shipped
     .map((file) => file.replace(/\.ts$/, ''));
   expect(modules).not.toEqual([]);
   return modules.flatMap((module) => targets.map((target) => target.replace('*', module)));
