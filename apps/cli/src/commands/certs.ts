@@ -30,7 +30,7 @@ export function addCerts(program: Command): void {
   withCommon(program.command('init'))
     .description('write the cluster.yaml and the certificates of a new cluster with TLS')
     .argument('[directory]', 'where to write them', '.')
-    .option('--cluster <id>', 'id of the cluster', 'synod')
+    .option('--cluster <name>', 'name of the cluster', 'synod')
     .option('--servers <n>', 'servers S1 to Sn on 127.0.0.1, from port 7001', wholeNumberFrom(1, maxServers), 3)
     .addOption(
       new Option('--server <id=host:port>', 'a server and its address; can be repeated')
