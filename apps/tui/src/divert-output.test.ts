@@ -28,6 +28,18 @@ test('all that was said on stderr is said there again in the end, and nothing el
   expect(printed).toBe('a last word\nan error: 5\na warning\n');
 });
 
+test.each(['warnings', 'deprecation'])(
+  "a warning is the last line shown, and not Node's hint at --trace-%s",
+  (kind) => {
+    const warning = '(node:7) Warning: the store cannot be reached';
+    const hint = `(Use \`node --trace-${kind} ...\` to show where the warning was created)`;
+    console.error(`${warning}\n${hint}`);
+    diverted.restore();
+    expect(taken).toEqual([warning]);
+    expect(printed).toBe(`${warning}\n${hint}\n`);
+  },
+);
+
 test('of very much that was said on stderr the last is kept', () => {
   for (let i = 1; i <= 20_000; i++) process.stderr.write(`line ${i}\n`);
   diverted.restore();

@@ -5,6 +5,8 @@ const methods = ['log', 'info', 'debug', 'warn', 'error'] as const;
 const complaints: readonly string[] = ['warn', 'error'];
 /** How many characters of stderr are kept. The last ones are kept, because they show how the process ended. */
 const kept = 100_000;
+/** Node prints this line after its first warning. On a screen that shows only the last line, it would hide the warning. */
+const traceHint = /^\(Use `.+ --trace-(warnings|deprecation) /;
 
 /**
  * Captures all other output of this process (`console`, Node's warnings, writes to stderr), which would break the
@@ -17,7 +19,9 @@ export function divertOutput(taken: (line: string) => void): { restore(): void }
   let isOver = false;
   let onStderr = '';
   const take = (text: string) => {
-    for (const line of stripVTControlCharacters(text).split('\n')) if (line.trim() !== '') taken(line);
+    for (const line of stripVTControlCharacters(text).split('\n')) {
+      if (line.trim() !== '' && !traceHint.test(line)) taken(line);
+    }
   };
   const keep = (text: string) => {
     if (stripVTControlCharacters(text).trim() !== '') onStderr = (onStderr + text).slice(-kept);
