@@ -1,9 +1,8 @@
 // Real processes in a small heap, which must outlive whatever is done to their store.
 import { connect } from 'node:http2';
-import { afterEach, describe, expect, jest, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
-import { cleanup } from '@synod/rpc/testing';
-import { heapMiB, newDirectory, run, serve } from '../test/small-heap.js';
+import { heapMiB, newDirectory, opened, run, serve } from '../test/small-heap.js';
 import { keysOf } from './client/requests.js';
 import { watchOf } from './client/scans.js';
 import { openKv, type Kv } from './index.js';
@@ -12,7 +11,6 @@ import { pb } from './protocol.js';
 import { startNode } from './server/start-node.js';
 
 jest.setTimeout(240_000);
-const opened = cleanup(afterEach);
 const quiet = { debug() {}, info() {}, warn() {}, error() {} };
 const quotaBytes = largestStoreBytes(heapMiB * MiB);
 const namesHeap = expect.stringMatching(new RegExp(`the heap of the server \\S+ is limited to ${heapMiB} MiB`));

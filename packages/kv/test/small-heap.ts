@@ -1,4 +1,4 @@
-import { spawn, type ChildProcess } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -6,23 +6,18 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { afterEach } from '@jest/globals';
+import { cleanup } from '@synod/rpc/testing';
 
 const programs = fileURLToPath(new URL('small-heap-programs.mjs', import.meta.url));
 /** The heap of the programs. `SMALL_HEAP_MIB` tries another size. */
 export const heapMiB = Number(process.env['SMALL_HEAP_MIB'] ?? 128);
 
-const children = new Map<ChildProcess, Promise<unknown>>();
-const directories: string[] = [];
-afterEach(async () => {
-  for (const child of children.keys()) child.kill('SIGKILL');
-  await Promise.all(children.values());
-  children.clear();
-  for (const directory of directories.splice(0)) await rm(directory, { recursive: true });
-});
+/** Closes in reverse order after each test, so that a server has stopped before its directory is deleted. */
+export const opened = cleanup(afterEach);
 
 export async function newDirectory(): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'synod-kv-'));
-  directories.push(directory);
+  opened({ close: () => rm(directory, { recursive: true }) });
   return directory;
 }
 
@@ -32,7 +27,11 @@ function start(program: string, options: object) {
   // The shell keeps an abort from writing a core file.
   const child = spawn('sh', ['-c', 'ulimit -c 0; exec "$@"', 'sh', ...node]);
   const closed = once(child, 'close');
-  children.set(child, closed);
+  const kill = async (): Promise<void> => {
+    child.kill('SIGKILL');
+    await closed;
+  };
+  opened({ close: kill });
   let errors = '';
   child.stderr.on('data', (text) => (errors += text));
   const ended = closed.then(([code]) => {
