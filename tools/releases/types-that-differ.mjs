@@ -79,8 +79,6 @@ export const reviewedTypeChanges = {
       changes: [
         '@synod/paxos/multi Context.identity.acquainted: has a new required parameter',
         '@synod/paxos/multi Context.membersChanged: is new and required',
-        '@synod/paxos/multi Context.roles: is new and required',
-        '@synod/paxos/multi Context.pauses: is new and required',
         '@synod/rpc PeerLinks.health.beat(0).accept(1).namedTo: is new and required',
       ],
     },
@@ -96,10 +94,7 @@ export const reviewedTypeChanges = {
   a0db18cf: [
     {
       reason: 'A part of the protocol that only Synod constructs and calls.',
-      changes: [
-        '@synod/paxos/multi Context.pauses: is new and required',
-        '@synod/rpc PeerLinks.health.beat(0).accept(1).namedTo: is new and required',
-      ],
+      changes: ['@synod/rpc PeerLinks.health.beat(0).accept(1).namedTo: is new and required'],
     },
     {
       reason:
