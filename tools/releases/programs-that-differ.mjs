@@ -485,6 +485,7 @@ export const differences = {
     },
   ],
   '08a39da3': [],
+  '732965d9': [],
 };
 
 /**

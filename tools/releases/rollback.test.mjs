@@ -1,4 +1,4 @@
-// A deploy can be rolled back. Today's code adds no stored format to those of 0.5.0, so that release opens all it writes.
+// A deploy can be rolled back. Today's code adds no stored format to those of 0.6.0, so that release opens all it writes.
 import { mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ let directory;
 const hosts = [];
 
 beforeAll(() => {
-  released = buildRelease('08a39da3');
+  released = buildRelease('732965d9');
 }, buildTimeoutMs);
 
 beforeEach(() => {
@@ -30,7 +30,7 @@ afterEach(async () => {
   rmSync(directory, { recursive: true });
 });
 
-describe('0.5.0 opens a cluster of today, finds everything, and takes new writes', () => {
+describe('0.6.0 opens a cluster of today, finds everything, and takes new writes', () => {
   test.each([
     ['ledger', 'restored'],
     ['accounts', 'killed'],
@@ -51,7 +51,7 @@ describe('0.5.0 opens a cluster of today, finds everything, and takes new writes
   });
 });
 
-describe('0.5.0 opens a single-node store of today with its keys, leases, locks and jobs', () => {
+describe('0.6.0 opens a single-node store of today with its keys, leases, locks and jobs', () => {
   test.each(['stop', 'kill'])('after a %s', async (end) => {
     const store = await open(repository, { system: 'kv' });
     const contents = await fill(store);
@@ -84,7 +84,7 @@ describe('0.5.0 opens a single-node store of today with its keys, leases, locks 
   });
 });
 
-test('0.5.0 reads the structured commands of a replica of today, and repeats their results from snapshot and log', async () => {
+test('0.6.0 reads the structured commands of a replica of today, and repeats their results from snapshot and log', async () => {
   const writer = await open(repository, { system: 'replica' });
   const outcomes = await writer.call('submitValues', 'in the snapshot');
   await writer.call('takeSnapshot');

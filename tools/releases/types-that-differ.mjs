@@ -131,4 +131,5 @@ export const reviewedTypeChanges = {
   ],
   '5a8709b2': [],
   '08a39da3': [],
+  '732965d9': [],
 };
