@@ -1,9 +1,13 @@
 import { toJson } from '@synod/client/internal/to-json';
 import { escapeLine, SynodError } from '@synod/kernel';
+import { errorFields, type FieldsOfErrors } from '@synod/kernel/internal/error-fields';
 import { writeErr, writeOut } from './commands/write-out.js';
 
 /** An expected error, printed as its message alone. Any other error is a bug and keeps its stack trace. */
 export type Failure = SynodError | NodeJS.ErrnoException;
+
+/** For a failure that stands for the outcome of a transfer. */
+export const transferErrors: FieldsOfErrors<{ readonly reasonCode?: string | undefined }> = errorFields();
 
 /** Whether it is a `SynodError` or the error of a system call, such as a file that cannot be opened. */
 export function isFailure(error: unknown): error is Failure {
@@ -22,6 +26,7 @@ export async function printFailure(failure: Failure, json: boolean): Promise<voi
 export async function writeFailure(failure: Failure): Promise<void> {
   const { code, message } = failure;
   const definite = failure instanceof SynodError ? failure.definite : true;
+  const { reasonCode } = transferErrors.of(failure);
   // If stdout is closed, stderr and the exit code still report the failure.
-  await writeOut(`${toJson({ error: { code, message, definite } })}\n`).catch(() => {});
+  await writeOut(`${toJson({ error: { code, message, definite, reasonCode } })}\n`).catch(() => {});
 }

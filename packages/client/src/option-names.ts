@@ -37,6 +37,7 @@ export const statementOptions: OptionNames<StatementOptions> = {
   after: true,
   last: true,
   limit: true,
+  follow: true,
   onWarning: true,
   onOpeningBalance: true,
   onSummary: true,

@@ -114,7 +114,8 @@ export interface TransferOptions extends CallOptions {
 export interface AccountReadOptions extends CallOptions {
   /**
    * Fails with `no_quorum` unless a majority confirms that the account's home holds every transfer that was committed
-   * before the call. Default false: a statement then warns instead, and other calls show what the home knows.
+   * before the call. If it is false, a statement warns instead, and other calls show what the server knows. It is false
+   * by default, except for `committedBalance`.
    */
   readonly requireMajority?: boolean | undefined;
 }
@@ -131,7 +132,19 @@ export interface StatementOptions extends AccountReadOptions {
   readonly last?: number;
   /** The most movements to return. */
   readonly limit?: number;
-  /** Gets each warning, before the first movement. Default: `process.emitWarning`, with the warning's code. */
+  /**
+   * Goes on with each new movement, once and in order, until `signal` fires or `limit` is reached. It warns and waits
+   * while the home is down or cut off, and fails with `refused` if a restore has undone a movement that it has passed.
+   * To resume in another process, pass the last `number` as `after`. It excludes `until` and `onSummary`.
+   *
+   * A payment arrives only when a block holds it. So pay with `durability: 'committed'`, or start the servers with
+   * `--commit-interval-ms`, which is off by default.
+   */
+  readonly follow?: boolean | undefined;
+  /**
+   * Gets each warning: before the first movement, and with `follow` also later.
+   * Default: `process.emitWarning`, with the warning's code.
+   */
   readonly onWarning?: (warning: StatementWarning) => void;
   /**
    * Gets the committed balance before the first movement, even if there is none. It is not called if the home runs a

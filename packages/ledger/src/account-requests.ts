@@ -130,8 +130,9 @@ export class AccountRequests {
       effects.answer(id, inspection.answer(command, shortage.undecided.length));
       return undefined;
     }
-    const transfer = isName(command.id) ? inspection.lookup(account, command.id) : undefined;
+    let transfer = isName(command.id) ? inspection.lookup(account, command.id) : undefined;
     if (!transfer && this.isUndecided(account, command.id)) return notDecided(account, command.id);
+    if (transfer?.status === 'pending') transfer = { ...transfer, reasonCode: shortage.whyPending(transfer) };
     effects.answer(id, { type: 'found', transfer });
     return undefined;
   }

@@ -1,4 +1,5 @@
 import type { NodeId, PerformanceReport } from '@synod/kernel';
+import type { ReasonCode } from '@synod/kernel/internal/transfer-reasons';
 import type { Ballot, Block, Change, PaxosMessage, ReplaceResult } from '@synod/paxos';
 import type { LedgerRecord } from './encoding/records.js';
 import type {
@@ -205,6 +206,16 @@ export interface TransferOutcome {
   readonly sequence: number;
   /** Why it is pending or rejected, for people; empty if it was executed. */
   readonly reason: string;
+  /**
+   * The reason for programs, if there is one. A rejection uses up its id whatever the code, so try again with a new id.
+   *
+   * - `insufficient_funds`: a round heard from all servers, and the money is not there.
+   * - `incomplete_round`: the round did not hear from some servers, so the money may exist.
+   * - `no_quorum`: no majority answered. An executed transfer with `committed: false` can have this too.
+   * - `behind_pending`: an earlier transfer of the account waits.
+   * - `withdrawn`: it was withdrawn while it was pending.
+   */
+  readonly reasonCode?: ReasonCode;
   /** It stands in a committed block. */
   readonly committed: boolean;
   /** The server's committed height when it answered. */

@@ -1,10 +1,17 @@
 import type { Effects, OperationId } from '@synod/kernel';
+import type { ReasonCode } from '@synod/kernel/internal/transfer-reasons';
 import type { Consensus } from '@synod/paxos';
 import type { LedgerProtocol, TransferOutcome } from './protocol.js';
 import type { Outcome } from './encoding/records.js';
 import type { Transfer } from './transfer.js';
 
 type LedgerEffects = Effects<LedgerProtocol>;
+
+/** Why a transfer is not executed. Only a pending one is sent with its code, since its text does not always tell. */
+export interface Reason {
+  readonly reason: string;
+  readonly reasonCode: ReasonCode;
+}
 
 /** Sends callers the outcomes of their transfers. */
 export class Replies {
@@ -22,9 +29,9 @@ export class Replies {
     answer(askers, { id: transfer.id, status, sequence, reason, committed, height }, effects);
   }
 
-  pending(askers: readonly OperationId[], { id }: Transfer, reason: string, effects: LedgerEffects): void {
+  pending(askers: readonly OperationId[], { id }: Transfer, why: Reason, effects: LedgerEffects): void {
     const { height } = this.#consensus;
-    answer(askers, { id, status: 'pending', sequence: 0, reason, committed: false, height }, effects);
+    answer(askers, { id, status: 'pending', sequence: 0, ...why, committed: false, height }, effects);
   }
 }
 

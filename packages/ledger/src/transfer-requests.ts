@@ -1,4 +1,5 @@
 import { SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
+import { reasonPhrases } from '@synod/kernel/internal/transfer-reasons';
 import type { Consensus } from '@synod/paxos';
 import type { AccountRequests } from './account-requests.js';
 import { isName, notDecided, notPending, notUpgraded, tooManyPending, validate, validateGather } from './checks.js';
@@ -96,7 +97,8 @@ export class TransferRequests {
     const needsRound = waiting === 0 || command.short === 'reject';
     if (isBehindOthers || needsRound) return shortage.add(command, id, effects, now);
     state.enqueue(transfer, effects);
-    replies.pending([id], transfer, `${waiting} pending before it`, effects);
+    const reason = `${waiting} ${reasonPhrases.pendingBefore}`;
+    replies.pending([id], transfer, { reason, reasonCode: 'behind_pending' }, effects);
     queueRounds.hurry(now);
   }
 
@@ -114,7 +116,7 @@ export class TransferRequests {
     } else if (undecided) {
       undecided.askers.push({ id, durability });
     } else if (pending) {
-      replies.pending([id], transfer, 'still pending', effects);
+      replies.pending([id], transfer, { reason: 'still pending', reasonCode: shortage.whyPending(transfer) }, effects);
     } else if (outcome) {
       // An entry stays in the local log until a block holds it.
       const mustWait = durability === 'committed' && consensus.log.has(outcome.sequence);

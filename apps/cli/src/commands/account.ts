@@ -2,7 +2,7 @@ import { Option, type Command } from 'commander';
 import { connect, type LedgerClient } from '@synod/client';
 import { SynodError } from '@synod/kernel';
 import { exitCodeHelp, type ExitCode } from '../exit-codes.js';
-import { renderAccounts, renderBalances, renderTransfer } from './answers/account-answers.js';
+import { renderAccounts, renderBalances, renderCommitted, renderTransfer } from './answers/account-answers.js';
 import { amount, countOf, milliseconds, wholeNumber } from './arguments.js';
 import { isoDate, Zone } from './iso-date.js';
 import { request } from './request.js';
@@ -33,8 +33,13 @@ export function addAccount(program: Command, end: End): void {
     .requiredOption('--home <server>', 'the server that executes their outgoing transfers');
   withLedger(opening, end, open);
   withLedger(account.command('list').description('list all accounts with their committed balances'), end, list);
-  const reading = account.command('balance').description('show a balance as its home knows it');
-  withLedger(reading.argument('<account>', 'name of the account').addOption(majorityOption()), end, balance);
+  const reading = account
+    .command('balance')
+    .description('show a balance as its home knows it')
+    .argument('<account>', 'name of the account')
+    .addOption(majorityOption())
+    .option('--committed', 'ask a majority for only the committed balance, which works while the home is down');
+  withLedger(reading, end, balance);
   const stating = account
     .command('statement')
     .description('list the committed movements of an account')
@@ -49,6 +54,9 @@ export function addAccount(program: Command, end: End): void {
     .option('--after <number>', 'leave out the movements up to this number', wholeNumber)
     .option('--last <n>', 'only the latest movements', countOf('movements'))
     .option('--limit <n>', 'at most this many movements', countOf('movements'))
+    .addOption(
+      new Option('--follow', 'go on with each new movement once a block holds it, until Ctrl-C').conflicts('until'),
+    )
     .addOption(majorityOption())
     .addOption(new Option('--csv', 'print CSV for a spreadsheet').conflicts('json'));
   withLedger(stating, end, statement);
@@ -153,9 +161,25 @@ async function list(ledger: LedgerClient, { json }: Choices): Promise<void> {
   await writeFound({ accounts }, { json, render: () => renderAccounts(accounts) });
 }
 
-async function balance(ledger: LedgerClient, { json, requireMajority }: ReadChoices, account: string): Promise<void> {
-  const found = await ledger.balance(account, { requireMajority });
+async function balance(
+  ledger: LedgerClient,
+  choices: ReadChoices & { readonly committed?: true },
+  account: string,
+): Promise<void> {
+  const { json, requireMajority } = choices;
+  if (choices.committed) {
+    const committed = await ledger.committedBalance(account);
+    return writeFound({ account, committed }, { json, render: () => renderCommitted(account, committed) });
+  }
+  const found = await ledger.balance(account, { requireMajority }).catch(pointToCommitted);
   await writeFound(found, { json, render: () => renderBalances([found]) });
+}
+
+function pointToCommitted(error: unknown): never {
+  const isUnanswered = error instanceof SynodError && (error.code === 'unavailable' || error.code === 'deadline');
+  if (!isUnanswered) throw error;
+  const message = `${error.message}; if only the account's home is down, --committed asks the other servers`;
+  throw new SynodError(error.code, message, { definite: error.definite, cause: error });
 }
 
 async function lookup(ledger: LedgerClient, choices: ReadChoices, account: string, id: string): Promise<void> {

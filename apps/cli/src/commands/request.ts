@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { fieldsOf, withFields } from '@synod/kernel/internal/error-fields';
 import { exitCodeOfRequest, type ExitCode } from '../exit-codes.js';
 import { printFailure } from '../failure.js';
 
@@ -19,5 +20,6 @@ export async function request(
 /** Puts an unknown outcome into the message, because text output does not show `definite`. */
 function inWords(error: SynodError): SynodError {
   if (error.definite) return error;
-  return new SynodError(error.code, `outcome unknown: ${error.message}`, { definite: false, cause: error });
+  const reworded = new SynodError(error.code, `outcome unknown: ${error.message}`, { definite: false, cause: error });
+  return withFields(reworded, fieldsOf(error));
 }

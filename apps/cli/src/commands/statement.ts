@@ -1,7 +1,8 @@
 // `synod account statement`
-import type { LedgerClient, Movement, StatementSummary } from '@synod/client';
+import type { LedgerClient, Movement, StatementOptions, StatementSummary } from '@synod/client';
 import { escapeLine } from '@synod/kernel';
-import { csvHeader, csvRow, renderStatement } from './answers/account-answers.js';
+import { untilInterrupted } from '../signals.js';
+import { csvHeader, csvRow, renderMovement, renderStatement, type ShownMovement } from './answers/account-answers.js';
 import { Zone, type IsoDate } from './iso-date.js';
 import { writeErr, writeFound, writeOut } from './write-out.js';
 
@@ -13,6 +14,7 @@ interface StatementChoices {
   readonly last?: number;
   readonly limit?: number;
   readonly requireMajority?: true;
+  readonly follow?: true;
   readonly csv?: true;
   readonly json: boolean;
 }
@@ -39,20 +41,17 @@ export async function statement(ledger: LedgerClient, choices: StatementChoices,
   const { zone = new Zone('UTC') } = choices;
   const since = choices.since && zone.timeOf(choices.since);
   const until = choices.until && zone.timeOf(choices.until);
+  const selection = { since, until, after, last, limit, requireMajority };
+  if (choices.follow) return untilInterrupted((signal) => follow(ledger, choices, account, { ...selection, signal }));
   const warnings: Warning[] = [];
   const warn = (warning: Warning): void => {
     warnings.push(warning);
-    writeErr(`warning: ${escapeLine(warning.message)}\n`);
+    printWarning(warning);
   };
   let openingBalance: bigint | undefined;
   let summary!: StatementSummary;
   const stream = ledger.statement(account, {
-    since,
-    until,
-    after,
-    last,
-    limit,
-    requireMajority,
+    ...selection,
     onWarning: warn,
     onOpeningBalance(balance) {
       openingBalance = balance;
@@ -64,25 +63,49 @@ export async function statement(ledger: LedgerClient, choices: StatementChoices,
     },
   });
   if (csv) return writeCsv(stream, zone);
-  const movements: (Movement & { readonly localTime?: string })[] = [];
-  for await (const movement of stream) {
-    const { time } = movement;
-    movements.push(
-      choices.zone && time !== undefined ? { ...movement, localTime: zone.showWithOffset(time) } : movement,
-    );
-  }
+  const movements: ShownMovement[] = [];
+  for await (const movement of stream) movements.push(inZone(movement, choices.zone));
   const closingBalance = movements.at(-1)?.balance ?? openingBalance;
   const { final, uncommitted } = summary;
   const found = { account, openingBalance, closingBalance, movements, warnings, final, uncommitted };
   return writeFound(found, { json, render: renderStatement });
 }
 
+/** Prints each movement as one line, as soon as it arrives. */
+async function follow(
+  ledger: LedgerClient,
+  { csv, json, zone }: StatementChoices,
+  account: string,
+  options: StatementOptions,
+): Promise<void> {
+  const announce = (): void => {
+    writeErr(`following ${escapeLine(account)} until Ctrl-C; a payment appears once a block holds it\n`);
+  };
+  const stream = ledger.statement(account, {
+    ...options,
+    follow: true,
+    onWarning: printWarning,
+    onOpeningBalance: csv || json ? undefined : announce,
+  });
+  if (csv) return writeCsv(stream, zone ?? new Zone('UTC'), 1);
+  for await (const movement of stream) await writeFound(inZone(movement, zone), { json, render: renderMovement });
+}
+
+function inZone(movement: Movement, zone: Zone | undefined): ShownMovement {
+  const { time } = movement;
+  return zone && time !== undefined ? { ...movement, localTime: zone.showWithOffset(time) } : movement;
+}
+
+function printWarning({ message }: Warning): void {
+  writeErr(`warning: ${escapeLine(message)}\n`);
+}
+
 /** As bytes, because text output would escape the carriage returns that end the rows. */
-async function writeCsv(movements: AsyncIterable<Movement>, zone: Zone): Promise<void> {
+async function writeCsv(movements: AsyncIterable<Movement>, zone: Zone, leastPerWrite = csvChunk): Promise<void> {
   let text = csvHeader;
   for await (const movement of movements) {
     text += csvRow(movement, zone);
-    if (text.length < csvChunk) continue;
+    if (text.length < leastPerWrite) continue;
     await writeOut(Buffer.from(text));
     text = '';
   }

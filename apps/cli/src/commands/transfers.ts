@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import type { LedgerClient, TransferOptions, TransferOutcome, TransferRequest } from '@synod/client';
 import { SynodError } from '@synod/kernel';
-import { renderPending, renderTransfer } from './answers/account-answers.js';
+import { transferErrors } from '../failure.js';
+import { pendingNote, renderPending, renderTransfer, type PendingPayment } from './answers/account-answers.js';
 import { creditNote, queueNote, repeatFlags, type ConnectionFlags } from './answers/transfer-notes.js';
 import { writeErr, writeFound } from './write-out.js';
 
@@ -42,7 +43,8 @@ export async function transfer(
   let outcome = await ledger.transfer(asked, { short, durability }).catch(advise(`repeat it with ${repeatFlags(id)}`));
   if (requireCommit) {
     outcome = await awaitBlock(ledger, asked, outcome, deadline);
-    if (!outcome.committed) throw notCommitted(asked, outcome, choices);
+    const { committed, reasonCode } = outcome;
+    if (!committed) throw transferErrors.with(notCommitted(asked, outcome, choices), { reasonCode });
   }
   await writeFound({ ...asked, ...outcome }, { json, render: renderTransfer });
   if (json) return;
@@ -52,9 +54,15 @@ export async function transfer(
 
 /** `synod account pending` */
 export async function pending(ledger: LedgerClient, { json }: Choices, account: string): Promise<void> {
-  const transfers: Asked[] = [];
-  for await (const waiting of ledger.pending(account)) transfers.push(waiting);
+  const transfers: PendingPayment[] = [];
+  for await (const waiting of ledger.pending(account)) {
+    const isFirst = transfers.length === 0;
+    const reasonCode = isFirst ? (await ledger.lookup(account, waiting.id))?.reasonCode : 'behind_pending';
+    transfers.push({ ...waiting, reasonCode });
+  }
   await writeFound({ account, transfers }, { json, render: () => renderPending(account, transfers) });
+  const note = pendingNote(transfers);
+  if (note && !json) writeErr(`${note}\n`);
 }
 
 /** `synod account withdraw`. It succeeds only if the transfer will never be paid. */

@@ -7,6 +7,7 @@ import type { ServerLink } from '../routing/server-link.js';
 import type { Servers } from '../routing/servers.js';
 import { LookupTimeout } from '../calls/lookup-timeout.js';
 import { AccountBatches } from './account-batches.js';
+import { askAnyServer } from './any-server.js';
 
 /** How long a server that has refused a transfer may take to return the homes of the accounts. */
 const waitLimitMs = 2_000;
@@ -58,6 +59,12 @@ export class Homes {
    * client it returns the server that answered, which will refuse the request and log that.
    */
   async of(account: AccountId): Promise<ServerLink> {
+    const home = await this.idOf(account);
+    return this.#servers.at(home) ?? this.#find(home);
+  }
+
+  /** Like `of`, but it does not look for that server, which may be down. */
+  async idOf(account: AccountId): Promise<NodeId> {
     let home: NodeId | undefined;
     if (this.#homeOf(account) === undefined && typeof account === 'string' && account.length <= maxNameLength) {
       let map = await this.#known.join(account);
@@ -73,7 +80,7 @@ export class Homes {
     }
     home = this.#homeOf(account) ?? home;
     if (home === undefined) throw new SynodError('unknown_account', `there is no account '${account}'`);
-    return this.#servers.at(home) ?? this.#find(home);
+    return home;
   }
 
   /** Like `known`, unless an earlier transfer of the account still looks for the home under another Unicode form. */
@@ -108,21 +115,12 @@ export class Homes {
   }
 
   /** Every account, or a selection, as the first server knows it that answers. */
-  async anyBalanceMap(options: CallOptions, selection?: AccountSelection): Promise<BalanceMap> {
-    this.#servers.discover();
-    let noQuorum: SynodError | undefined;
-    try {
-      return await firstAnswer(this.#servers.all, options, async (link, rest) => {
-        const map = await link.calls.ledger.balanceMap(rest, selection).catch((error: unknown) => {
-          if (error instanceof SynodError && error.code === 'no_quorum') noQuorum = error;
-          throw error;
-        });
-        this.#remember(link, map);
-        return map;
-      });
-    } catch (error) {
-      throw noQuorum ?? error; // it says more than that the other servers are down
-    }
+  anyBalanceMap(options: CallOptions, selection?: AccountSelection): Promise<BalanceMap> {
+    return askAnyServer(this.#servers, options, async (link, rest) => {
+      const map = await link.calls.ledger.balanceMap(rest, selection);
+      this.#remember(link, map);
+      return map;
+    });
   }
 
   /**

@@ -18,6 +18,8 @@ import type {
 import type { LedgerConnection, TransferResult } from '@synod/transport/client';
 import type { ClientCore } from '../client-core.js';
 import type { Deadline } from '../calls/deadline.js';
+import { askAnyServer } from './any-server.js';
+import { followStatement, waitingUntil } from './follow-statement.js';
 import { Homes } from './homes.js';
 import { mustBeWhole } from './must-be-whole.js';
 import { openAccounts } from './open-accounts.js';
@@ -36,9 +38,9 @@ import type {
   TransferRequest,
 } from '../options.js';
 import { retry } from '../calls/retry.js';
-import { readStatement } from './statement.js';
+import { readStatement, type Page, type PageRequest } from './statement.js';
 import { TransferCall } from './transfer-call.js';
-import { watchServer } from '../calls/watching.js';
+import { watchServer, whileListening } from '../calls/watching.js';
 
 /** Accounts per request. */
 const pageSize = 1000;
@@ -178,15 +180,41 @@ export class LedgerClient {
   /**
    * Streams an account's committed movements from its home, in block order. It holds every transfer that was committed
    * before the call, or warns that it may be incomplete. That of an ended period is final, or warns too. Each page has the
-   * time limit to itself.
+   * time limit to itself. With {@link StatementOptions.follow} it goes on with new movements.
    *
    * @throws {@link SynodError} `not_ready` if the home caught up by a snapshot and still lacks the earlier blocks.
    */
-  async *statement(account: AccountId, options: StatementOptions = {}): AsyncGenerator<Movement> {
+  statement(account: AccountId, options: StatementOptions = {}): AsyncGenerator<Movement> {
     warnOfUnknownOptions('statement', options, statementOptions);
-    yield* readStatement(account, options, (page) =>
-      this.#atHome(account, options, (calls, rest) => calls.statement(this.#homes.exactName(account), page, rest)),
+    if (!options?.follow) return readStatement(account, options, (page) => this.#statementPage(account, page, options));
+    return whileListening(options.signal, (signal) =>
+      followStatement(account, options, {
+        fetchPage: (page) => this.#statementPage(account, page, { timeoutMs: options.timeoutMs, signal }),
+        wait: waitingUntil([signal, this.#core.closed]),
+      }),
     );
+  }
+
+  /**
+   * Returns an account's committed balance from any server, so it also works while the home is down. It ignores the
+   * account's payments that are in no block yet, so never use it to decide whether the account can pay.
+   *
+   * @param options - `requireMajority` is true by default. Without it, a later call may return an older balance.
+   * @throws {@link SynodError} `no_quorum` if no majority confirms the balance.
+   */
+  async committedBalance(account: AccountId, options: AccountReadOptions = {}): Promise<bigint> {
+    warnOfUnknownOptions('committedBalance', options, accountReadOptions);
+    const requireMajority = options.requireMajority ?? true;
+    const deadline = this.#core.deadline(options);
+    return retry(deadline, this.#core.closed, async () => {
+      await deadline.within(this.#homes.idOf(account), `looking up the account ${account}`);
+      // The only server that the caller has named may be cut off from the others.
+      await deadline.within(this.#core.servers.discovered, 'looking for the servers');
+      const { committed } = await askAnyServer(this.#core.servers, deadline.rest(), ({ calls }, rest) =>
+        calls.ledger.balance(this.#homes.exactName(account), { ...rest, requireMajority }),
+      );
+      return committed;
+    });
   }
 
   /** Returns an account's balance from its home server, including what can be spent now. */
@@ -309,6 +337,10 @@ export class LedgerClient {
     done: (result: TransferResult) => void,
   ): void {
     new TransferCall(this.#toCommand(transfer, options), this.#core, this.#homes, deadline, done).start();
+  }
+
+  #statementPage(account: AccountId, page: PageRequest, options: CallOptions): Promise<Page> {
+    return this.#atHome(account, options, (calls, rest) => calls.statement(this.#homes.exactName(account), page, rest));
   }
 
   /** Asks the home of an account, also after it moved, until the deadline. */

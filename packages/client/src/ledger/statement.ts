@@ -6,12 +6,12 @@ import type { LedgerConnection } from '@synod/transport/client';
 import type { StatementOptions, StatementSummary, StatementWarning } from '../options.js';
 import { mustBeWhole } from './must-be-whole.js';
 
-type PageRequest = Parameters<LedgerConnection['statement']>[1];
-type Page = Awaited<ReturnType<LedgerConnection['statement']>>;
+export type PageRequest = Parameters<LedgerConnection['statement']>[1];
+export type Page = Awaited<ReturnType<LedgerConnection['statement']>>;
 type Uncommitted = NonNullable<StatementSummary['uncommitted']>;
 
 /** Movements per request. */
-const pageSize = 1000;
+export const pageSize = 1000;
 
 /** Streams a statement from its pages. Only the first asks a majority: the home cannot lose blocks afterwards. */
 export async function* readStatement(
@@ -19,13 +19,11 @@ export async function* readStatement(
   options: StatementOptions,
   fetchPage: (request: PageRequest) => Promise<Page>,
 ): AsyncGenerator<Movement> {
-  const { after = 0, last, limit, requireMajority, onWarning = emitWarning, onOpeningBalance, onSummary } = options;
-  mustBeWhole('after', after, 0);
-  mustBeWhole('last', last, 1);
-  mustBeWhole('limit', limit, 1);
-  const period = periodOf(options);
+  const { last, limit, onWarning = emitWarning, onOpeningBalance, onSummary } = options;
+  const firstRequest = firstRequestOf(options);
+  const period = { since: firstRequest.since, until: firstRequest.until };
   let left = Math.min(limit ?? Infinity, last ?? Infinity);
-  const firstPage = await fetchPage({ ...period, after, last, limit: Math.min(left, pageSize), requireMajority });
+  const firstPage = await fetchPage(firstRequest);
   let { uncommitted } = firstPage;
   let page = firstPage;
   for (const warning of warningsOf({ account, ...period, firstPage, now: Date.now() })) onWarning(warning);
@@ -45,6 +43,16 @@ export async function* readStatement(
     isCutShort: page.more,
     uncommitted: isKnown ? { transfers, amount } : undefined,
   });
+}
+
+/** Throws `SynodError` `invalid_argument`. */
+export function firstRequestOf(options: StatementOptions): PageRequest {
+  const { after = 0, last, limit, requireMajority } = options;
+  mustBeWhole('after', after, 0);
+  mustBeWhole('last', last, 1);
+  mustBeWhole('limit', limit, 1);
+  const size = Math.min(limit ?? Infinity, last ?? Infinity, pageSize);
+  return { ...periodOf(options), after, last, limit: size, requireMajority };
 }
 
 /** A block may commit a payment while the statement is read. It must not stand there twice. */
@@ -80,6 +88,6 @@ function toMilliseconds(name: string, bound: Date | number | undefined): number 
   return Math.max(0, Math.ceil(Number(bound)));
 }
 
-function emitWarning({ code, message }: StatementWarning): void {
+export function emitWarning({ code, message }: StatementWarning): void {
   process.emitWarning(message, { code });
 }

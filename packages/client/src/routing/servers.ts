@@ -37,7 +37,7 @@ export class Servers {
   #seekAt = 0;
   readonly #byId = new Map<NodeId, ServerLink>();
   #meeting: Promise<unknown> | undefined;
-  #isDiscovering = false;
+  #discovery: Promise<void> | undefined;
   #knowsMembers = false;
   #closed = false;
 
@@ -123,17 +123,21 @@ export class Servers {
    * once they are gone, nobody is left to ask.
    */
   discover(): void {
-    if (this.#knowsMembers || this.#isDiscovering || this.#closed) return;
-    this.#isDiscovering = true;
-    firstAnswer(this.all, { timeoutMs: waitLimitMs }, (link, rest) => this.#meet(link, rest))
+    if (this.#knowsMembers || this.#discovery || this.#closed) return;
+    this.#discovery = firstAnswer(this.all, { timeoutMs: waitLimitMs }, (link, rest) => this.#meet(link, rest))
       .then(async ({ servers }) => {
         await this.areAt(servers);
         this.#knowsMembers = true;
       })
       .catch(() => {}) // the call that needs a server reports the problem, and its next try asks again
       .finally(() => {
-        this.#isDiscovering = false;
+        this.#discovery = undefined;
       });
+  }
+
+  /** Resolves when no `discover` is running. */
+  get discovered(): Promise<void> {
+    return this.#discovery ?? Promise.resolve();
   }
 
   /** Asks the caller's servers that are still unidentified for their ids. Never rejects. */

@@ -1,4 +1,5 @@
 import { quorumSize, SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
+import { reasonPhrases, type ReasonCode } from '@synod/kernel/internal/transfer-reasons';
 import type { Consensus, RoundEnd } from '@synod/paxos';
 import type { LedgerState } from '../state/ledger-state.js';
 import { isMinority } from '../checks.js';
@@ -6,7 +7,7 @@ import { CommitWaiters } from './commit-waiters.js';
 import type { LedgerProtocol, TransferCommand } from '../protocol.js';
 import { QueueAttempts, type QueueAttempt } from './queue-attempts.js';
 import type { Outcome } from '../encoding/records.js';
-import type { Replies } from '../replies.js';
+import type { Reason, Replies } from '../replies.js';
 import type { AccountId, Durability, GatherFrom, LoggedTransfer, Transfer, ShortPolicy } from '../transfer.js';
 import { Waiting } from '../state/waiting.js';
 
@@ -124,6 +125,15 @@ export class Shortage {
     this.#queuesAsked = undefined;
   }
 
+  /** What a pending transfer waits for now, judged by its place in the queue and by the servers that are connected. */
+  whyPending({ from, id }: Pick<Transfer, 'from' | 'id'>): ReasonCode {
+    if (this.#state.queues.first(from)?.transfer.id !== id) return 'behind_pending';
+    const connected = this.#consensus.linked.size + 1;
+    const all = this.#members.length;
+    if (connected < quorumSize(all)) return 'no_quorum';
+    return connected < all ? 'incomplete_round' : 'insufficient_funds';
+  }
+
   /** Decides one account's transfers in their order, up to the first that needs another round. */
   #decide(account: AccountId, end: RoundEnd, effects: LedgerEffects): void {
     for (;;) {
@@ -135,7 +145,7 @@ export class Shortage {
       else if (!this.#hasRound(gather)) this.#decideShort(item, this.#tooFew(), effects);
       else if (fails(end, gather)) this.#fail(item, end.missing, effects);
       else if (decides(end, item) || this.#joinsQueue(item)) {
-        this.#decideShort(item, this.#shortBy(transfer) + this.#unheard(item, end), effects);
+        this.#decideShort(item, this.#shortBy(item, end), effects);
       } else return;
     }
   }
@@ -154,12 +164,13 @@ export class Shortage {
     if (committed.length > 0) this.#commits.add(outcome, committed);
   }
 
-  #decideShort({ transfer, short, askers }: Undecided, reason: string, effects: LedgerEffects): void {
+  #decideShort({ transfer, short, askers }: Undecided, why: Reason, effects: LedgerEffects): void {
     this.undecided.shift(transfer.from);
     const ids = askers.map(({ id }) => id);
-    if (short === 'reject') return this.#replies.decided(ids, this.#state.reject(transfer, reason, effects), effects);
+    if (short === 'reject')
+      return this.#replies.decided(ids, this.#state.reject(transfer, why.reason, effects), effects);
     this.#state.enqueue(transfer, effects);
-    this.#replies.pending(ids, transfer, reason, effects);
+    this.#replies.pending(ids, transfer, why, effects);
   }
 
   #fail({ transfer, askers }: Undecided, missing: readonly NodeId[], effects: LedgerEffects): void {
@@ -169,7 +180,7 @@ export class Shortage {
 
   /** Answers the callers that wait for a commit: their transfers stay executed, but are not known to be committed. */
   #giveUpCommits(effects: LedgerEffects): void {
-    const reason = `executed, but not committed yet: ${this.#noMajority()}`;
+    const reason = `${reasonPhrases.notCommitted}: ${this.#noMajority().reason}`;
     for (const { outcome, askers } of this.#commits.takeAll()) this.#replies.decided(askers, outcome, effects, reason);
   }
 
@@ -194,28 +205,37 @@ export class Shortage {
     return !isMinority(gather, this.#members);
   }
 
-  #shortBy({ from, amount }: Transfer): string {
+  #shortBy({ transfer, short }: Undecided, end: RoundEnd): Reason {
+    const { from, amount } = transfer;
+    const unheard = this.#unheard(end);
+    let details = `${from} holds ${this.#state.accounts.spendable(from)}, ${amount} needed`;
+    if (short === 'reject' && unheard.length > 0) details += `${reasonPhrases.notHeardFrom} ${unheard.join(', ')}`;
     const ahead = this.#state.queues.lengthOf(from);
-    const has = `${from} holds ${this.#state.accounts.spendable(from)}, ${amount} needed`;
-    return ahead === 0 ? `insufficient funds: ${has}` : `${ahead} pending before it, which are paid first: ${has}`;
+    if (ahead > 0) {
+      const reason = `${ahead} ${reasonPhrases.pendingBefore}, which are paid first: ${details}`;
+      return { reason, reasonCode: 'behind_pending' };
+    }
+    const reason = `${reasonPhrases.insufficientFunds}: ${details}`;
+    return { reason, reasonCode: unheard.length > 0 ? 'incomplete_round' : 'insufficient_funds' };
   }
 
-  /** The end of a refusal's reason: the servers whose logs the round did not gather, which may hold the missing money. */
-  #unheard({ short }: Undecided, end: RoundEnd): string {
-    if (short !== 'reject' || !('gathered' in end)) return '';
-    const unheard = this.#members.filter((server) => server !== this.#self && !end.gathered.includes(server));
-    return unheard.length === 0 ? '' : `; the round did not hear from ${unheard.join(', ')}`;
+  /** The servers whose logs the round did not gather, which may hold the missing money. */
+  #unheard(end: RoundEnd): NodeId[] {
+    if (!('gathered' in end)) return [];
+    return this.#members.filter((server) => server !== this.#self && !end.gathered.includes(server));
   }
 
-  #noMajority(): string {
+  #noMajority(): Reason {
     const connected = this.#consensus.linked.size + 1;
     const all = this.#members.length;
-    return `no majority answered: ${connected} of ${all} servers connected, ${quorumSize(all)} needed`;
+    const counts = `${connected} of ${all} servers connected, ${quorumSize(all)} needed`;
+    return { reason: `${reasonPhrases.noMajority} answered: ${counts}`, reasonCode: 'no_quorum' };
   }
 
-  #tooFew(): string {
+  #tooFew(): Reason {
     const all = this.#members.length;
-    return `no majority: too few servers to gather from, ${quorumSize(all)} of ${all} needed`;
+    const counts = `too few servers to gather from, ${quorumSize(all)} of ${all} needed`;
+    return { reason: `${reasonPhrases.noMajority}: ${counts}`, reasonCode: 'no_quorum' };
   }
 }
 

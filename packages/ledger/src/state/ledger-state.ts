@@ -1,4 +1,5 @@
 import { invariant, type Effects, type NodeId, type RecordReader } from '@synod/kernel';
+import { reasonPhrases } from '@synod/kernel/internal/transfer-reasons';
 import { entriesOf, type Consensus } from '@synod/paxos';
 import { normalName } from '../account-names.js';
 import { Accounts, type Account } from './accounts.js';
@@ -117,7 +118,7 @@ export class LedgerState {
     const record = this.queues.take(account, id);
     if (!record) return undefined;
     effects.put(ledgerKeys.pending(record.number), undefined);
-    return this.reject(record.transfer, 'withdrawn', effects);
+    return this.reject(record.transfer, reasonPhrases.withdrawn, effects);
   }
 
   enqueue(transfer: Transfer, effects: LedgerEffects): PendingRecord {

@@ -75,6 +75,9 @@ function decodeTransfer(reader: FieldReader): Transfer {
 function encodeResult({ result }: wire.TransferResult): void {
   if (!result) return;
   if (result.$case === 'failure') return writer.bytesField(field.sized2, Failure.encode(result.value).finish());
+  if (result.value.reasonCode !== undefined) {
+    return writer.bytesField(field.sized1, wire.TransferOutcome.encode(result.value).finish());
+  }
   const { id, status, sequence, reason, committed, height } = result.value;
   const start = writer.openField(field.sized1);
   writer.textField(field.sized1, id);

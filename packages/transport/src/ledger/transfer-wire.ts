@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { reasonCodeOf, reasonCodes } from '@synod/kernel/internal/transfer-reasons';
 import type { GatherFrom, TransferCommand, TransferOutcome, TransferStatus, Transfer } from '@synod/ledger';
 import { reject, required } from '@synod/rpc/internal/encoding/wire-checks';
 import { readFailure, writeFailure } from '@synod/rpc/internal/errors/failure-wire';
@@ -44,8 +45,11 @@ export function writeOutcome(outcome: TransferOutcome): wire.TransferOutcome {
 
 export function readOutcome(from: wire.TransferOutcome | undefined): TransferOutcome {
   const outcome = required(from, 'outcome');
+  const { id, sequence, reason, committed, height } = outcome;
   const status = domainStatus.get(outcome.status) ?? reject('outcome.status', 'is unknown');
-  return { ...outcome, status };
+  const read = { id, status, sequence, reason, committed, height };
+  const reasonCode = reasonCodes.find((code) => code === outcome.reasonCode) ?? reasonCodeOf(reason);
+  return reasonCode === undefined ? read : { ...read, reasonCode };
 }
 
 export function writeResult(result: TransferResult): wire.TransferResult {

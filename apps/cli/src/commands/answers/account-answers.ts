@@ -1,5 +1,6 @@
 import type { AccountBalance, FoundTransfer, Movement, StatementSummary } from '@synod/client';
 import { escapeLine } from '@synod/kernel';
+import { reasonCodeOf } from '@synod/kernel/internal/transfer-reasons';
 import { table } from '@synod/lab/internal/text';
 import type { Zone } from '../iso-date.js';
 
@@ -18,10 +19,31 @@ export function renderAccounts(accounts: readonly Pick<AccountBalance, 'account'
   return table(['account', 'home', 'committed'], rows, [2]);
 }
 
+export function renderCommitted(account: string, committed: bigint): string[] {
+  return table(['account', 'committed'], [[escapeLine(account), String(committed)]], [1]);
+}
+
 type Payment = Pick<FoundTransfer, 'id' | 'to' | 'amount' | 'memo'>;
+
+export type PendingPayment = Payment & Pick<FoundTransfer, 'reasonCode'>;
+
+const reasonsInWords: Record<NonNullable<FoundTransfer['reasonCode']>, string> = {
+  insufficient_funds: 'insufficient funds',
+  incomplete_round: 'insufficient funds, unless a server that is away has a payment to this account',
+  no_quorum: 'no majority',
+  behind_pending: 'an earlier transfer is paid first',
+  withdrawn: 'withdrawn',
+};
 
 export function renderPending(account: string, transfers: readonly Payment[]): string[] {
   return transfers.length === 0 ? [`${account} has no pending transfers`] : renderPayments(transfers);
+}
+
+/** Why a queue waits. It is no column of the list, because scripts take the rest of a row for the memo. */
+export function pendingNote([first, second]: readonly PendingPayment[]): string | undefined {
+  if (!first?.reasonCode) return undefined;
+  const others = second ? '; the others wait behind it' : '';
+  return `${escapeLine(first.id)} is pending: ${reasonsInWords[first.reasonCode]}${others}`;
 }
 
 function renderPayments(transfers: readonly Payment[]): string[] {
@@ -39,16 +61,31 @@ export function renderTransfer({
   status,
   committed,
   reason,
+  reasonCode,
   sequence,
 }: FoundTransfer): string[] {
   const note = memo ? ` ${JSON.stringify(memo)}` : '';
   const place = sequence === 0 ? '' : committed ? ', in a block' : ', in no block yet';
-  return [escapeLine(`${id}  ${from} → ${to}: ${amount}${note}  ${status}${place}${reason && `: ${reason}`}`)];
+  let why = reason && `: ${reason}`;
+  const namesNoCause = reasonCodeOf(reason) === undefined;
+  if (namesNoCause && reasonCode) why += ` (${reasonsInWords[reasonCode]})`;
+  return [escapeLine(`${id}  ${from} → ${to}: ${amount}${note}  ${status}${place}${why}`)];
+}
+
+/** A movement, and its time in the zone that was asked for. */
+export type ShownMovement = Movement & { readonly localTime?: string };
+
+/** A line that needs no table around it: `2026-05-31T18:00:00.000Z  7  rent  +45 from S1 "May"  balance 145` */
+export function renderMovement(movement: ShownMovement): string[] {
+  const { number, id, other, amount, balance, memo, localTime = showTime(movement) } = movement;
+  const change = amount > 0n ? `+${amount} from ${other}` : `${amount} to ${other}`;
+  const note = memo ? ` ${JSON.stringify(memo)}` : '';
+  return [escapeLine(`${localTime}  ${number}  ${id}  ${change}${note}  balance ${balance}`)];
 }
 
 interface Statement extends Pick<StatementSummary, 'final' | 'uncommitted'> {
   readonly account: string;
-  readonly movements: readonly (Movement & { readonly localTime?: string })[];
+  readonly movements: readonly ShownMovement[];
   /** Undefined if the home runs a release up to 0.3.0. */
   readonly openingBalance: bigint | undefined;
   readonly closingBalance: bigint | undefined;

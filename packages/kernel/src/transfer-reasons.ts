@@ -1,0 +1,36 @@
+// Why a transfer of the ledger is pending, rejected or not committed. A server stores the reason as text, and the client
+// derives a code from it, so that old outcomes and old servers have codes too. Both take the phrases from this file,
+// which is here because the client loads no code of the ledger.
+
+export const reasonCodes = [
+  'insufficient_funds',
+  'incomplete_round',
+  'no_quorum',
+  'behind_pending',
+  'withdrawn',
+] as const;
+
+export type ReasonCode = (typeof reasonCodes)[number];
+
+/** Stored outcomes contain these phrases, so they must never change. */
+export const reasonPhrases = {
+  insufficientFunds: 'insufficient funds',
+  notHeardFrom: '; the round did not hear from',
+  noMajority: 'no majority',
+  notCommitted: 'executed, but not committed yet',
+  pendingBefore: 'pending before it',
+  withdrawn: 'withdrawn',
+} as const;
+
+const behindPending = new RegExp(`^\\d+ ${reasonPhrases.pendingBefore}`);
+
+/** Undefined if the text names no cause. Only its start decides the kind, because names of accounts follow. */
+export function reasonCodeOf(reason: string): ReasonCode | undefined {
+  if (reason === '') return undefined;
+  if (reason === reasonPhrases.withdrawn) return 'withdrawn';
+  if (reason.startsWith(reasonPhrases.noMajority)) return 'no_quorum';
+  if (reason.startsWith(reasonPhrases.notCommitted)) return 'no_quorum';
+  if (behindPending.test(reason)) return 'behind_pending';
+  if (!reason.startsWith(reasonPhrases.insufficientFunds)) return undefined;
+  return reason.includes(reasonPhrases.notHeardFrom) ? 'incomplete_round' : 'insufficient_funds';
+}
