@@ -11,8 +11,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { connect } from '@synod/client';
 import { freePorts } from '@synod/cluster';
-import { Random } from '@synod/kernel';
 import { until } from '@synod/kernel/testing';
+import { drawIndex, seededRandom } from '@synod/simulator';
 import { repository } from '../build/shipped.mjs';
 import { collect } from '../compatibility/systems.mjs';
 import { onFreePorts } from '../docs/example-on-free-ports.mjs';
@@ -81,7 +81,12 @@ test('a wrong request moves no money', async () => {
 }, 60_000);
 
 test(`1,000 operations under kills leave right balances, one release per hold and whole feeds (SEED=${seed})`, async () => {
-  const random = new Random(seed);
+  const random = seededRandom(seed);
+  const below = (count) => drawIndex(random, count);
+  const shuffled = (items) => {
+    const left = [...items];
+    return items.map(() => left.splice(below(left.length), 1)[0]);
+  };
   await openCustomers();
   const expected = await balancesOf([...customers, 'treasury', 'clearing', 'fees', 'escrow']);
   const move = (from, to, amount) => {
@@ -119,12 +124,12 @@ test(`1,000 operations under kills leave right balances, one release per hold an
       begun++;
       const number = begun;
       // Some kills come in pairs, so that the majority is lost too.
-      if (number % 60 === 0) await restart(random.shuffled(servers).slice(0, random.int(1, 2)));
+      if (number % 60 === 0) await restart(shuffled(servers).slice(0, 1 + below(2)));
       if (number % 70 === 0) await restart(['wallet']);
-      const [from, to] = random.shuffled(customers);
-      const request = { id: `n${number}`, from, to, amount: random.int(1, 200), fee: random.int(0, 90) };
-      const operation = random.pick(Object.values(operations));
-      ends.push(await operation(request, random.shuffled(['capture', 'void'])));
+      const [from, to] = shuffled(customers);
+      const request = { id: `n${number}`, from, to, amount: 1 + below(200), fee: below(90) };
+      const [operation] = shuffled(Object.values(operations));
+      ends.push(await operation(request, shuffled(['capture', 'void'])));
     }
   };
   await Promise.all(Array.from({ length: 8 }, work));
