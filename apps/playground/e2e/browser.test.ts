@@ -122,7 +122,7 @@ describe('a person', () => {
     await settled(page);
     await press(page, 'Crash');
     await page.getByRole('alert').getByText('Violation at S2').waitFor();
-    await page.getByRole('button', { name: 'S2, down, violation' }).waitFor();
+    await page.getByRole('button', { name: /^S2 \d+, down, violation$/ }).waitFor();
     expect(await page.locator('.invariants .broken').innerText()).toContain('Executed transfers survive');
     await press(page, 'Go back');
     await press(page, 'Honest disk');
@@ -243,7 +243,7 @@ describe('a transaction file', () => {
             await cellShows(
               page,
               `${server} Chain`,
-              result.blocks[server] === 0 ? '–' : new RegExp(`#${result.blocks[server]} \\w{4}$`),
+              result.blocks[server] === 0 ? '–' : new RegExp(`#${result.blocks[server]} [^#]+$`),
             );
           }
         }

@@ -185,7 +185,7 @@ export function phrasesOf(text: string): Phrase[] {
 const rowDefinitions: Readonly<Record<string, string>> = {
   Promised: 'The highest ballot that this server has promised, so that it refuses all lower ones.',
   Accepted: 'The block that this server has voted for and not yet committed, with the ballot of that vote.',
-  Chain: 'The blocks that this server has committed, each with its height and, in the bank, the start of its hash.',
+  Chain: 'The blocks that this server has committed, each with its height and, in the bank, its transfers.',
   'Local log': 'The payments that this server has made from its own account, and that are in no block yet.',
   Pending: 'The transfers that wait until their account has enough money, and can be withdrawn until then.',
   Balances: 'What this server knows each account to hold, with its own account in bold.',

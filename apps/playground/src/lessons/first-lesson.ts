@@ -23,7 +23,7 @@ async function explainProblem(director: Director): Promise<void> {
   show(director, ringAlone);
   director.stop(
     'Why servers must agree',
-    'A bank keeps a copy of its records on each of three servers, S1, S2 and S3, so that it can go on when one of them fails.\n\nCopies help only if they are the same. If two servers recorded different payments, nobody could say who owns the money. Yet servers crash, and the messages between them get lost.\n\nAgreeing in spite of that is called consensus, and Paxos is a way to reach it.\n\nPoint at an underlined word for its meaning, and press Next to go on.',
+    'This bank has three servers, each with one account of 100. All keep a copy of the records, so that one may fail.\n\nIf the copies differed, nobody could say who owns the money. Agreeing in spite of crashes and lost messages is called consensus. Paxos is a way to reach it.\n\nPoint at an underlined word for its meaning.',
   );
   await director.linger();
   show(director, {
@@ -43,7 +43,7 @@ async function explainProblem(director: Director): Promise<void> {
   show(director, { majorities: [], rows: ['Chain', 'Local log'] });
   director.stop(
     'Something to agree on',
-    'Each server runs one account of 100. S3 has crashed, and S2 has paid 60 to S1. The table shows each server’s disk, which survives a crash, with the latest write in yellow. The payment is only in the local log of S2, so the others know nothing of it.\n\nServers agree on payments in batches, called blocks. Each keeps the agreed blocks in its chain, which is still empty.\n\nThe question is: what will be block 1?',
+    'S3 has crashed. S2 has paid 60 to S1, and has 40 left. The table shows each disk: the payment is only in the local log of S2, so S1 still has 100.\n\nServers agree on payments in batches, called blocks, and keep those in a chain. What will be block 1?',
   );
 }
 
@@ -54,7 +54,7 @@ async function prepareAndPromise(director: Director): Promise<void> {
   await director.letTravel();
   director.stop(
     'A round has a ballot',
-    'S1 wants to pay 150, and has only 100. It cannot spend the 60 until that payment is in a block. So it starts a round, which is one attempt to agree on a block.\n\nSeveral servers may start rounds at once, so each round has a ballot of its own. This one is (1, S1): number 1, started by S1. Ballots rank by number, and then by server.\n\nThe blue P is the message “prepare”, which announces the ballot. The one for S3 will be lost.',
+    'S1 wants to pay 150, but cannot spend the 60 until that is in a block. So it starts a round: one attempt to agree on a block.\n\nEach round has its own ballot, here (1, S1). Ballots rank by number, and then by server. The blue P, “prepare”, announces it.',
     prepare,
   );
   const [promise] = await director.sent({ type: 'promise', from: 'S2' });
@@ -62,7 +62,7 @@ async function prepareAndPromise(director: Director): Promise<void> {
   show(director, { rows: ['Promised', 'Chain', 'Local log'] });
   director.stop(
     'A majority promises',
-    'S2 answers with a promise, the hollow p: it will refuse every round with a lower ballot. It has first written that to its disk, in the new row. S1 has promised too, so a majority has.\n\nA promise also reports what the server knows: its local log, and any block that it has voted for in an earlier round, with that round’s ballot. S2 has not voted yet.',
+    'S2 answers with a promise, the hollow p: it will refuse all lower ballots. With the promise of S1, that is a majority.\n\nA promise also reports the server’s local log, and any block that it has voted for, with the ballot of that vote. S2 has not voted yet.',
     promise,
   );
 }
@@ -73,7 +73,7 @@ async function acceptAndChoose(director: Director): Promise<void> {
   show(director, { rows: ['Promised', 'Accepted', 'Chain', 'Local log'] });
   director.stop(
     'S1 proposes a block',
-    'No promise reported a vote, so S1 is free to make a new block. It holds the payment of S2. The A is the message “accept”, which asks for a vote.\n\nA server accepts the block, and so votes for it, unless it has promised a higher ballot. It writes the vote to its disk, as S1 has done in the new row.',
+    'No promise reported a vote, so S1 is free to make block #1 from the payment of S2. The A, “accept”, asks for a vote.\n\nA server accepts the block, and so votes for it, unless it has promised a higher ballot. It writes the block and the ballot to its disk, as S1 has.',
     accept,
   );
   const [vote] = await director.sent({ type: 'accepted', from: 'S2' });
@@ -92,7 +92,7 @@ async function acceptAndChoose(director: Director): Promise<void> {
   });
   director.stop(
     'No other block can be chosen',
-    'Suppose that S3 returns and starts a round with a higher ballot. It needs promises from a majority, and every majority includes S1 or S2. So a promise reports their vote.\n\nThen S3 is not free. It must propose the reported block with the highest ballot. That is this block. So the next round can only find this block too, and so can every round after it.\n\nA round with a lower ballot gets no majority, because S1 and S2 have promised to refuse it.',
+    'A round with a higher ballot needs promises from a majority, which includes S1 or S2. So it hears of their vote.\n\nIt must then propose the reported block with the highest ballot, which is this one. So must each round after it.\n\nA lower ballot gets no majority, because S1 and S2 refuse it.',
   );
 }
 
@@ -102,7 +102,7 @@ async function commit(director: Director): Promise<void> {
   show(director, { majorities: [], showsDiagram: true });
   director.stop(
     'The block is committed',
-    'S1 has counted two votes, and has sent the news with the green C, “commit”. Both servers have moved the block into their chains, as #1 with its hash, and will never vote on block 1 again. With that money, S1 has paid 150, which waits in its local log for block 2.\n\nThe new diagram shows the whole round. Each server has a line, time runs to the right, and each arrow is a message. A red cross marks one that never arrived.',
+    'S1 has counted two votes, and says so with the green C, “commit”. Block 1 is now in both chains. With its 60, S1 has paid the 150, and has 10 left.\n\nIn the diagram, time runs to the right, and each arrow is a message. A red cross marks a lost one.',
   );
   await director.calm();
   await director.act({ type: 'restart', server: 'S3' });
@@ -115,6 +115,6 @@ async function commit(director: Director): Promise<void> {
   director.stage = undefined;
   director.stop(
     'Now try it yourself',
-    'Act makes payments, and Break causes faults. The invariants are checked at every step. Click a message to read or drop it. The balances differ only by the payment that is in no block yet.',
+    'The balances add up to 150, and the other 150 reach S3 with the next block. Act makes payments, and Break causes faults. Click a message to read or drop it.',
   );
 }

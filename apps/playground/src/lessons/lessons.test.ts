@@ -1,8 +1,9 @@
 // What each lesson says at a stop must be what the run shows there.
 import { expect, test } from '@jest/globals';
-import { answerAt, heights, messagesOf, row } from '../../test/reading.js';
+import { answerAt, heights, lastFrame, messagesOf, perform, row } from '../../test/reading.js';
 import { Run } from '../run/run.js';
 import { traceOf } from '../run/trace.js';
+import { payableTransfer } from '../ui/advice.js';
 import { Director, recordLesson } from './lesson.js';
 import { course, lessons } from './lessons.js';
 
@@ -75,6 +76,25 @@ test('the first lesson commits one block with two of three servers, and shows ea
   expect(['ballot', 'promise', 'accept', 'commit'].map(firstWith)).toEqual([3, 4, 5, 8]);
   const firstRow = (name: string) => moments.findIndex(({ stage }) => stage?.rows.includes(name));
   expect(['Chain', 'Promised', 'Accepted'].map(firstRow)).toEqual([2, 4, 5]);
+});
+
+test('the first lesson shows the balances and the block that its stops speak of, in at most 60 words each', async () => {
+  const { stop, moments } = await lesson(9);
+  const balancesAt = (title: string) => stop(title).servers.map(({ disk }) => disk.balance);
+  expect(balancesAt('Why servers must agree')).toEqual([100n, 100n, 100n]);
+  expect(balancesAt('Something to agree on')).toEqual([100n, 40n, 100n]);
+  expect(balancesAt('The block is committed')).toEqual([10n, 40n, 100n]);
+  expect(row(stop('The block is committed'), 'Chain')[0]).toBe('#1 S2 → S1: 60');
+  expect(moments.filter(({ text }) => text.split(/\s+/).length > 60)).toEqual([]);
+});
+
+test.each([9, 1, 2, 3, 4])('after lesson %i, the preset transfer is paid, and so is the next', async (number) => {
+  const { run } = await lesson(number);
+  for (let count = 0; count < 2; count++) {
+    const preset = payableTransfer(lastFrame(run).servers);
+    await perform(run, [preset]);
+    expect(answerAt(lastFrame(run), preset.from)).toBe('paid without a round');
+  }
 });
 
 test('a lesson fails if a moment that it waits for does not occur', async () => {

@@ -44,6 +44,8 @@ export interface Item {
   readonly text: string;
   /** More about it, for where there is room. */
   readonly detail?: string;
+  /** Takes the place of `text` in the first lesson, whose columns are wide and whose blocks are small. */
+  readonly beginnerText?: string;
   readonly isEmphasised?: boolean;
   /** The request that takes it back, if it is a pending transfer. */
   readonly withdrawal?: Request;
@@ -54,6 +56,8 @@ export interface DiskView {
   readonly fields: Readonly<Record<string, readonly Item[]>>;
   /** The latest lasting progress in two or three words, such as `block 2`. The diagram marks each change. */
   readonly milestone: string | undefined;
+  /** In the bank, what the account of the server's name can spend. */
+  readonly balance?: bigint | undefined;
 }
 
 export interface ServerView {
@@ -131,6 +135,11 @@ export interface Incident {
   /** Undefined if it concerns the whole cluster. */
   readonly server: NodeId | undefined;
   readonly label: string;
+}
+
+/** What the page calls a type of message. It keeps the word "withdraw" for what a client does with a pending transfer. */
+export function messageName(type: string): string {
+  return type === 'withdraw' ? 'abandon' : type;
 }
 
 /** `S1 S3`, in whichever order the ends are given. */

@@ -64,6 +64,7 @@ export function viewOfBankDisk(server: NodeId, disk: BankDisk): DiskView {
   const { promised, accepted, height, chain, log, pending, balances, homes } = disk;
   const acceptedItem = accepted && {
     text: `block ${accepted.block.height} under ${showBallot(accepted.ballot)}`,
+    beginnerText: `${itemOf(accepted.block).text}, ${showBallot(accepted.ballot)}`,
     detail: itemOf(accepted.block).detail,
   };
   return {
@@ -81,14 +82,15 @@ export function viewOfBankDisk(server: NodeId, disk: BankDisk): DiskView {
       }),
     },
     milestone: height > 0 ? `block ${height}` : undefined,
+    balance: balances.get(server),
   };
 }
 
 function itemOf(block: LedgerBlock): Item {
   if (!blockItems.has(block)) {
-    const { height, hash, ballot, entries } = block;
+    const { height, ballot, entries } = block;
     const detail = `ballot ${showBallot(ballot)}, ${counted(entries.length, 'entry', 'entries')}: ${showEntries(entries)}`;
-    blockItems.set(block, { text: `#${height} ${hash.slice(0, 4)}`, detail });
+    blockItems.set(block, { text: `#${height} ${showEntries(entries)}`, detail });
   }
   return blockItems.get(block)!;
 }

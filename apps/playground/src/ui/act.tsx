@@ -1,7 +1,7 @@
 import { useRef, useState, type FormEvent, type ReactNode } from 'react';
 import { limits, type Action } from '../run/script.js';
 import { writers } from '../systems/tokens.js';
-import { adviceFor } from './advice.js';
+import { adviceFor, payableTransfer, type TransferAction } from './advice.js';
 import { Button, Select } from './controls.js';
 import type { View, ViewProps } from './view.js';
 
@@ -53,23 +53,24 @@ function Field({ label, value, onChange, isNumber }: FieldProps): ReactNode {
   );
 }
 
-/** While the guide advises a transfer, the form is filled in with it. */
+/** The form suggests a transfer until a person edits it, and again whenever the guide advises a new one. */
 function TransferForm({ view }: ViewProps): ReactNode {
-  const { accounts } = view.frame;
-  const [from, setFrom] = useChoice(accounts, 0);
-  const [to, setTo] = useChoice(accounts, 1);
-  const [amount, setAmount] = useState('60');
+  const { accounts, servers } = view.frame;
   const picker = useRef<HTMLInputElement>(null);
+  const [edited, setEdited] = useState<TransferAction>();
   const advised = adviceFor(view.run.script)?.transfer;
-  const [filledIn, setFilledIn] = useState<typeof advised>();
-  if (advised && advised !== filledIn) {
-    setFilledIn(advised);
-    setFrom(advised.from);
-    setTo(advised.to);
-    setAmount(advised.amount);
+  const [lastAdvised, setLastAdvised] = useState(advised);
+  if (advised && advised !== lastAdvised) {
+    setLastAdvised(advised);
+    setEdited(undefined);
   }
+  // After a change of the cluster, the chosen accounts may be gone.
+  const isEdited = edited !== undefined && accounts.includes(edited.from) && accounts.includes(edited.to);
+  const transfer = isEdited ? edited : (advised ?? payableTransfer(servers));
+  const { from, to, amount } = transfer;
+  const edit = (field: 'from' | 'to' | 'amount') => (value: string) => setEdited({ ...transfer, [field]: value });
   return (
-    <form onSubmit={submitting(view, { type: 'transfer', from, to, amount })}>
+    <form onSubmit={submitting(view, transfer)}>
       <header>
         <h2>Act</h2>
         <Button onPress={() => picker.current!.click()}>Open a file …</Button>
@@ -84,10 +85,10 @@ function TransferForm({ view }: ViewProps): ReactNode {
         />
       </header>
       <div className="row">
-        <Select label="Sender" options={accounts} value={from} onChange={setFrom} />
+        <Select label="Sender" options={accounts} value={from} onChange={edit('from')} />
         <span>to</span>
-        <Select label="Receiver" options={accounts} value={to} onChange={setTo} />
-        <Field label="Amount" isNumber value={amount} onChange={setAmount} />
+        <Select label="Receiver" options={accounts} value={to} onChange={edit('to')} />
+        <Field label="Amount" isNumber value={amount} onChange={edit('amount')} />
         <button className="primary">Transfer</button>
       </div>
     </form>

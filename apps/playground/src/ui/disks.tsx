@@ -37,6 +37,10 @@ export function Disks({ view }: ViewProps): ReactNode {
   const isNarrow = lineLength < narrowColumn;
   const fields = stage?.rows ?? Object.keys(servers[0]!.disk.fields);
   const columnOf = ({ id, state }: ServerView): string => classes(state, violation?.server === id && 'violator');
+  const itemsOf = ({ disk }: ServerView, field: string): readonly Item[] => {
+    const items = disk.fields[field]!;
+    return stage ? items.map((item) => ({ ...item, text: item.beginnerText ?? item.text })) : items;
+  };
   const openedServer = servers.find(({ id }) => id === opened);
   return (
     <section
@@ -73,8 +77,8 @@ export function Disks({ view }: ViewProps): ReactNode {
                 <td key={server.id} className={columnOf(server)} data-cell={`${server.id} ${field}`}>
                   <Cell
                     field={field}
-                    items={server.disk.fields[field]!}
-                    earlier={before.servers[index]!.disk.fields[field]!}
+                    items={itemsOf(server, field)}
+                    earlier={itemsOf(before.servers[index]!, field)}
                     room={lineLength * (isTall(field, isNarrow) ? 2 : 1)}
                   />
                 </td>

@@ -1,6 +1,6 @@
 import type { ReactNode } from 'react';
 import { messageDefinitions } from '../lessons/definitions.js';
-import type { Message } from '../run/records.js';
+import { messageName, type Message } from '../run/records.js';
 import { classes } from './controls.js';
 import { Term } from './term.js';
 
@@ -30,7 +30,7 @@ const looks: Readonly<Record<string, Look>> = {
   accepted: reply('a', 'second'),
   commit: request('C', 'commit'),
   nack: reply('n', 'refusal'),
-  withdraw: request('W', 'quiet'),
+  withdraw: request('X', 'quiet'),
   takeover: request('T', 'other'),
   fetch: request('F', 'other'),
   blocks: reply('b', 'other'),
@@ -90,7 +90,7 @@ export function Legend({ messages }: { readonly messages: readonly Message[] }):
         .filter((type) => used.has(type))
         .map((type) => (
           <li key={type}>
-            <InlineBadge type={type} /> <Term definition={messageDefinitions[type]}>{type}</Term>
+            <InlineBadge type={type} /> <Term definition={messageDefinitions[type]}>{messageName(type)}</Term>
           </li>
         ))}
     </ul>

@@ -119,6 +119,9 @@ function Server({
   const isViolator = view.frame.violation?.server === id;
   const isLeader = role === 'leader';
   const words = [...(isLeader ? [role] : []), ...troubles, ...(isViolator ? ['violation'] : [])];
+  const { balance } = server.disk;
+  const hasBalance = balance !== undefined;
+  const name = hasBalance ? `${id} ${balance}` : id;
   const captionY = place.y < -10 ? -serverRadius - 9 : serverRadius + 17;
   return (
     <g
@@ -131,14 +134,19 @@ function Server({
         isViolator && 'violator',
       )}
       transform={`translate(${place.x} ${place.y})`}
-      {...asButton([id, ...words].join(', '), () => view.select({ kind: 'server', id }))}
+      {...asButton([name, ...words].join(', '), () => view.select({ kind: 'server', id }))}
     >
       <circle className="halo" r={serverRadius + 4.5} />
       <circle className="body" r={serverRadius} />
       {!view.stage && <TimerArc view={view} server={server} radius={serverRadius - 3} />}
-      <text className="name" y={5}>
+      <text className="name" y={hasBalance ? -1 : 5}>
         {id}
       </text>{' '}
+      {hasBalance && (
+        <text className="balance" y={12}>
+          {String(balance)}
+        </text>
+      )}{' '}
       <text className={classes('caption', (troubles.length > 0 || isViolator) && 'trouble')} y={captionY}>
         {words.join(', ')}
       </text>

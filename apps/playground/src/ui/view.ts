@@ -1,6 +1,6 @@
 import type { NodeId, Time } from '@synod/kernel';
 import type { Stage } from '../lessons/lesson.js';
-import type { Frame, Message, ServerView } from '../run/records.js';
+import { messageName, type Frame, type Message, type ServerView } from '../run/records.js';
 import type { Track } from '../run/track.js';
 import type { Player, PlayerState } from './player.js';
 
@@ -56,5 +56,5 @@ export function isLostBy({ end, landedAt }: Message, time: Time): boolean {
 }
 
 export function describeMessage({ type, from, to }: Message): string {
-  return `${type} from ${from} to ${to}`;
+  return `${messageName(type)} from ${from} to ${to}`;
 }
