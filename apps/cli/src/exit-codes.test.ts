@@ -4,7 +4,9 @@ import { SynodError, type ErrorCode } from '@synod/kernel';
 import { exitCodeHelp, exitCodeOf, exitCodeOfRequest, exitCodes } from './exit-codes.js';
 
 test('every code has a meaning in --help, and the same one in the README', () => {
-  const lines = exitCodeHelp().match(/^ {2}\d {2}.+$/gm)!;
+  const lines = exitCodeHelp()
+    .replaceAll(/\n {5}/g, ' ')
+    .match(/^ {2}\d {2}.+$/gm)!;
   const readme = readFileSync(new URL('../README.md', import.meta.url), 'utf8');
   const rows = readme.match(/^\| \d +\| .+$/gm)!.map((row) => row.split('|').map((cell) => cell.trim()));
   expect(lines).toHaveLength(Object.keys(exitCodes).length);

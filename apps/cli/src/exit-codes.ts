@@ -1,3 +1,4 @@
+import { Help } from 'commander';
 import type { SynodError } from '@synod/kernel';
 import type { Judgement } from '@synod/lab/internal/check';
 import type { Failure } from './failure.js';
@@ -21,7 +22,9 @@ const meanings: readonly [ExitCode, string][] = [
 
 /** The table of exit codes, for `--help`. */
 export function exitCodeHelp(): string {
-  return ['', 'Exit codes:', ...meanings.map(([code, meaning]) => `  ${code}  ${meaning}`)].join('\n');
+  const help = new Help();
+  const rows = meanings.map(([code, meaning]) => help.formatItem(String(code), 1, meaning, help));
+  return ['', 'Exit codes:', ...rows].join('\n');
 }
 
 /** The exit code of a command with many steps. Some may have taken effect, so `definite` does not matter. */

@@ -30,11 +30,26 @@ test('--help lists the commands, and is no error', async () => {
   expect(output.stderr).toBe('');
 });
 
-test('--version prints the version of the package', async () => {
+test.each(['', 'up', 'run', 'account', 'kv', 'transfer'])('the help of synod %s fits 80 columns', async (command) => {
+  await main(command === '' ? ['--help'] : [command, '--help']);
+  expect(output.stdout.split('\n').filter((line) => line.length > 80)).toEqual([]);
+});
+
+test.each([
+  ['- token: 101\n  writer: 127.0.0.1:8101\n', '--registers'],
+  ['[{"token": 101, "writer": "127.0.0.1:8101"}]', '--registers'],
+  ['cluster: bank\nservers: []\n', '--config'],
+])('%j in place of a transaction file points to %s', async (text, flag) => {
+  await writeFile('given.yaml', text);
+  expect(await main(['up', 'given.yaml'])).toBe(exitCodes.usage);
+  expect(output.stderr).toContain(`${flag} given.yaml`);
+});
+
+test.each(['--version', 'version'])('%s prints the version of the package', async (word) => {
   const { version } = JSON.parse(await readFile(new URL('../package.json', import.meta.url), 'utf8')) as {
     version: string;
   };
-  expect(await main(['--version'])).toBe(exitCodes.done);
+  expect(await main([word])).toBe(exitCodes.done);
   expect(output).toEqual({ stdout: `${version}\n`, stderr: '' });
 });
 

@@ -14,6 +14,8 @@ export async function main(args: readonly string[]): Promise<ExitCode> {
     .description('Consensus you can embed, run and watch: start, drive and inspect clusters.')
     .version(ownVersion())
     .exitOverride()
+    // By default, descriptions are not wrapped at all beside a long flag.
+    .configureHelp({ minWidthToWrap: 20 })
     .configureOutput({
       // A broken pipe is not an error here, as in `synod --help | head -1`.
       writeOut: (text) => void writeOut(text).catch(() => {}),
@@ -54,11 +56,16 @@ function listCommands(program: Command): void {
   for (const { heading, commands } of commandGroups) {
     for (const { name, usage, description } of commands) {
       program.command(name).description(description).helpGroup(heading);
-      terms.set(name, `${name} ${usage}`.trim());
+      terms.set(name, `${name} ${usage.replace('[options]', '').trim()}`.trim());
     }
   }
   program.commandsGroup('Help:').helpCommand(true);
-  program.configureHelp({ subcommandTerm: (command) => terms.get(command.name())! });
+  program
+    .command('version')
+    .description('output the version number')
+    .action(() => writeOut(`${ownVersion()}\n`));
+  terms.set('version', 'version');
+  program.configureHelp({ ...program.configureHelp(), subcommandTerm: (command) => terms.get(command.name())! });
 }
 
 function ownVersion(): string {

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { defaultCluster, freeAddresses, loadCluster, maxServers, type Cluster } from '@synod/cluster';
-import { SynodError } from '@synod/kernel';
+import { escapeLine, SynodError } from '@synod/kernel';
 import { homesIn, refuseTaken, storedHomesIn } from '@synod/lab/internal/cluster';
 import { exampleFor, readTransactions, type Transactions } from './transaction-source.js';
 
@@ -37,10 +37,22 @@ export async function setUp(given: string | undefined, options: RunOptions): Pro
   const accounts = hasRun ? await storedHomesIn(cluster, dirname(remembered)) : homesIn(cluster);
   const names = { servers: cluster.servers.map(({ id }) => id), accounts };
   const mayChooseServers = options.config === undefined;
-  const explain = (error: SynodError, text: string): SynodError =>
-    mayChooseServers ? withServersAdvice(error, text, cluster, Boolean(hasRun)) : error;
+  const explain = (error: SynodError, text: string): SynodError => {
+    const advice = configurationAdvice(escapeLine(source ?? ''), text);
+    if (advice !== undefined) return new SynodError(error.code, `${error.message}\n${advice}`, { cause: error });
+    return mayChooseServers ? withServersAdvice(error, text, cluster, Boolean(hasRun)) : error;
+  };
   const transactions = source === undefined ? await exampleFor(names) : await readTransactions(source, names, explain);
   return { cluster, transactions, data: options.data && resolve(options.data) };
+}
+
+/** Names the flag for a configuration, in YAML or JSON, that was given in place of a transaction file. */
+function configurationAdvice(path: string, text: string): string | undefined {
+  const hasKey = (key: string): boolean => new RegExp(`(^|[{,])[ \\t-]*["']?${key}["']? *:`, 'm').test(text);
+  if (hasKey('writer') || hasKey('tokens') || hasKey('registers')) {
+    return `The file describes tokens or registers: start them with synod up --registers ${path}`;
+  }
+  return hasKey('servers') ? `The file describes a cluster: pass it as --config ${path}` : undefined;
 }
 
 /** Names `--servers` if a transaction file is refused for servers beyond the last one. */
