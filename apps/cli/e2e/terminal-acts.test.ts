@@ -39,6 +39,16 @@ test('money is moved and taken back by typed commands, and the arrows say what t
   await run(pty, 'Withdraw S1 m3', 'S1 has no pending transfer m3: it has none');
 });
 
+test('5 and Enter while a set plays play the next set, and exit quits', async () => {
+  await bench.write('file.csv', '1,"(S1, S2, 1)","[S1, S2]"\n2,"(S2, S1, 1)","[S1, S2]"\n3,"(S2, S1, 1)","[S1, S2]"\n');
+  const pty = bench.open('up', '--servers', '2', 'file.csv');
+  await pty.shows('2 of 2 up');
+  pty.press('5\r5\r5\r');
+  await pty.shows('Set 3, live');
+  pty.press('exit\r');
+  await bench.untilNoServers();
+});
+
 test('a withdrawn transfer of the file is not reported as paid', async () => {
   await bench.write('file.csv', '1,"(S1, S2, 150)","[S1, S2]"\n2,"(S2, S1, 1)","[S1, S2]"\n');
   const synod = bench.start('up', '--servers', '2', 'file.csv');

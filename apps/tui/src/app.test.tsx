@@ -77,7 +77,7 @@ test('what is pasted is text for the line that is typed, and nothing elsewhere',
   app.stdin.write(notes);
   expect([left(), session.shown().ui.mode]).toEqual([0, 'view']);
   app.stdin.write(`:${notes}`);
-  expect(session.shown().ui.editor.text).toBe('a sequel :CrashServer S1');
+  expect(session.shown().ui.editor.text).toBe('a sequel ↵ CrashServer S1 ↵ ');
   expect(commands.given).toEqual([]);
 });
 

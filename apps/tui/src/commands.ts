@@ -17,6 +17,8 @@ export interface Commands {
   readonly rows: readonly CommandRow[];
   /** Previews in one line what `line` would do now, or what is wrong with it. Has no effect. */
   check(line: string): { readonly ok: boolean; readonly text: string };
+  /** @internal Whether `check` refuses a line only because it cannot run now, so that there is nothing to correct. */
+  isUntimely?(line: string): boolean;
   /** Runs a line. Never rejects: errors are in the outcome's lines. */
   run(line: string): Promise<CommandOutcome>;
 }

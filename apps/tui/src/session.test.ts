@@ -281,9 +281,49 @@ describe('a command that is typed without a colon', () => {
     expect([last(2), commands.given]).toEqual([': CrashServer S5', []]);
   });
 
+  test.each([...'clbgrpet'])('exit quits from the view %s', (key) => {
+    press(`${key}exit<enter>`);
+    expect(left).toBe(1);
+  });
+
   test('is completed behind its number and name', () => {
     press('6. CrashServer S3<backspace><tab>');
     expect(last(2)).toBe(': 6. CrashServer S1');
+  });
+});
+
+describe('commands in a row', () => {
+  const paste = (...lines: string[]): void => session.press({ name: 'paste', text: lines.join(' '), lines });
+
+  test('one that cannot run yet leaves the command line, and runs after the earlier ones', async () => {
+    Object.assign(commands, { isUntimely: () => commands.given.length > 0 });
+    press('5<enter>5<enter>5<enter>');
+    expect([commands.given, last(2)]).toEqual([['5'], '… runs next: 5 ↵ 5']);
+    await jest.advanceTimersByTimeAsync(0);
+    expect(commands.given).toEqual(['5', '5', '5']);
+  });
+
+  test('a number replaces one that was refused', () => {
+    press('2<enter>5<enter>');
+    expect(commands.given).toEqual(['5']);
+  });
+
+  test('pasted lines wait for Enter, and then run one at a time', async () => {
+    paste('5', '');
+    paste(': PrintLog S1', 'exit', '5');
+    expect(commands.given).toEqual([]);
+    press('<enter>');
+    expect(commands.given).toEqual(['5']);
+    await jest.advanceTimersByTimeAsync(0);
+    expect([commands.given, left]).toEqual([['5', 'PrintLog S1'], 1]);
+  });
+
+  test('a failure drops the lines after it, and names them', async () => {
+    commands.outcome = { failed: true, lines: ['no'] };
+    paste('5', '6 S1');
+    press('<enter>');
+    await jest.advanceTimersByTimeAsync(0);
+    expect([commands.given, last(2)]).toEqual([['5'], '✗ not run, because 5 failed: 6 S1']);
   });
 });
 

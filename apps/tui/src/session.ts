@@ -4,6 +4,7 @@ import type { Feed, Want } from './feed.js';
 import { calmMs, FrameCap } from './frame-cap.js';
 import { bodyRows, isTooSmall } from './chrome/areas.js';
 import { screen } from './chrome/screen.js';
+import { commandsIn, joinLines } from './input/command-lines.js';
 import { beginsWithCommand } from './input/completion.js';
 import type { KeyPress } from './input/key-presses.js';
 import { bindingFor } from './input/keymap.js';
@@ -14,7 +15,7 @@ import { reduce } from './model/reduce.js';
 import { stateOf } from './model/server-model.js';
 import { isBackground } from './model/trace.js';
 import { act, beginLine, type Acted, type Effect } from './ui/act.js';
-import { typeText, typing } from './ui/typing.js';
+import { enter, typeText, typing } from './ui/typing.js';
 import { placesOf } from './ui/places.js';
 import { Spelling } from './ui/spelling.js';
 import { newUi, type Ui } from './ui/ui.js';
@@ -83,6 +84,9 @@ export class Session implements Display {
   #ui: Ui;
   #shown: Shown;
   #wanted = '';
+  /** Entered lines that wait until no command is running. */
+  #queued: string[] = [];
+  #running = 0;
 
   constructor(around: Surroundings, size: Size, history: readonly string[] = []) {
     this.#around = around;
@@ -135,13 +139,14 @@ export class Session implements Display {
     const binding = bindingFor(key.name, placesOf(this.#ui, this.#model));
     const spelled = this.#spell(key, binding !== undefined);
     if (spelled) this.#take({ ui: spelled });
+    else if (key.name === 'paste' && mode !== 'filter') this.#paste(key);
     else if (isTyping) {
       if (binding) this.#take(typing(this.#ui, binding.action, this.commands));
       else if (key.text !== '') this.#take({ ui: typeText(this.#ui, key.text) });
     } else if (binding) {
       const scene = { model: this.#model, commands: this.commands.rows };
       this.#take(act(this.#ui, binding.action, scene));
-    } else if (key.name === 'paste') this.#paste(key.text);
+    }
   }
 
   resize(size: Size): void {
@@ -151,6 +156,7 @@ export class Session implements Display {
 
   /** Stops the feed and all drawing. */
   close(): void {
+    this.#queued = [];
     this.#stopFeed();
     this.#frames.cancel();
     this.#listeners.clear();
@@ -164,10 +170,12 @@ export class Session implements Display {
     return word;
   }
 
-  /** Outside the command line, a pasted command is filled in and waits for Enter. Other text is ignored. */
-  #paste(text: string): void {
-    const line = text.replace(/^:\s*/, '');
-    if (beginsWithCommand(line, this.commands.rows)) this.#take({ ui: beginLine(this.#ui, line) });
+  /** Pasted commands are filled in and wait for Enter. Outside the command line, other text is ignored. */
+  #paste({ text, lines = [text] }: KeyPress): void {
+    const pasted = joinLines(lines);
+    if (this.#ui.mode === 'command line') return this.#take({ ui: typeText(this.#ui, pasted) });
+    const [first = ''] = commandsIn(pasted);
+    if (beginsWithCommand(first, this.commands.rows)) this.#take({ ui: beginLine(this.#ui, pasted) });
   }
 
   #take({ ui, effect }: Acted): void {
@@ -180,7 +188,11 @@ export class Session implements Display {
   #perform(effect: Effect): void {
     switch (effect.type) {
       case 'quit':
+        this.#queued = [];
         return this.#around.leave();
+      case 'queue':
+        this.#queued = [...this.#queued, ...effect.lines];
+        return this.#runQueued();
       case 'run':
         void this.#run(effect.number, effect.line);
         return;
@@ -190,10 +202,22 @@ export class Session implements Display {
   }
 
   async #run(number: number, line: string): Promise<void> {
+    this.#running++;
     this.#around.remember(line);
     this.#deliverNews({ type: 'command-began', number, line });
     const { failed, lines } = await this.commands.run(line);
     this.#deliverNews({ type: 'command-ended', number, failed, lines });
+    this.#running--;
+    if (this.#queued.length === 0) return;
+    if (!failed) return this.#runQueued();
+    // The later lines may rely on this one, and their results would hide its error.
+    this.#note(`✗ not run, because ${line} failed: ${joinLines(this.#queued)}`);
+    this.#queued = [];
+  }
+
+  #runQueued(): void {
+    while (this.#running === 0 && this.#queued.length > 0) this.#take(enter(this.#ui, this.#queued.shift()!));
+    this.#note(this.#queued.length === 0 ? '' : `… runs next: ${joinLines(this.#queued)}`);
   }
 
   async #export(): Promise<void> {

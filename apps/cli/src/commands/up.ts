@@ -66,13 +66,14 @@ async function up(file: string | undefined, choices: UpChoices): Promise<void> {
   const screen = new Screen(process.cwd(), { toStderr: false });
   const isService = isUnattended() && !hasSets(setup);
   const parts = { cluster: setup.ledger?.cluster, registers: setup.registers };
+  const ending = new AbortController();
   await withServers(
     { data, screen },
-    (place) => startAll(parts, place),
+    (place) => startAll(parts, place, hasSets(setup) ? 'on-request' : 'automatic'),
     async (started, place) => {
       const note = data === undefined ? ' (removed at the end; --data DIR keeps it)' : '';
       const intro = setupLines(setup, `${place.directory}${note}`, screen.path);
-      const opened: Opened = { setup, started, choices, screen };
+      const opened: Opened = { setup, started, choices, screen, ended: ending.signal };
       if (isScreen) {
         screen.log(...intro);
         await openTerminal(opened, place);
@@ -80,8 +81,7 @@ async function up(file: string | undefined, choices: UpChoices): Promise<void> {
         screen.print(...intro);
         await letRun(started, screen);
       } else {
-        screen.print(...intro, '');
-        await openMenu(opened);
+        await openMenu(opened, intro);
       }
     },
   )
@@ -89,7 +89,10 @@ async function up(file: string | undefined, choices: UpChoices): Promise<void> {
       // A signal is the only way to stop a service, so it is not a failure.
       if (!isService || !(error instanceof SynodError) || error.code !== 'cancelled') throw error;
     })
-    .finally(() => process.stdin.destroy());
+    .finally(() => {
+      ending.abort();
+      process.stdin.destroy();
+    });
   if (isScreen) printPaths(screen, data);
 }
 
@@ -99,6 +102,8 @@ interface Opened {
   readonly started: Started;
   readonly choices: UpChoices;
   readonly screen: Screen;
+  /** Fires when the servers have stopped. */
+  readonly ended: AbortSignal;
 }
 
 async function openTerminal(opened: Opened, { interrupted }: Place): Promise<void> {
@@ -107,15 +112,16 @@ async function openTerminal(opened: Opened, { interrupted }: Place): Promise<voi
   const transactions = setup.ledger?.transactions;
   const plan = transactions && { source: transactions.source, sets: transactions.file.sets.length };
   const local = new LocalFeed({ plan, processes: [ledger, registers].filter((one) => one !== undefined) });
-  const interpreter = interpreterOf(opened, local);
+  const interpreter = await interpreterOf(opened, local);
   const clusters = [setup.ledger?.cluster, setup.registers?.config].filter((one) => one !== undefined);
   await showTerminal({ interpreter, clusters, local, screen, interrupted });
 }
 
 /** Runs the line menu. If the input ends before any command, it plays all sets. */
-async function openMenu(opened: Opened): Promise<void> {
+async function openMenu(opened: Opened, intro: readonly string[]): Promise<void> {
   const { setup, screen } = opened;
-  const menu = new Menu(interpreterOf(opened, narrator(screen)), screen);
+  const menu = new Menu(await interpreterOf(opened, narrator(screen)), screen);
+  screen.print(...intro, '');
   menu.printMenu();
   const given = isUnattended()
     ? 0
@@ -128,13 +134,15 @@ function hasSets({ ledger }: UpSetup): boolean {
   return (ledger?.transactions?.file.sets.length ?? 0) > 0;
 }
 
-function interpreterOf({ setup, started, choices }: Opened, observer: PlayObserver): Interpreter {
+async function interpreterOf({ setup, started, choices, ended }: Opened, observer: PlayObserver): Promise<Interpreter> {
   const { ledger: local, registers } = started;
   const file = setup.ledger?.transactions?.file;
   const player = local && file && new Player(local, file, { ...choices, observer });
+  const ledger = local && new LedgerOperator({ cluster: local, processes: local, player, short: choices.short });
+  await ledger?.watchQueues(ended);
   return new Interpreter(
     new Operator({
-      ledger: local && new LedgerOperator({ cluster: local, processes: local, player, short: choices.short }),
+      ledger,
       registers: registers && new RegisterOperator({ cluster: registers, processes: registers }),
       hints: { ledger: 'start without --no-ledger', registers: 'start with --registers <file>' },
     }),

@@ -19,10 +19,12 @@ export function middleRows({ size }: Ui): number {
   return Math.max(0, size.rows - chromeRows);
 }
 
-/** Rows of the result of a command with its title: as many as it needs, up to half of the middle. */
+/** Rows of a command's result with its title. It may take two thirds of the middle to be whole, or else gets half. */
 export function resultRows(ui: Ui, model: Model): number {
-  const most = Math.floor(middleRows(ui) / 2);
-  return ui.result && ui.mode !== 'help' ? Math.min(most, resultLines(ui, model, most - 1).length + 1) : 0;
+  if (!ui.result || ui.mode === 'help') return 0;
+  const half = Math.floor(middleRows(ui) / 2);
+  const needed = resultLines(ui, model, half - 1).length + 1;
+  return needed <= Math.ceil((middleRows(ui) * 2) / 3) ? needed : half;
 }
 
 /** Rows that are left for the view. */

@@ -2,6 +2,7 @@ import { join, span, type Line } from '../layout/line.js';
 import { fit, lineWidth } from '../layout/width.js';
 import type { Commands } from '../commands.js';
 import type { Binding } from '../input/action.js';
+import { commandsIn } from '../input/command-lines.js';
 import { complete } from '../input/completion.js';
 import { bindingFor, bindings, showKey } from '../input/keymap.js';
 import type { Model } from '../model/model.js';
@@ -37,7 +38,11 @@ function hintsOf({ keys, hint, action }: Binding): { readonly action: Binding['a
 
 /** A line that can still be completed is not wrong yet. */
 function preview({ editor, isRefused }: Ui, commands: Commands): Line {
-  const { ok, text } = commands.check(editor.text.trim());
+  const lines = commandsIn(editor.text);
+  const { ok, text } =
+    lines.length > 1
+      ? { ok: true, text: `runs these ${lines.length} commands in order` }
+      : commands.check(lines[0] ?? '');
   if (ok) return join(span(' ✓ ', 'good'), span('Enter', 'accent'), ` ${text}`);
   const isUnfinished = !isRefused && complete(editor.text, commands.rows).length > 0;
   return isUnfinished ? join(' … ', span(text, 'quiet')) : join(span(` ✗ ${text}`, 'bad'));

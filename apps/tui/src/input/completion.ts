@@ -17,9 +17,10 @@ const ownWords = [
   { name: 'quit', about: 'quit and stop any servers started here' },
 ] as const;
 
-/** The names of all commands, in lower case. */
+/** The names of all commands, in lower case. `exit` means `quit`, and is not listed beside it. */
 export function commandWords(rows: readonly CommandRow[]): string[] {
-  return [...rows, ...ownWords].map(({ name }) => name.toLowerCase());
+  const names = [...rows, ...ownWords].map(({ name }) => name.toLowerCase());
+  return [...names, 'exit'];
 }
 
 /** Whether a text begins with the name or the number of a command. */

@@ -161,8 +161,8 @@ describe('what a terminal sends', () => {
 
   const paste = '\u001b[200~a sequel\r\n\tCrashServer S1\r\u001b[201~';
 
-  test('and was pasted is one text without line breaks, however it is cut', () => {
-    const pasted = { name: 'paste', text: 'a sequel CrashServer S1' };
+  test('and was pasted is one key with its lines, however it is cut', () => {
+    const pasted = { name: 'paste', text: 'a sequel CrashServer S1', lines: ['a sequel', 'CrashServer S1', ''] };
     expect(read(`j${paste}k`).slice(1, 2)).toEqual([pasted]);
     expect(read(`\u001b${paste}`)).toEqual([pasted]);
     for (let at = 1; at < paste.length; at++) {

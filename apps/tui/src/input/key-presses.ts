@@ -4,6 +4,8 @@ export interface KeyPress {
   readonly name: string;
   /** Empty: it types nothing. */
   readonly text: string;
+  /** @internal The lines of a paste. `text` has them in one. */
+  readonly lines?: readonly string[];
 }
 
 const graphemes = new Intl.Segmenter();
@@ -88,9 +90,10 @@ function firstOf(text: string): { readonly length: number; readonly key: KeyPres
   return { length: segment.length, key: keyOf(segment) };
 }
 
-/** A paste is only text for one line. Its control characters never act as keys. */
+/** A paste is only text. Its control characters never act as keys. */
 function pasted(text: string): KeyPress {
-  return { name: 'paste', text: text.replace(/\p{Cc}+/gu, ' ').trim() };
+  const printable = (part: string): string => part.replace(/\p{Cc}+/gu, ' ').trim();
+  return { name: 'paste', text: printable(text), lines: text.split(/[\r\n]+/).map(printable) };
 }
 
 function keyOf(segment: string): KeyPress | undefined {

@@ -14,6 +14,8 @@ import { withView, type Ui } from './ui.js';
 /** A side effect that an action requests. */
 export type Effect =
   | { readonly type: 'run'; readonly number: number; readonly line: string }
+  /** Runs each line once no other command is running. */
+  | { readonly type: 'queue'; readonly lines: readonly string[] }
   | { readonly type: 'export' }
   | { readonly type: 'quit' };
 

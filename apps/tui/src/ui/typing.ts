@@ -1,4 +1,5 @@
 import type { Commands } from '../commands.js';
+import { commandsIn } from '../input/command-lines.js';
 import { complete } from '../input/completion.js';
 import { look, remember } from '../input/history.js';
 import type { Action } from '../input/action.js';
@@ -30,6 +31,9 @@ export function typing(ui: Ui, action: Action, commands: Commands): Acted {
 
 /** Text from the keyboard. */
 export function typeText(ui: Ui, text: string): Ui {
+  // No command has two digits, so a digit after a refused number begins anew.
+  const isNewNumber = ui.isRefused && /^\d+$/.test(ui.editor.text) && /^\d$/.test(text);
+  if (isNewNumber) return typed(ui, editorOf(text));
   return typed(ui, insert(ui.editor, text));
 }
 
@@ -57,15 +61,27 @@ function completed(ui: Ui, by: 1 | -1, { rows }: Commands): Ui {
   return { ...ui, candidate, editor: editorOf(candidates[candidate]!.line) };
 }
 
+const quitWords = ['quit', 'exit', 'q'];
+const helpWords = ['help', '?'];
+
 function submit(ui: Ui, commands: Commands): Acted {
-  const line = ui.editor.text.trim();
-  if (line === '') return { ui: leave(ui) };
-  const word = line.toLowerCase();
-  if (word === 'quit' || word === 'exit' || word === 'q') return { ui: leave(ui), effect: { type: 'quit' } };
-  if (word === 'help' || word === '?') return { ui: { ...leave(ui), mode: 'help', helpScroll: 0 } };
+  const lines = commandsIn(ui.editor.text);
+  const [line] = lines;
+  if (line === undefined) return { ui: leave(ui) };
+  if (lines.length > 1 || commands.isUntimely?.(line)) return { ui: leave(ui), effect: { type: 'queue', lines } };
+  const isOwnWord = [...quitWords, ...helpWords].includes(line.toLowerCase());
+  if (isOwnWord || commands.check(line).ok) return enter(leave(ui), line);
   // An invalid line stays with its error, so that it can be corrected.
-  if (!commands.check(line).ok) return { ui: { ...beginLine(ui, ui.editor.text), isRefused: true } };
+  const kept = ui.editor.text.trim() === line ? ui.editor.text : line;
+  return { ui: { ...beginLine(ui, kept), isRefused: true } };
+}
+
+/** Carries out a line, whatever is being typed meanwhile. */
+export function enter(ui: Ui, line: string): Acted {
+  const word = line.toLowerCase();
+  if (quitWords.includes(word)) return { ui, effect: { type: 'quit' } };
+  if (helpWords.includes(word)) return { ui: { ...ui, mode: 'help', helpScroll: 0 } };
   const number = ui.given + 1;
-  const given = { ...leave(ui), given: number, history: remember(ui.history, line), result: { number, scroll: 0 } };
+  const given = { ...ui, given: number, history: remember(ui.history, line), result: { number, scroll: 0 } };
   return { ui: given, effect: { type: 'run', number, line } };
 }

@@ -23,6 +23,9 @@ export interface RegisterSetup {
   readonly configFile: string;
 }
 
+/** Who starts the rounds for pending transfers. A file plays reproducibly only with `on-request`. */
+type QueueRounds = 'automatic' | 'on-request';
+
 /** The running systems: a ledger, registers or both. */
 export interface Started {
   readonly ledger: LocalCluster | undefined;
@@ -31,15 +34,19 @@ export interface Started {
 }
 
 /**
- * Starts the servers of a ledger that plays files, and keeps its `cluster.yaml` for a later run on the same data.
+ * Starts the servers of a ledger, and keeps its `cluster.yaml` for a later run on the same data.
  * Rejects with `SynodError` `config` if an address is not available.
  */
-export async function startLedger(cluster: Cluster, { directory, interrupted }: Place): Promise<LocalCluster> {
+export async function startLedger(
+  cluster: Cluster,
+  { directory, interrupted }: Place,
+  queueRounds: QueueRounds = 'on-request',
+): Promise<LocalCluster> {
   useLocalTls(cluster);
   await refuseTaken(cluster.servers);
   const configFile = join(directory, 'cluster.yaml');
   const restore = await keepConfig(configFile, cluster);
-  const serverFlags = ['--queue-rounds', 'on-request'];
+  const serverFlags = ['--queue-rounds', queueRounds];
   try {
     return await LocalCluster.start({ cluster, configFile, directory, serverFlags, interrupted });
   } catch (error) {
@@ -71,10 +78,11 @@ function says(text: string, cluster: Cluster): boolean {
 export async function startAll(
   { cluster, registers: setup }: { readonly cluster?: Cluster; readonly registers?: RegisterSetup },
   place: Place,
+  queueRounds?: QueueRounds,
 ): Promise<Started> {
   if (setup) useLocalTls(setup.config);
   if (setup) await refuseTaken(setup.config.servers);
-  const ledger = cluster && (await startLedger(cluster, place));
+  const ledger = cluster && (await startLedger(cluster, place, queueRounds));
   try {
     const registers = setup && (await startRegisters(setup, place));
     const stop = async (): Promise<void> => {

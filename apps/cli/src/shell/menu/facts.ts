@@ -4,6 +4,7 @@ import type { AccountId, HeightRange, LedgerBlock, LoggedTransfer, Transfer } fr
 import type { SilenceReport } from '@synod/transport/client';
 import type { ServerState } from '@synod/lab';
 import type { ChangeAnswer, TokenAnswer } from '../../commands/answers/token-answers.js';
+import type { Money } from '../play/money.js';
 import type { TransferRow } from '../play/played-transfer.js';
 import type { SetResult } from '../play/run-result.js';
 
@@ -31,7 +32,14 @@ export type Facts =
   | (TokenAnswer & { readonly kind: 'token' })
   | (ChangeAnswer & { readonly kind: 'token-created' | 'token-dropped' })
   | { readonly kind: 'all'; readonly parts: readonly { readonly command: string; readonly facts: Facts }[] }
-  | { readonly kind: 'said'; readonly text: string };
+  | {
+      readonly kind: 'said';
+      readonly text: string;
+      /** @internal A consequence, for a line of its own. */
+      readonly note?: string;
+      /** @internal The pending transfers that `text` names, with their present reasons. */
+      readonly waiting?: readonly TransferRow[];
+    };
 
 /** The part common to all results that come from querying servers. */
 export interface Inspected {
@@ -52,12 +60,20 @@ export interface SetFacts {
   readonly transfers: readonly TransferRow[];
   /** Menu commands that the file lists after this set. */
   readonly commands: readonly string[];
+  /** @internal */
+  readonly money?: Money;
+  /** @internal The transfers of `result.pending`, with their present reasons. */
+  readonly waiting?: readonly TransferRow[];
+  /** @internal Set if the live servers are no majority. */
+  readonly note?: string;
 }
 
 /** A transfer that the menu has made or withdrawn. Its id is the short one. */
 export interface TransferFacts
   extends Pick<Transfer, 'id' | 'from' | 'to' | 'amount'>, Pick<TransferOutcome, 'status' | 'committed' | 'reason'> {
   readonly kind: 'transfer';
+  /** @internal The pending transfers that were paid as a result, if any. */
+  readonly paid?: readonly Transfer[];
 }
 
 export interface BalanceRow {
@@ -73,6 +89,8 @@ export interface LogFacts {
   readonly state: ServerState;
   readonly entries: readonly LoggedTransfer[];
   readonly pending: readonly Transfer[];
+  /** @internal Why each of `pending` waits now. */
+  readonly reasons?: readonly string[];
 }
 
 export interface BlockFacts {

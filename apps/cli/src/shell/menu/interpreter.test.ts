@@ -106,7 +106,10 @@ test('what changes links is done one at a time; the process of a server can be k
   expect(forecast('6 S1')).toBe('✓ kills the process of S1 (SIGKILL), while the links of S3 are being cut');
   expect(await take('6 S1')).toMatch(/^done: S1 was killed/);
   stand();
-  expect(await cut).toBe('done: S3 is cut off from S1, S2, until Connect S3 or the next set.');
+  expect(await cut).toBe(
+    'done: S3 is cut off from S1, S2, until Connect S3 or the next set.\n' +
+      '  No majority: a new block needs 2 of the 3 servers connected.',
+  );
   expect(forecast('Disconnect S3')).toBe('✓ S3 has no links: nothing changes');
 });
 

@@ -53,6 +53,18 @@ export class Interpreter {
     }
   }
 
+  /** @internal Whether `line` is well-formed, but cannot run now, as while a set is being played. */
+  isUntimely(line: string): boolean {
+    try {
+      const parsed = parseLine(line, this.names);
+      if (parsed.kind === 'command') parsed.command.forecast(this.#operator, parsed.values);
+      return false;
+    } catch (error) {
+      if (!(error instanceof SynodError)) throw error;
+      return error.code === 'unavailable';
+    }
+  }
+
   /**
    * Runs one line. Errors, including bugs, are printed instead of thrown, so that the servers keep running. Rejects
    * with `cancelled` when the cluster is stopped.

@@ -5,6 +5,8 @@ import { LedgerView, type LedgerCluster } from '@synod/lab';
 import { missingBlocks } from '@synod/lab/internal/cluster';
 import { transferRow, type TransferRow } from '../play/played-transfer.js';
 import type { Player } from '../play/player.js';
+import { presentReasons } from '../play/present-reasons.js';
+import { QueuePayer } from '../play/queue-payer.js';
 import { Settlement } from '../play/settlement.js';
 import { askServers } from './ask-servers.js';
 import type { Facts, PerformanceFacts, SetFacts } from './facts.js';
@@ -34,6 +36,7 @@ export class LedgerOperator implements ServerCommands {
   readonly #processes: Processes | undefined;
   readonly #player: Player | undefined;
   readonly #view: LedgerView;
+  readonly #queues: QueuePayer;
   #accounts: readonly AccountId[] = [];
   /** Held by commands that change links or move money. */
   readonly #turns = new OneAtATime();
@@ -45,6 +48,7 @@ export class LedgerOperator implements ServerCommands {
     this.#processes = processes;
     this.#player = player;
     this.#view = new LedgerView(cluster);
+    this.#queues = new QueuePayer(cluster, player);
     this.forecast = new LedgerPreview({
       cluster,
       player,
@@ -52,7 +56,20 @@ export class LedgerOperator implements ServerCommands {
       turns: this.#turns,
       fileCommands: this.#fileCommands,
     });
-    this.payments = new Payments({ cluster, player, preview: this.forecast, turns: this.#turns, short });
+    this.payments = new Payments({
+      cluster,
+      player,
+      preview: this.forecast,
+      turns: this.#turns,
+      short,
+      queues: this.#queues,
+    });
+  }
+
+  /** @internal Until `signal` fires, pays the pending transfers that other clients fund. Resolves once it has begun. */
+  watchQueues(signal: AbortSignal): Promise<void> {
+    const isBusy = (): boolean => this.#turns.running !== undefined || this.#fileCommands.running !== undefined;
+    return this.#queues.watch(isBusy, signal);
   }
 
   get servers(): readonly NodeId[] {
@@ -114,8 +131,10 @@ export class LedgerOperator implements ServerCommands {
 
   async logs(asked: readonly NodeId[]): Promise<Facts> {
     const { answers: servers, silent } = await this.#ask(asked, async (server) => {
-      const { entries, pending } = await this.#view.log(server);
-      return { server, state: this.#view.state(server), entries, pending };
+      const log = await this.#view.log(server);
+      const { entries, pending } = log;
+      const reasons = await presentReasons(log, this.#cluster, this.#view);
+      return { server, state: this.#view.state(server), entries, pending, reasons };
     });
     return { kind: 'logs', servers, silent };
   }
@@ -142,11 +161,20 @@ export class LedgerOperator implements ServerCommands {
     this.#fileCommands.admit('NextIteration');
     const set = player.next;
     return this.#turns.run('NextIteration', `set ${set?.set} is being played`, async () => {
+      if (this.#queues.look) await this.#queues.look;
       const crashed = set?.live.filter((server) => !this.#cluster.isRunning(server)) ?? [];
       const result = await player.playNext();
       if (!set || !result) return undefined;
       const commands = set.commands.map(({ name, args }) => lineOf([name, ...args]));
-      return { kind: 'set', crashed, result, transfers: transferRows(set, player), commands };
+      return {
+        kind: 'set',
+        crashed,
+        result,
+        transfers: transferRows(set, player),
+        commands,
+        ...player.standing,
+        ...this.#lostMajority(),
+      };
     });
   }
 
@@ -161,13 +189,31 @@ export class LedgerOperator implements ServerCommands {
     return said(`${total === 1 ? 'The only set has' : `All ${total} sets have`} been played.${waits}`);
   }
 
+  /** @internal As `noMoreSets`, with the present reason of each pending transfer. */
+  async explainEnd(): Promise<Facts> {
+    const waiting = (await this.#player?.explainPending()) ?? [];
+    return { ...this.noMoreSets(), ...(waiting.length > 0 ? { waiting } : {}) };
+  }
+
+  /** A note for a result, if no running server is linked to a majority. */
+  #lostMajority(): { readonly note?: string } {
+    const cluster = this.#cluster;
+    if (cluster.running().some((server) => cluster.linksOf(server).length + 1 >= cluster.majority)) return {};
+    return {
+      note: `No majority: a new block needs ${cluster.majority} of the ${this.servers.length} servers connected.`,
+    };
+  }
+
   async crash(server: NodeId): Promise<Facts> {
-    if (!this.#processes) throw startedElsewhere(server, 'kill');
+    const processes = this.#processes;
+    if (!processes) throw startedElsewhere(server, 'kill');
     this.forecast.requireRunning(server);
-    await this.#processes.crash(server);
-    return said(
+    // A look at the queues would wait for the killed server, and the next command for that look.
+    await this.#queues.pausedFor(() => processes.crash(server));
+    const killed = said(
       `${server} was killed (SIGKILL). Its log and blocks can still be printed; RestartServer ${server} restarts it.`,
     );
+    return { ...killed, ...this.#lostMajority() };
   }
 
   async restart(server: NodeId): Promise<Facts> {
@@ -190,7 +236,7 @@ export class LedgerOperator implements ServerCommands {
     );
     const others = this.servers.filter((other) => other !== server).join(', ');
     const until = `until Connect ${server}${this.#player ? ' or the next set' : ''}`;
-    return said(`${server} is cut off from ${others}, ${until}.`);
+    return { ...said(`${server} is cut off from ${others}, ${until}.`), ...this.#lostMajority() };
   }
 
   async connect(server: NodeId): Promise<Facts> {

@@ -48,7 +48,7 @@ export const numberedCommands: readonly Command[] = [
     summary: 'play the next set of the file',
     unavailable: ({ ledger }) => ledger.whyNoSets,
     forecast: ({ ledger }) => ledger.forecast.nextIteration(),
-    run: async ({ ledger }) => (await ledger.nextIteration()) ?? ledger.noMoreSets(),
+    run: async ({ ledger }) => (await ledger.nextIteration()) ?? ledger.explainEnd(),
   }),
   command({
     number: 6,

@@ -4,7 +4,8 @@ import type { LedgerCluster } from '@synod/lab';
 import { shownName } from '@synod/lab/internal/text';
 import { showTransfer, type AccountId, type ShortPolicy, type Transfer } from '@synod/ledger';
 import type { Player } from '../play/player.js';
-import type { Facts } from './facts.js';
+import type { QueuePayer } from '../play/queue-payer.js';
+import type { Facts, TransferFacts } from './facts.js';
 import type { LedgerPreview } from './ledger-preview.js';
 import type { OneAtATime } from './one-at-a-time.js';
 
@@ -18,6 +19,7 @@ export interface PaymentsOptions {
   /** Held while money moves, because a set that is played relies on being the only payer. */
   readonly turns: OneAtATime;
   readonly short: ShortPolicy;
+  readonly queues: QueuePayer;
 }
 
 /** Makes and withdraws single transfers for the menu. */
@@ -51,32 +53,34 @@ export class Payments {
 
   /** Rejects with `SynodError` `refused` if the transfer is rejected. */
   async transfer(from: AccountId, to: AccountId, amount: bigint): Promise<Facts> {
-    const { cluster, turns, short } = this.#options;
+    const { cluster, turns, short, queues } = this.#options;
     const home = this.#payingHome(from, to);
     return turns.run('Transfer', `a transfer of ${from} is being decided`, async () => {
+      await queues.look;
       const id = `m${++this.#made}`;
       const transfer = { id: this.#prefix + id, from, to, amount };
       const { status, reason, committed, height } = await cluster.ledger
         .transfer(transfer, { short })
         .catch(advise(home));
-      await this.#settle(home, height);
+      const since = await this.#settle(transfer, home, height);
       if (status === 'rejected') throw new SynodError('refused', `${showTransfer(transfer)} is rejected: ${reason}`);
-      return { kind: 'transfer', id, from, to, amount, status, committed, reason };
+      return { kind: 'transfer', id, from, to, amount, status, committed, reason, ...since };
     });
   }
 
   /** Succeeds only if the transfer was pending, and will never be paid. */
   async withdraw(from: AccountId, id: string): Promise<Facts> {
-    const { cluster, turns } = this.#options;
+    const { cluster, turns, queues } = this.#options;
     const home = this.#runningHome(from);
     return turns.run('Withdraw', `a transfer of ${from} is being withdrawn`, async () => {
+      await queues.look;
       const transfer = await this.#pending(from, id);
       const { status, reason, height } = await cluster.ledger.withdraw(from, transfer.id).catch(advise(home));
-      await this.#settle(home, height);
+      const since = await this.#settle(transfer, home, height);
       if (status !== 'rejected')
         throw new SynodError('refused', `transfer ${shownName(id)} of ${from} was paid meanwhile`);
       const { to, amount } = transfer;
-      return { kind: 'transfer', id, from, to, amount, status, committed: false, reason };
+      return { kind: 'transfer', id, from, to, amount, status, committed: false, reason, ...since };
     });
   }
 
@@ -92,14 +96,24 @@ export class Payments {
     throw new SynodError('invalid_argument', `${from} has no pending transfer ${shownName(id)}: ${choices}`);
   }
 
-  /** Lets the next command see what this one has caused. The outcome stands even if a server does not respond. */
-  async #settle(home: NodeId, height: number): Promise<void> {
-    const { cluster, player } = this.#options;
+  /**
+   * Lets the next command see what this one has caused, and returns what has changed since the transfer's outcome. That
+   * outcome stands even if a server does not respond.
+   */
+  async #settle({ from, id }: Transfer, home: NodeId, height: number): Promise<Partial<TransferFacts>> {
+    const { cluster, player, queues } = this.#options;
     try {
       await cluster.reached(height, cluster.linksOf(home));
+      const paid = await queues.payAfterCommand();
       await player?.reviewPending();
+      const outcome = await cluster.ledger.lookup(from, id);
+      const others = paid.filter((one) => one.id !== id).map((one) => ({ ...one, id: this.shortId(one.id) }));
+      const since = others.length > 0 ? { paid: others } : {};
+      if (!outcome || outcome.status === 'pending') return since;
+      return { status: outcome.status, committed: outcome.committed, reason: outcome.reason, ...since };
     } catch (error) {
       if (!(error instanceof SynodError) || error.code === 'cancelled') throw error;
+      return {};
     }
   }
 

@@ -2,12 +2,16 @@ import { showTransfer, type LedgerBlock } from '@synod/ledger';
 import { showBallot } from '@synod/paxos';
 import { table, shownName } from '@synod/lab/internal/text';
 import { renderCreated, renderDropped, renderToken } from '../../commands/answers/token-answers.js';
+import { sum, type Money } from '../play/money.js';
 import type { TransferRow } from '../play/played-transfer.js';
 import type { BlockFacts, Facts, LogFacts, PerformanceFacts, SetFacts, TransferFacts } from './facts.js';
 import { mark } from './mark.js';
 import { renderTokens } from './render-tokens.js';
 import { lineOf } from './words.js';
 import { count } from './count.js';
+
+/** How many items of a list are shown. */
+const listed = 50;
 
 /** Renders a result as lines of text. `shortId` maps ids on the wire to ids in the file. */
 export function render(facts: Facts, shortId: (id: string) => string): string[] {
@@ -23,7 +27,7 @@ export function render(facts: Facts, shortId: (id: string) => string): string[] 
 function renderFacts(facts: Exclude<Facts, { kind: 'all' }>, shownId: (id: string) => string): string[] {
   switch (facts.kind) {
     case 'said':
-      return [facts.text];
+      return [facts.text, ...renderNote(facts.note), ...renderWaiting(facts.waiting)];
     case 'balances': {
       const rows = facts.rows.map(({ account, home, spendable, pending, state }) => [
         account,
@@ -59,7 +63,7 @@ function renderFacts(facts: Exclude<Facts, { kind: 'all' }>, shownId: (id: strin
     case 'set':
       return renderSet(facts);
     case 'transfer':
-      return renderTransfer(facts);
+      return [...renderTransfer(facts), ...renderPaid(facts)];
     case 'tokens':
       return renderTokens(facts.tokens);
     case 'token':
@@ -71,11 +75,14 @@ function renderFacts(facts: Exclude<Facts, { kind: 'all' }>, shownId: (id: strin
   }
 }
 
-function renderLog({ server, state, entries, pending }: LogFacts, shownId: (id: string) => string): string[] {
+function renderLog({ server, state, entries, pending, reasons }: LogFacts, shownId: (id: string) => string): string[] {
   const lines = [`${server}${mark(state)}: ${count(entries.length, 'transfer')} in the log, ${pending.length} pending`];
   for (const { sequence, value } of entries)
     lines.push(`  ${sequence}. ${showTransfer(value)}  [${shownId(value.id)}]`);
-  for (const transfer of pending) lines.push(`  pending: ${showTransfer(transfer)}  [${shownId(transfer.id)}]`);
+  for (const [i, transfer] of pending.entries()) {
+    lines.push(`  pending: ${showTransfer(transfer)}  [${shownId(transfer.id)}]`);
+    if (reasons) lines.push(`    ${reasons[i]}`);
+  }
   return lines;
 }
 
@@ -133,7 +140,12 @@ function renderTransfer(transfer: TransferFacts): string[] {
   return [`${name} ${status}`, `  ${credit}`];
 }
 
-function renderSet({ result, transfers, crashed }: SetFacts): string[] {
+function renderPaid({ paid = [] }: TransferFacts): string[] {
+  const names = paid.map((transfer) => `${showTransfer(transfer)}  [${shownName(transfer.id)}]`);
+  return names.length === 0 ? [] : [`  Now paid: ${cut(names)}`];
+}
+
+function renderSet({ result, transfers, crashed, money, waiting, note }: SetFacts): string[] {
   const lines =
     crashed.length > 0
       ? [
@@ -149,10 +161,39 @@ function renderSet({ result, transfers, crashed }: SetFacts): string[] {
   for (const [id, fate] of Object.entries(result.late ?? {}))
     lines.push(`  ${id}, pending since an earlier set: ${fate}`);
   if (result.pending.length > 0) lines.push(`  still pending: ${cut(result.pending.map(shownName))}`);
+  lines.push(...renderWaiting(waiting));
   const balances = Object.entries(result.own).map(([account, balance]) => `${account} ${balance ?? '(crashed)'}`);
   const heights = Object.entries(result.blocks).map(([server, height]) => `${server} ${height ?? '(crashed)'}`);
   lines.push(`  balances: ${cut(balances)}`, `  blocks:   ${cut(heights)}`);
-  return lines;
+  if (money) lines.push(...renderMoney(money));
+  return [...lines, ...renderNote(note)];
+}
+
+function renderNote(note: string | undefined): string[] {
+  return note === undefined ? [] : [`  ${note}`];
+}
+
+function renderWaiting(waiting: readonly TransferRow[] = []): string[] {
+  return waiting.slice(0, listed).map(({ id, transfer, reason }) => `    ${shownName(id)} (${transfer}): ${reason}`);
+}
+
+/** A sum with one term on each line. */
+function renderMoney({ total, inBalances, inNoBlock, inMissedBlocks, onCrashedServers }: Money): string[] {
+  const terms = [
+    { amounts: inNoBlock, place: 'paid but in no block yet', relation: 'to' },
+    { amounts: inMissedBlocks, place: "in blocks that the payee's home has missed", relation: 'to' },
+    { amounts: onCrashedServers, place: 'on crashed servers', relation: 'of' },
+  ];
+  const lines = [`  money:    ${total} = ${inBalances} in these balances`];
+  let counted = inBalances;
+  for (const { amounts, place, relation } of terms) {
+    const subtotal = sum(Object.values(amounts));
+    if (subtotal === 0n) continue;
+    counted += subtotal;
+    const shares = Object.entries(amounts).map(([account, amount]) => `${amount} ${relation} ${account}`);
+    lines.push(`            ${' '.repeat(String(total).length)} + ${subtotal} ${place} (${cut(shares)})`);
+  }
+  return counted === total ? lines : [`  money:    ${total}, some of which moved while it was counted`];
 }
 
 function summary(transfers: readonly TransferRow[]): string {
@@ -163,7 +204,7 @@ function summary(transfers: readonly TransferRow[]): string {
 
 /** Joins the first fifty items, and gives the total if there are more. */
 function cut(items: readonly string[]): string {
-  return items.length <= 50 ? items.join(', ') : `${items.slice(0, 50).join(', ')}, … (${items.length})`;
+  return items.length <= listed ? items.join(', ') : `${items.slice(0, listed).join(', ')}, … (${items.length})`;
 }
 
 function ms(value: number): string {

@@ -1,10 +1,19 @@
 import { randomBytes } from 'node:crypto';
 import { compareNatural, SynodError, type NodeId } from '@synod/kernel';
-import type { BalanceMap, ShortPolicy, Transfer } from '@synod/ledger';
+import { showTransfer, type BalanceMap, type ShortPolicy, type Transfer } from '@synod/ledger';
 import type { TransactionFile, TransactionSet } from '@synod/ledger/file';
+import { homeIsDown } from '@synod/ledger/internal/pending-reasons';
 import { SetPlay } from '@synod/ledger/internal/set-play';
 import { LedgerView, type LedgerCluster } from '@synod/lab';
-import type { TransferDisposition, PlayedTransfer, PlayObserver } from './played-transfer.js';
+import { locateMoney, type Money } from './money.js';
+import {
+  transferRow,
+  type TransferDisposition,
+  type PlayedTransfer,
+  type PlayObserver,
+  type TransferRow,
+} from './played-transfer.js';
+import { presentReasons } from './present-reasons.js';
 import type { SetResult } from './run-result.js';
 import { Settlement } from './settlement.js';
 
@@ -12,6 +21,12 @@ export interface PlayerOptions {
   readonly short: ShortPolicy;
   readonly concurrent: boolean;
   readonly observer: PlayObserver;
+}
+
+/** Where the money is after a set, and why transfers are pending. */
+interface Standing {
+  readonly money: Money;
+  readonly waiting: readonly TransferRow[];
 }
 
 /** Plays the sets of a transaction file one by one, and records the disposition of each transfer. */
@@ -29,6 +44,7 @@ export class Player {
   /** The transfers that an earlier, failed attempt at the next set has already decided. */
   readonly #earlier = new Map<string, PlayedTransfer>();
   #next = 0;
+  #standing: Standing | undefined;
 
   constructor(cluster: LedgerCluster, file: TransactionFile, options: PlayerOptions) {
     this.#cluster = cluster;
@@ -59,6 +75,11 @@ export class Player {
   /** The played transfers that are waiting for funds. */
   get pending(): PlayedTransfer[] {
     return [...this.#waiting.values()];
+  }
+
+  /** @internal As of the end of the last set; undefined before the first. */
+  get standing(): Standing | undefined {
+    return this.#standing;
   }
 
   /** The id of the file for an id on the wire; ids of other runs and clients stay as they are. */
@@ -101,11 +122,11 @@ export class Player {
   /** Between two sets: finds out which pending transfers have been paid or withdrawn since the last one. */
   async reviewPending(): Promise<void> {
     if (this.#waiting.size === 0) return;
-    const stillPending = new Set(await this.#pendingIds());
+    const stillPending = new Set((await this.#pendingRows(this.#waitingHomes())).map(({ id }) => id));
     const ofLastSet = new Set(this.#file.sets[this.#next - 1]?.transfers.map(({ id }) => id));
     for (const played of this.pending) {
       const { id, from } = played.transfer;
-      if (stillPending.has(id)) continue;
+      if (stillPending.has(id) || !this.#cluster.isRunning(this.#cluster.homes.get(from)!)) continue;
       const found = await this.#cluster.ledger.lookup(from, this.#prefix + id);
       const isWithdrawn = found?.status === 'rejected';
       this.#waiting.delete(id);
@@ -113,6 +134,25 @@ export class Player {
       played.reason = isWithdrawn ? found.reason : '';
       this.#options.observer.leftQueue?.(played, ofLastSet.has(id));
     }
+  }
+
+  /** @internal The file's pending transfers with their present reasons, which the observer is told too. */
+  async explainPending(): Promise<TransferRow[]> {
+    const rows = await this.#pendingRows(this.#waitingHomes());
+    const reasons = new Map(rows.map(({ id, reason }) => [id, reason]));
+    const explained = this.pending.flatMap((played) => {
+      const home = this.#cluster.homes.get(played.transfer.from)!;
+      const reason = this.#cluster.isRunning(home) ? reasons.get(played.transfer.id) : homeIsDown(home);
+      return reason === undefined ? [] : [{ ...transferRow(played), reason }];
+    });
+    this.#options.observer.stillPending?.(explained);
+    return explained;
+  }
+
+  /** The running homes of the file's pending transfers. Reading the disk of a crashed one could hinder its restart. */
+  #waitingHomes(): NodeId[] {
+    const homes = new Set(this.pending.map(({ transfer }) => this.#cluster.homes.get(transfer.from)!));
+    return this.#cluster.running([...homes]);
   }
 
   #stopped({ set }: TransactionSet, error: SynodError): SynodError {
@@ -125,10 +165,13 @@ export class Player {
   async #result(set: TransactionSet, play: SetPlay): Promise<SetResult> {
     const maps = new Map<NodeId, BalanceMap>();
     for (const server of this.#view.servers) maps.set(server, await this.#view.balanceMap(server));
-    const pending = await this.#pendingIds(maps);
+    const withQueues = [...maps].filter(([, { balances }]) => balances.some((balance) => balance.pending > 0));
+    const waiting = await this.#pendingRows(withQueues.map(([server]) => server));
+    const pending = waiting.map(({ id }) => id);
     for (const { balances } of maps.values()) this.#cluster.addAccounts(balances);
     this.#settlement ??= new Settlement(await this.#view.initialBalances());
     await this.#settlement.update(this.#view);
+    this.#standing = { money: locateMoney(this.#cluster, maps, this.#settlement), waiting };
     const late = this.#leaveQueues(set, play, new Set(pending));
     const up = (server: NodeId) => this.#cluster.isRunning(server);
     const accounts = [...this.#cluster.homes];
@@ -157,16 +200,18 @@ export class Player {
     };
   }
 
-  /** The ids of all queued transfers, from any client, in natural order of the accounts. */
-  async #pendingIds(maps?: ReadonlyMap<NodeId, BalanceMap>): Promise<string[]> {
-    const waiting: Transfer[] = [];
-    for (const server of this.#view.servers) {
-      const { balances } = maps?.get(server) ?? (await this.#view.balanceMap(server));
-      if (!balances.some((balance) => balance.home === server && balance.pending > 0)) continue;
+  /** The transfers that are queued on these servers, from any client, in natural order of the accounts. */
+  async #pendingRows(servers: readonly NodeId[]): Promise<TransferRow[]> {
+    const waiting: { transfer: Transfer; reason: string }[] = [];
+    for (const server of servers) {
       const log = await this.#view.log(server, Number.MAX_SAFE_INTEGER);
-      for (const transfer of log.pending) waiting.push(transfer);
+      const reasons = await presentReasons(log, this.#cluster, this.#view);
+      for (const [i, transfer] of log.pending.entries()) waiting.push({ transfer, reason: reasons[i]! });
     }
-    return waiting.sort((a, b) => compareNatural(a.from, b.from)).map(({ id }) => this.shortId(id));
+    waiting.sort((a, b) => compareNatural(a.transfer.from, b.transfer.from));
+    return waiting.map(({ transfer, reason }) => {
+      return { id: this.shortId(transfer.id), transfer: showTransfer(transfer), fate: 'pending', reason };
+    });
   }
 
   /**

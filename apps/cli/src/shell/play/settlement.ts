@@ -17,6 +17,8 @@ export class Settlement {
   readonly #balances: Map<AccountId, bigint>;
   /** The last sequence of each owner that is counted. */
   readonly #counted = new Map<NodeId, number>();
+  /** What was counted and is in no block yet, by payee. */
+  readonly #uncommitted = new Map<AccountId, bigint>();
   #height = 0;
 
   constructor(accounts: readonly { readonly id: AccountId; readonly initial: bigint }[]) {
@@ -27,6 +29,11 @@ export class Settlement {
   /** In natural order of the accounts. */
   get balances(): ReadonlyMap<AccountId, bigint> {
     return this.#balances;
+  }
+
+  /** What has been paid to an account, but is in no block yet. */
+  uncommittedCredit(account: AccountId): bigint {
+    return this.#uncommitted.get(account) ?? 0n;
   }
 
   async update(source: LedgerSource): Promise<void> {
@@ -57,7 +64,11 @@ export class Settlement {
     for await (const block of source.blocks(server, this.#height + 1)) {
       if (block.height !== this.#height + 1) return;
       this.#height = block.height;
-      for (const entry of block.entries) this.#count(entry);
+      for (const entry of block.entries) {
+        this.#count(entry);
+        const { from, to, amount } = entry.value;
+        if (from !== to) this.#uncommitted.set(to, this.uncommittedCredit(to) - amount);
+      }
     }
   }
 
@@ -67,5 +78,6 @@ export class Settlement {
     if (from === to) return; // an opening
     this.#balances.set(from, (this.#balances.get(from) ?? 0n) - amount);
     this.#balances.set(to, (this.#balances.get(to) ?? 0n) + amount);
+    this.#uncommitted.set(to, this.uncommittedCredit(to) + amount);
   }
 }

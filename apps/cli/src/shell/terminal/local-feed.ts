@@ -79,6 +79,19 @@ export class LocalFeed implements Feed, PlayObserver {
     }
   }
 
+  stillPending(transfers: readonly Pick<TransferRow, 'id' | 'reason'>[]): void {
+    let hasChanged = false;
+    for (const { id, reason } of transfers) {
+      const row = this.#rows.get(id);
+      if (!row || row.reason === reason) continue;
+      this.#rows.set(id, { ...row, reason });
+      hasChanged = true;
+    }
+    if (!hasChanged) return;
+    this.#isOutdated = true;
+    if (this.#ending !== undefined) this.#sendEnd(this.#ending);
+  }
+
   setEnded(stopped?: Error): void {
     this.#ending = stopped?.message ?? '';
     this.#sendEnd(this.#ending);

@@ -23,6 +23,10 @@ export class TerminalCommands implements Commands {
     return this.#interpreter.forecast(line);
   }
 
+  isUntimely(line: string): boolean {
+    return this.#interpreter.isUntimely(line);
+  }
+
   async run(line: string): Promise<CommandOutcome> {
     const output: (readonly string[])[] = [];
     const failed = await this.#take(line, (lines) => output.push(lines));

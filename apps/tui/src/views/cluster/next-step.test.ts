@@ -69,3 +69,8 @@ test('pending transfers are pointed out only while the servers hold some', () =>
   expect(step(after(done, report('S1', { status: { pending: 1 } })))).toContain('g shows pending transfers');
   expect(step(after(done, report('S1')))).toContain('l shows the balances');
 });
+
+test('a lost majority is named although no server is down', () => {
+  const cut = after(freshBank(), ...['S3', 'S4', 'S5'].map((id) => report(id, { status: { connected: [] } })));
+  expect(step(cut)).toMatch(/^no majority\. S3, S4, S5 have no links/);
+});

@@ -44,6 +44,14 @@ function stepFor(model: Model, commands: readonly CommandRow[]): readonly (strin
   if (down.length > 0) {
     return [stopped === '' ? whatIsLeft(model, down) : `${stopped}. `, ...startAgain(down[0]!.id, commands)];
   }
+  const waits = whatWaits(model);
+  const step = stepWhileAllRun(model, commands);
+  return waits.length === 0 ? step : [[span('no majority. ', 'bad')], ...step];
+}
+
+function stepWhileAllRun(model: Model, commands: readonly CommandRow[]): readonly (string | Line)[] {
+  const { servers, plan, set } = model;
+  const stopped = set ? set.stopped : '';
   const cut = servers.filter((server) => stateOf(server) === 'disconnected' && !isLeftOut(server, set));
   if (cut.length === 1) return [`${cut[0]!.id} has no link. `, key(`: Connect ${cut[0]!.id}`), ' reconnects it'];
   // A server also loses its last link when only its peers were disconnected, and no report tells which it was.
@@ -78,13 +86,16 @@ function isLeftOut({ id, ledger }: ServerModel, set: Model['set']): boolean {
 /** Describes what still works without the servers that are down. */
 function whatIsLeft(model: Model, down: readonly ServerModel[]): string {
   const names = `${down.map(({ id }) => id).join(', ')} ${down.length === 1 ? 'is' : 'are'} down`;
-  const waits = [
-    ...(servesLedger(model) && lacksMajority(ledgerServers(model)) ? ['transfers without funds wait'] : []),
-    ...registerWaits(model),
-  ];
+  const waits = whatWaits(model);
   return waits.length === 0
     ? `${names}; the others continue. `
     : `${names}, no majority is left: ${waits.join(', ')}. `;
+}
+
+/** What cannot go on for lack of a majority. */
+function whatWaits(model: Model): string[] {
+  const isLedgerStuck = servesLedger(model) && lacksMajority(ledgerServers(model));
+  return [...(isLedgerStuck ? ['transfers without funds wait'] : []), ...registerWaits(model)];
 }
 
 /** A server without links counts only if it is a majority by itself. */

@@ -31,6 +31,8 @@ export interface PlayObserver {
   decided?(played: PlayedTransfer, done: number, total: number): void;
   /** A pending transfer, of this set or an earlier one, was executed or withdrawn. That may be after the set's end. */
   leftQueue?(played: PlayedTransfer, isOfThisSet: boolean): void;
+  /** @internal Why the pending transfers wait now. That may change after the set's end. */
+  stillPending?(transfers: readonly { readonly id: string; readonly reason: string }[]): void;
   /** The end of a set. `stopped` is the error that ended it early, in which case it is played again next. */
   setEnded?(stopped?: Error): void;
 }

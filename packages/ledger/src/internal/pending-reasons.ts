@@ -1,0 +1,1 @@
+export { homeIsDown, pendingReasons } from '../pending-reasons.js';
