@@ -177,7 +177,10 @@ describe('every command shows the same on the terminal, in the line menu and as 
     const found = await onTerminal('5', owner);
     expect(found).toContain('  1-1, pending since an earlier set: consensus');
     expectSameFacts(found, await inJson('5'));
-    const last = ['All 2 sets have been played. Still pending: 2-2.'];
+    const last = [
+      'All 2 sets have been played. Still pending: 2-2.',
+      '    2-2 (S1 → S2: 5): insufficient funds: S1 holds 0, 5 needed',
+    ];
     expect(await inMenu('5')).toEqual(last);
     expect(await onTerminal('5', owner)).toEqual(last);
     expectSameFacts(last, await inJson('5'));

@@ -62,7 +62,9 @@ describe('the menu, line by line', () => {
   1-4  S5 → S1: 50  local
   1-5  S1 → S3: 75  consensus
   balances: S1 30, S2 70, S3 90, S4 130, S5 105
-  blocks:   S1 1, S2 1, S3 1, S4 1, S5 1`);
+  blocks:   S1 1, S2 1, S3 1, S4 1, S5 1
+  money:    500 = 425 in these balances
+                + 75 paid but in no block yet (75 to S3)`);
   });
 
   test('PrintBalance, PrintLog, PrintDB and BalanceMap', async () => {
@@ -144,7 +146,9 @@ S5: 0 transfers in the log, 0 pending`);
 
   test('after the last set it says so', async () => {
     expect(await synod.ask('NextIteration')).toMatch(/^Set 5, live /);
-    expect(await synod.ask('NextIteration')).toBe('All 5 sets have been played. Still pending: 4-3.');
+    expect(await synod.ask('NextIteration')).toBe(
+      'All 5 sets have been played. Still pending: 4-3.\n    4-3 (S2 → S1: 160): insufficient funds: S2 holds 50, 160 needed',
+    );
   });
 
   test('two servers without links, started anew, do not find each other', async () => {
