@@ -28,7 +28,7 @@ export function nextStep(model: Model, commands: readonly CommandRow[]): Line {
 }
 
 function stepFor(model: Model, commands: readonly CommandRow[]): readonly (string | Line)[] {
-  const { servers, plan, set } = model;
+  const { servers, set } = model;
   if (servers.length === 0 || servers.every((server) => stateOf(server) === 'starting'))
     return ['waiting for the servers …'];
   if (servers.every((server) => stateOf(server) === 'down')) {
