@@ -74,7 +74,7 @@ export type {
 export { cachedNow } from './system-clock.js';
 export { stringInterner } from './encoding/string-interner.js';
 export { readOptions, type GivenOptions } from './input/read-options.js';
-export { unknownOptionCheck, type OptionNames } from './input/unknown-options.js';
+export { unknownFieldCheck, unknownOptionCheck, type OptionNames } from './input/unknown-options.js';
 export { isOneByte, writeVarint } from './encoding/varint.js';
 export { historyRecord } from './disk/history.js';
 export { RollbackDetector, rollbackDetectorKey } from './disk/rollback-detector.js';

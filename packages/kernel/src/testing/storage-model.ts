@@ -80,7 +80,7 @@ function plain(value: Uint8Array | undefined): string | undefined {
 }
 
 /** Mulberry32. */
-function seeded(seed: number): Random {
+export function seeded(seed: number): Random {
   let state = seed;
   return () => {
     state = (state + 0x6d2b79f5) | 0;

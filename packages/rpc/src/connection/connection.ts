@@ -11,6 +11,7 @@ import {
 } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
+import { alreadyEncoded, encodeRequest } from '../encoding/encode-request.js';
 import { connectionErrors } from '../error-fields.js';
 import { fromServiceError, senseless } from '../errors/wire-errors.js';
 import { http2StreamOf } from '../stream/layers.js';
@@ -110,6 +111,7 @@ export class Connection {
     request: Request,
     { readOnly, timeoutMs = defaultTimeoutMs, signal, metadata = this.#metadata, onBegin }: UnaryOptions,
   ): Promise<Response> {
+    const encoded = encodeRequest(method.requestSerialize, request);
     const deadline = deadlineIn(timeoutMs);
     const giveUp = new GiveUp(this.#closed.signal, signal);
     await this.#connected(deadline, giveUp);
@@ -117,9 +119,9 @@ export class Connection {
     return new Promise((resolve, reject) => {
       const call = this.#client.makeUnaryRequest(
         method.path,
-        method.requestSerialize,
+        alreadyEncoded,
         method.responseDeserialize,
-        request,
+        encoded,
         metadata,
         { deadline },
         (error, response) => {
@@ -157,15 +159,16 @@ export class Connection {
     request: Request,
     { timeoutMs = Infinity, signal, metadata = this.#metadata }: CallOptions & Pick<UnaryOptions, 'metadata'>,
   ): AsyncGenerator<Page> {
+    const encoded = encodeRequest(method.requestSerialize, request);
     const deadline = deadlineIn(timeoutMs);
     const giveUp = new GiveUp(this.#closed.signal, signal);
     await this.#connected(deadline, giveUp);
     giveUp.check();
     const call = this.#client.makeServerStreamRequest(
       method.path,
-      method.requestSerialize,
+      alreadyEncoded,
       method.responseDeserialize,
-      request,
+      encoded,
       metadata,
       { deadline },
     );

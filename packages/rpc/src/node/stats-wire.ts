@@ -1,4 +1,5 @@
 import type { EventLevel, PerformanceReport, ServerEvent, TracedMessage } from '@synod/kernel';
+import { textOf } from '@synod/kernel/internal/arguments';
 import { required } from '../encoding/wire-checks.js';
 import * as wire from '../gen/synod/node/v1/node_service.js';
 
@@ -16,8 +17,16 @@ export function readPerformance(from: wire.PerformanceReport | undefined): Perfo
   return { ...rest, requests: required(requests, 'report.requests'), writes: required(writes, 'report.writes') };
 }
 
+/** A program's own event may hold anything, and must not end the streams of those who watch. */
 export function writeEvent(event: ServerEvent): wire.ServerEvent {
-  return { ...event, level: wireLevel[event.level], fields: { ...event.fields } };
+  const fields = Object.entries({ ...event.fields }).map(([name, value]) => [name, textOf(value)] as const);
+  return {
+    ...event,
+    level: wireLevel[event.level] ?? wireLevel.info,
+    kind: textOf(event.kind),
+    message: textOf(event.message),
+    fields: Object.fromEntries(fields),
+  };
 }
 
 export function readEvent(event: wire.ServerEvent): ServerEvent {

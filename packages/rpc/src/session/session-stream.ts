@@ -1,10 +1,11 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import { SequenceMap, SynodError } from '@synod/kernel';
+import { alreadyEncoded, unencodable } from '../encoding/encode-request.js';
 import { inPages } from '../encoding/pages.js';
 import type { Connection } from '../connection/connection.js';
 import { asSynodError, fromServiceError } from '../errors/wire-errors.js';
 import { readFast, writeFast } from '../stream/fast-path.js';
-import type { SessionRequest, SessionResponse, SessionWire } from './session-wire.js';
+import type { SessionResponse, SessionWire } from './session-wire.js';
 
 /** One stream of operations to one server. What one turn of the event loop submits travels in one frame. */
 export interface Session<Command, Result> {
@@ -39,7 +40,7 @@ export class SessionStream<Command, Result, Request, Answer> implements Session<
   readonly #connection: Connection;
   readonly #wire: SessionWire<Command, Result, Request, Answer>;
   readonly #options: SessionOptions;
-  #call: ClientDuplexStream<SessionRequest<Request>, SessionResponse<Answer>> | undefined;
+  #call: ClientDuplexStream<Buffer, SessionResponse<Answer>> | undefined;
   #unsent: PendingItem<Result, Request>[] = [];
   #withdrawn: bigint[] = [];
   readonly #sent = new SequenceMap<PendingItem<Result, Request>>();
@@ -77,17 +78,17 @@ export class SessionStream<Command, Result, Request, Answer> implements Session<
   }
 
   #start(): void {
-    this.#connection.duplex(this.#wire.method).then(
+    this.#connection.duplex({ ...this.#wire.method, requestSerialize: alreadyEncoded }).then(
       (call) => this.#listen(call),
       (error: unknown) => this.#finish(asSynodError(error)),
     );
   }
 
-  #listen(call: ClientDuplexStream<SessionRequest<Request>, SessionResponse<Answer>>): void {
+  #listen(call: ClientDuplexStream<Buffer, SessionResponse<Answer>>): void {
     this.#call = call;
     call.on('metadata', () => {
       readFast(call, this.#wire.method.responseDeserialize);
-      writeFast(call, this.#wire.method.requestSerialize);
+      writeFast(call, alreadyEncoded);
       this.#open = true;
       this.#options.onOpen?.();
       this.#flush();
@@ -106,7 +107,7 @@ export class SessionStream<Command, Result, Request, Answer> implements Session<
     try {
       return this.#wire.write(command);
     } catch (error) {
-      return asSynodError(error);
+      return unencodable(error);
     }
   }
 
@@ -126,21 +127,44 @@ export class SessionStream<Command, Result, Request, Answer> implements Session<
   #flush(): void {
     this.#flushing = false;
     if (!this.#open || !this.#call || this.#ended) return;
-    const items: { number: number; request: Request }[] = [];
-    for (const item of this.#unsent) {
-      const number = this.#lastNumber + 1;
-      if (!item.send(number)) continue;
-      this.#lastNumber = number;
-      this.#sent.add(number, item);
-      items.push({ number, request: item.request! });
-    }
+    const waiting = this.#unsent;
     this.#unsent = [];
-    for (const page of inPages(items, ({ request }) => this.#wire.sizeOf(request))) {
-      this.#call.write({ items: page, withdrawn: [] });
+    const { items, frames } = this.#encodeValid(waiting);
+    for (const item of items) {
+      item.markSent(++this.#lastNumber);
+      this.#sent.add(this.#lastNumber, item);
     }
-    if (this.#withdrawn.length > 0 && this.#wire.stops) this.#call.write({ items: [], withdrawn: this.#withdrawn });
+    for (const frame of frames) this.#call.write(frame);
+    if (this.#withdrawn.length > 0 && this.#wire.stops)
+      this.#call.write(this.#wire.method.requestSerialize({ items: [], withdrawn: this.#withdrawn }));
     this.#withdrawn = [];
     if (this.#refusal && this.#sent.size === 0) this.#call.end();
+  }
+
+  /** An item that cannot be encoded fails alone. Only a failure of the whole batch causes the search for it. */
+  #encodeValid(waiting: readonly PendingItem<Result, Request>[]): EncodedItems<Result, Request> {
+    try {
+      return this.#encode(waiting);
+    } catch {
+      for (const item of waiting) this.#failIfUnencodable(item);
+      return this.#encode(waiting);
+    }
+  }
+
+  #failIfUnencodable(item: PendingItem<Result, Request>): void {
+    try {
+      this.#encode([item]);
+    } catch (error) {
+      item.finish(unencodable(error));
+    }
+  }
+
+  /** Encodes those that are still wanted, under the next numbers. It changes nothing. */
+  #encode(waiting: readonly PendingItem<Result, Request>[]): EncodedItems<Result, Request> {
+    const items = waiting.filter((item) => item.isWanted);
+    const numbered = items.map(({ request }, place) => ({ number: this.#lastNumber + 1 + place, request: request! }));
+    const pages = inPages(numbered, ({ request }) => this.#wire.sizeOf(request));
+    return { items, frames: pages.map((page) => this.#wire.method.requestSerialize({ items: page, withdrawn: [] })) };
   }
 
   #finish(error: SynodError): void {
@@ -158,6 +182,11 @@ export class SessionStream<Command, Result, Request, Answer> implements Session<
   }
 }
 
+interface EncodedItems<Result, Request> {
+  readonly items: readonly PendingItem<Result, Request>[];
+  readonly frames: readonly Buffer[];
+}
+
 /** One operation on its way through a session. */
 class PendingItem<Result, Request> implements Submission {
   request: Request | undefined;
@@ -171,11 +200,13 @@ class PendingItem<Result, Request> implements Submission {
     this.#withdraw = withdraw;
   }
 
-  /** Assigns its number. Returns false if it was withdrawn and must not be sent. */
-  send(number: number): boolean {
-    if (!this.#done) return false;
+  /** False once it has finished or was withdrawn. */
+  get isWanted(): boolean {
+    return this.#done !== undefined;
+  }
+
+  markSent(number: number): void {
     this.#number = number;
-    return true;
   }
 
   finish(result: Result | SynodError): void {
