@@ -1,7 +1,15 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { EventEmitter } from 'node:events';
 import { checkServer } from '@synod/cluster/internal/check-server';
-import { SynodError, type EventLevel, type NodeId } from '@synod/kernel';
+import {
+  SynodError,
+  unknownFieldCheck,
+  unknownOptionCheck,
+  type EventLevel,
+  type NodeId,
+  type OptionNames,
+} from '@synod/kernel';
+import { checkFunction, invalid, textOf } from '@synod/kernel/internal/arguments';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { Change } from '@synod/paxos/multi';
 import type { BackupPage } from '@synod/server/internal/backup';
@@ -14,6 +22,12 @@ import { eventNames, type ReplicaEventName, type ReplicaStatus } from './status.
 
 /** `addServer` looks this often whether the server has its vote, and takes one without a link for `absentMs` as not started. */
 const joining = { pollMs: 20, absentMs: 1_500 };
+
+const callOptions: OptionNames<CallOptions> = { signal: true, timeoutMs: true };
+const submitOptions: OptionNames<SubmitOptions> = { ...callOptions, id: true, sufficientVersion: true };
+const serverFields: OptionNames<NewServer> = { id: true, address: true, learner: true };
+const warnOfUnknownOptions = unknownOptionCheck(process);
+const warnOfUnknownFields = unknownFieldCheck(process, callOptions);
 
 /** What a replica needs from its host. */
 export interface ReplicaHost extends Pick<Replica<never, never>, 'id' | 'ended' | 'stop'> {
@@ -107,6 +121,7 @@ export class Replica<Command, Result> {
    * @throws Whatever `apply` threw for the command, which is committed in that case.
    */
   submit(command: Command, options?: SubmitOptions): Promise<Result> {
+    warnOfUnknownOptions('submit', options, submitOptions);
     return new Promise((resolve, reject) => this.#node.submit(command, optionsOf(options), { resolve, reject }));
   }
 
@@ -118,6 +133,7 @@ export class Replica<Command, Result> {
    * @throws {@link SynodError} if no majority answers in time, or if the replica has stopped.
    */
   sync(options?: CallOptions): Promise<void> {
+    warnOfUnknownOptions('sync', options, callOptions);
     return new Promise((resolve, reject) => this.#node.sync(optionsOf(options), { resolve, reject }));
   }
 
@@ -129,6 +145,7 @@ export class Replica<Command, Result> {
    * @throws Whatever `snapshot` threw.
    */
   takeSnapshot(options?: CallOptions): Promise<void> {
+    warnOfUnknownOptions('takeSnapshot', options, callOptions);
     return new Promise((resolve, reject) => this.#node.takeSnapshot(optionsOf(options), { resolve, reject }));
   }
 
@@ -140,11 +157,13 @@ export class Replica<Command, Result> {
    * @throws {@link SynodError} `invalid_argument` if the id or the address belongs to another server; `no_quorum`.
    */
   async addServer(server: NewServer, options?: CallOptions): Promise<void> {
+    warnOfUnknownOptions('addServer', options, callOptions);
     const { id, address, learner } = checkNewServer(server);
     const { signal, timeoutMs = this.#node.quorumTimeoutMs } = optionsOf(options);
     const { clock } = this.#node;
-    const deadline = clock.now() + timeoutMs;
+    const beganAt = clock.now();
     await this.#change({ type: 'add', id, address, learner }, options);
+    const deadline = beganAt + timeoutMs;
     let seenAt = clock.now();
     while (clock.now() < deadline) {
       const { members, hasMajority } = this.status();
@@ -165,6 +184,7 @@ export class Replica<Command, Result> {
    *   voters would have no majority in reach.
    */
   async removeServer(id: NodeId, options?: CallOptions): Promise<void> {
+    warnOfUnknownOptions('removeServer', options, callOptions);
     if (typeof id !== 'string') throw new SynodError('invalid_argument', `id: must be a string, got ${typeof id}`);
     await this.#change({ type: 'remove', id }, options);
   }
@@ -181,6 +201,7 @@ export class Replica<Command, Result> {
    * @throws {@link SynodError} as `removeServer` does. The server then keeps running.
    */
   async leave(options?: CallOptions): Promise<void> {
+    warnOfUnknownOptions('leave', options, callOptions);
     // A removed instance joins afresh during the sync. It could not leave before that.
     await this.sync(options);
     await new Promise<void>((resolve, reject) => this.#driver.leave(optionsOf(options), { resolve, reject }));
@@ -200,20 +221,20 @@ export class Replica<Command, Result> {
   /** Calls `listener` with the new status whenever that part of it changes. */
   on(event: ReplicaEventName, listener: (status: ReplicaStatus) => void): this {
     warnIfUnknown(event);
-    this.#events.on(event, listener);
+    this.#events.on(textOf(event), checkFunction('listener', listener));
     return this;
   }
 
   /** Like `on`, for the next change only. */
   once(event: ReplicaEventName, listener: (status: ReplicaStatus) => void): this {
     warnIfUnknown(event);
-    this.#events.once(event, listener);
+    this.#events.once(textOf(event), checkFunction('listener', listener));
     return this;
   }
 
   /** Removes a listener. */
   off(event: ReplicaEventName, listener: (status: ReplicaStatus) => void): this {
-    this.#events.off(event, listener);
+    this.#events.off(textOf(event), checkFunction('listener', listener));
     return this;
   }
 
@@ -250,7 +271,7 @@ export class Replica<Command, Result> {
 /** `once` and `on` of `node:events` also listen for `error`. */
 function warnIfUnknown(event: string): void {
   if (event === 'error' || (eventNames as readonly string[]).includes(event)) return;
-  const message = `a replica has no event '${String(event)}'. Its events are ${eventNames.join(', ')}`;
+  const message = `a replica has no event '${textOf(event)}'. Its events are ${eventNames.join(', ')}`;
   process.emitWarning(message, { code: 'SYNOD_UNKNOWN_EVENT' });
 }
 
@@ -262,9 +283,10 @@ function optionsOf<T extends object>(options: T | undefined): Partial<T> {
 }
 
 function checkNewServer(server: NewServer): NewServer {
+  warnOfUnknownFields('addServer', server, serverFields);
   const { id, address, learner } = optionsOf(server);
   if (learner !== undefined && typeof learner !== 'boolean') {
-    throw new SynodError('invalid_argument', `learner: must be true or false, got ${JSON.stringify(learner)}`);
+    throw invalid('learner', 'be true or false', learner);
   }
   const { servers } = checkServer({ cluster: 'any', id, address }, 'addServer', 'invalid_argument');
   return { ...servers[0]!, learner };

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { SynodError, type Random } from '@synod/kernel';
+import { textOf } from '@synod/kernel/internal/arguments';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { CallOptions } from '@synod/replica';
 import type * as api from '../api.js';
@@ -19,6 +20,7 @@ import { holdersOf, keysBelow, leaders } from './locks/queue.js';
 import { register } from './leases/registration.js';
 import { jobsCommandOf, type Reporter } from './reporter.js';
 import {
+  bytesOf,
   invalid,
   keysOf,
   keyValuesOf,
@@ -63,6 +65,14 @@ const check = {
   lease: optionCheck('lease', ...call, 'ttl'),
   lock: optionCheck('lock', ...call, 'ttl', 'value', 'mode', 'permits'),
   register: optionCheck('register', ...call, 'ttl'),
+  transaction: optionCheck('transaction', ...call),
+  revision: optionCheck('revision', ...call, 'stale'),
+  compact: optionCheck('compact', ...call),
+  revoke: optionCheck('revoke', ...call),
+  leases: optionCheck('leases', ...call),
+  timeToLive: optionCheck('timeToLive', ...call),
+  holder: optionCheck('holder', ...call),
+  breakLock: optionCheck('breakLock', ...call),
   backup: optionCheck('backup', ...call),
   close: optionCheck('close', 'graceMs'),
   observe: optionCheck('observe', 'signal'),
@@ -149,7 +159,7 @@ export class KvClient implements api.FullKv {
   async list(prefix: api.Key, options: api.ListOptions = {}): Promise<api.Entry[]> {
     check.list(options);
     const { limit = Infinity, sortBy = 'key', reverse, keysOnly } = options;
-    if (!Object.hasOwn(sortTargets, sortBy))
+    if (!Object.hasOwn(sortTargets, textOf(sortBy)))
       throw invalid('sortBy', `be one of ${Object.keys(sortTargets).join(', ')}`, sortBy);
     const request = rangeOf(keysOf(prefix, true), {
       ...readOf(options),
@@ -194,7 +204,9 @@ export class KvClient implements api.FullKv {
   ): Promise<boolean> {
     check.put(options);
     const isEntry = expected === undefined || expected instanceof StoredEntry;
-    const condition = isEntry ? { key, modRevision: expected?.modRevision ?? 0 } : { key, value: expected };
+    const condition = isEntry
+      ? { key, modRevision: expected?.modRevision ?? 0 }
+      : { key, value: bytesOf(expected, 'expected') };
     const operation = value === undefined ? { delete: key } : { put: key, value, lease: options.lease };
     const request = txnOf({ if: [condition], then: [operation] });
     const step = request.success[0]!.request!.value as pb.PutRequest;
@@ -213,6 +225,7 @@ export class KvClient implements api.FullKv {
   }
 
   async transaction(transaction: api.Transaction, options: CallOptions = {}): Promise<api.TransactionResult> {
+    check.transaction(options);
     const request = txnOf(transaction);
     // Without any operation, etcd would answer from a state that may be old. This one needs no access right.
     const isBare = request.success.length + request.failure.length === 0;
@@ -262,13 +275,16 @@ export class KvClient implements api.FullKv {
   }
 
   async revision(options: Omit<api.ReadOptions, 'revision'> = {}): Promise<number> {
-    if (!options.stale) return (await this.transaction({}, options)).revision;
+    check.revision(options);
+    const { signal, timeoutMs } = options;
+    if (!options.stale) return (await this.transaction({}, { signal, timeoutMs })).revision;
     const status = await this.#backend.call('status', {}, options).catch(ignoring('permission_denied'));
     // Some releases of etcd show their status only to an administrator. An empty transaction needs no right.
     return revisionOf(status ?? (await this.#backend.call('txn', txnOf({}), options)));
   }
 
   async compact(revision: number, options: CallOptions = {}): Promise<void> {
+    check.compact(options);
     await this.#backend.call('compact', { revision: wholeNumber('revision', revision, 1), physical: false }, options);
   }
 
@@ -295,6 +311,7 @@ export class KvClient implements api.FullKv {
   }
 
   async revoke(lease: api.Lease | bigint, options: CallOptions = {}): Promise<void> {
+    check.revoke(options);
     if (lease instanceof RenewedLease) lease.lose('was revoked');
     const { signal, timeoutMs } = options;
     const request = { ID: leaseIdOf(lease ?? null!) };
@@ -310,10 +327,12 @@ export class KvClient implements api.FullKv {
   }
 
   async leases(options: CallOptions = {}): Promise<bigint[]> {
+    check.leases(options);
     return (await this.#backend.call('leaseLeases', {}, options)).leases.map(({ ID }) => ID);
   }
 
   async timeToLive(lease: api.Lease | bigint, options: CallOptions = {}): ReturnType<api.Kv['timeToLive']> {
+    check.timeToLive(options);
     const request = { ID: leaseIdOf(lease), keys: false };
     const { TTL, grantedTTL } = await this.#backend.call('leaseTimeToLive', request, options);
     return grantedTTL > 0n ? { ttl: Number(grantedTTL), remaining: Math.max(0, Number(TTL)) } : undefined;
@@ -339,6 +358,7 @@ export class KvClient implements api.FullKv {
   }
 
   async holder(name: string, options: CallOptions = {}): Promise<api.Entry | undefined> {
+    check.holder(options);
     return (await holdersOf(this.#backend, name, 1, options))[0];
   }
 
@@ -348,6 +368,7 @@ export class KvClient implements api.FullKv {
   }
 
   async breakLock(name: string, options: CallOptions = {}): Promise<api.Entry[]> {
+    check.breakLock(options);
     const holders = await holdersOf(this.#backend, name, Infinity, options);
     await Promise.all(holders.map(({ lease }) => this.revoke(lease!, options)));
     return holders;
@@ -449,8 +470,8 @@ export class KvClient implements api.FullKv {
     request: Request<M>,
     given: BackendOptions<M>,
   ): Promise<Response<M>> {
-    const options = this.#withTimeout(given);
     try {
+      const options = this.#withTimeout(given);
       const rest = turn && (await waitWithin(this.#context.clock, turn, options));
       return this.#store.call(method, request, { ...options, ...rest });
     } finally {

@@ -1,7 +1,7 @@
 // Checks the client's arguments and turns them into etcd's requests, and its keys into entries.
-import { inspect } from 'node:util';
 import { isUint8Array } from 'node:util/types';
 import { readOptions, isText, SynodError, unknownOptionCheck } from '@synod/kernel';
+import { checkList, checkNotNull, invalid, textOf } from '@synod/kernel/internal/arguments';
 import { recognizeAcrossCopies, weakMapOfAllCopies } from '@synod/kernel/internal/copies';
 import type { Condition, Entry, Key, Lease, Operation, Transaction, Value } from '../api.js';
 import { noBytes, pb, type KeyValue } from '../protocol.js';
@@ -19,6 +19,8 @@ const targets = {
 const emptyRange = pb.RangeRequest.create();
 const zero = Buffer.of(0);
 const warnOfUnknownOptions = unknownOptionCheck(process);
+
+export { invalid };
 
 export type Keys = Pick<pb.RangeRequest, 'key' | 'rangeEnd'>;
 
@@ -67,15 +69,13 @@ export class StoredEntry implements Entry {
   }
 }
 
-export function invalid(name: string, must: string, value: unknown): SynodError {
-  const shown = inspect(value, { breakLength: Infinity, maxStringLength: 100, depth: 1 });
-  return new SynodError('invalid_argument', `${name}: must ${must}, got ${shown}`);
-}
-
-/** Returns a check that warns of other options than these, because a misspelt `ttl` would make a key permanent. */
+/** Returns a check that refuses `null`, and warns of other options than these, because a misspelt `ttl` would make a key permanent. */
 export function optionCheck(method: string, ...names: readonly string[]): (options: object) => void {
   const known = Object.fromEntries(names.map((name) => [name, true as const]));
-  return (options) => warnOfUnknownOptions(method, options, known);
+  return (options) => {
+    checkNotNull('options', options);
+    warnOfUnknownOptions(method, options, known);
+  };
 }
 
 export function wholeNumber(name: string, value: unknown, least: number): bigint {
@@ -94,7 +94,7 @@ export function keysOf(key: Key, isPrefix = false): Keys {
   return { key: bytes, rangeEnd: Buffer.concat([bytes.subarray(0, last), Buffer.of(bytes[last]! + 1)]) };
 }
 
-export function bytesOf(value: Value): Buffer {
+export function bytesOf(value: Value, name = 'value'): Buffer {
   if (isUint8Array(value) || (typeof value === 'string' && isText(value))) return Buffer.from(value);
   try {
     // JSON would silently turn these into `{}`, `null` or a table of numbers.
@@ -103,7 +103,7 @@ export function bytesOf(value: Value): Buffer {
   } catch {
     // It is undefined, a function, a BigInt, or circular.
   }
-  throw invalid('value', 'be well-formed text, a Uint8Array, or something that JSON can represent', value);
+  throw invalid(name, 'be well-formed text, a Uint8Array, or something that JSON can represent', value);
 }
 
 function lacksJson(value: Value): boolean {
@@ -141,12 +141,12 @@ export function txnOf(transaction: Transaction): pb.TxnRequest {
   if (typeof transaction !== 'object' || transaction === null || !Object.entries(transaction).every(isValid)) {
     throw invalid('transaction', 'have only the lists if, then and else', transaction);
   }
-  const conditions = transaction.if ?? [];
+  const conditions = checkList('if', transaction.if ?? []);
   const leases = conditions.flatMap((condition) => leaseConditions.get(condition) ?? []);
   return {
     compare: [...conditions, ...leases.slice(0, Math.max(0, maxOperations - conditions.length))].map(compareOf),
-    success: transaction.then?.map(operationOf) ?? [],
-    failure: transaction.else?.map(operationOf) ?? [],
+    success: checkList('then', transaction.then ?? []).map(operationOf),
+    failure: checkList('else', transaction.else ?? []).map(operationOf),
   };
 }
 
@@ -160,7 +160,7 @@ function compareOf(condition: Condition): pb.Compare {
   if (field === undefined || !Object.hasOwn(targets, field) || value === undefined || others.length > 0) {
     throw invalid('condition', `have a key and one of ${Object.keys(targets).join(', ')}`, condition);
   }
-  if (!Object.hasOwn(results, op)) throw invalid('op', 'be =, !=, < or >', op);
+  if (!Object.hasOwn(results, textOf(op))) throw invalid('op', 'be =, !=, < or >', op);
   const targetUnion: pb.Compare['targetUnion'] =
     field === 'value'
       ? { $case: field, value: bytesOf(value) }

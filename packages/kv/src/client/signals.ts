@@ -1,12 +1,7 @@
+import { checkSignal } from '@synod/kernel/internal/arguments';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import type { CallOptions } from '@synod/replica';
 import { after, type KvClock } from '../clock.js';
-import { invalid } from './requests.js';
-
-export function checkSignal(signal: AbortSignal | undefined): void {
-  if (signal !== undefined && typeof signal?.addEventListener !== 'function')
-    throw invalid('signal', 'be an AbortSignal', signal);
-}
 
 /** Aborts `controller` when one of the signals fires, with its reason. Returns the function that undoes the link. */
 export function follow(
@@ -15,8 +10,8 @@ export function follow(
 ): () => void {
   const present = signals.filter((signal) => signal !== undefined);
   const abort = (): void => controller.abort(present.find(({ aborted }) => aborted)?.reason);
+  for (const signal of present) checkSignal(signal);
   for (const signal of present) {
-    checkSignal(signal);
     followersOf(signal).add(abort);
     if (signal.aborted) abort();
   }
@@ -39,7 +34,8 @@ function unfollow(signal: AbortSignal, follower: () => void): void {
   const all = followers.get(signal);
   if (!all?.delete(follower) || all.size > 0) return;
   followers.delete(signal);
-  signal.removeEventListener('abort', notifyFollowers);
+  // An imitated signal may lack it, and this runs while the answers of other calls are delivered.
+  signal.removeEventListener?.('abort', notifyFollowers);
 }
 
 function notifyFollowers(this: AbortSignal): void {

@@ -141,7 +141,7 @@ export class KvNode implements Omit<Backend, 'close'> {
 
   /** Resolves once `machine.state` can be read. Only the restore of a large snapshot makes it wait. */
   async untilReadable(options: CallOptions): Promise<void> {
-    while (this.#isDropped) await this.#replica.sync(options);
+    while (this.#isDropped) await this.#sync(options);
   }
 
   get isImporting(): boolean {
@@ -278,8 +278,8 @@ export class KvNode implements Omit<Backend, 'close'> {
   readonly #handlers: Handlers = {
     range: async (request, options) => {
       validateRange(request);
-      if (!request.serializable) await this.#replica.sync(options);
-      if (this.isJoining || this.#isDropped) await this.#replica.sync(options);
+      if (!request.serializable) await this.#sync(options);
+      if (this.isJoining || this.#isDropped) await this.#sync(options);
       if (options.beforeRead) await options.beforeRead();
       if (this.#isDropped) await this.untilReadable(options);
       this.#refuseDuringImport();
@@ -297,8 +297,8 @@ export class KvNode implements Omit<Backend, 'close'> {
       validateTxn(request);
       if (!isRead('txn', request)) return this.#submit('txn', request, options);
       const ranges = [...request.success, ...request.failure].map((each) => each.request!.value as pb.RangeRequest);
-      if (ranges.length === 0 || !ranges.every(({ serializable }) => serializable)) await this.#replica.sync(options);
-      if (this.isJoining || this.#isDropped) await this.#replica.sync(options);
+      if (ranges.length === 0 || !ranges.every(({ serializable }) => serializable)) await this.#sync(options);
+      if (this.isJoining || this.#isDropped) await this.#sync(options);
       await options.beforeRead?.();
       if (this.#isDropped) await this.untilReadable(options);
       this.#refuseDuringImport();
@@ -313,14 +313,14 @@ export class KvNode implements Omit<Backend, 'close'> {
       });
       const bind = (): Promise<unknown> | undefined => {
         if (!isTtlLease(ID) || !this.endsTtlLeases()) return undefined;
-        return this.#replica.submit({ type: 'bind', id: ID }, options);
+        return this.#replica.submit({ type: 'bind', id: ID }, limitsOf(options));
       };
       // A server that is behind may learn only with the grant that the command is enabled.
       const [response] = await Promise.all([granted, bind() ?? granted.then(bind)]);
       return response;
     },
     import: async (request, options) => {
-      await this.#replica.sync(options);
+      await this.#sync(options);
       if ((this.machine.state.level ?? 1) < importLevel) throw new EtcdError('oldMember');
       return this.#submit('import', request, options).catch((error: SynodError) => {
         throw error.code === 'invalid_argument' ? new EtcdError('tooLarge') : error;
@@ -343,7 +343,7 @@ export class KvNode implements Omit<Backend, 'close'> {
       });
     },
     leaseTimeToLive: async ({ ID, keys: wantsKeys }, options) => {
-      await this.#replica.sync(options);
+      await this.#sync(options);
       const lease = this.machine.state.leases.get(ID);
       this.#refuseDuringImport();
       if (!lease) return { header: undefined, ID, TTL: -1n, grantedTTL: 0n, keys: [] };
@@ -352,7 +352,7 @@ export class KvNode implements Omit<Backend, 'close'> {
       return { header: undefined, ID, TTL, grantedTTL: BigInt(lease.ttl), keys };
     },
     leaseLeases: async (_, options) => {
-      await this.#replica.sync(options);
+      await this.#sync(options);
       this.#refuseDuringImport();
       return { header: undefined, leases: [...this.machine.state.leases.keys()].map((ID) => ({ ID })) };
     },
@@ -407,12 +407,16 @@ export class KvNode implements Omit<Backend, 'close'> {
     Revisions.indexOf(this.machine.state.store).defer = (task) => this.clock.soon(task);
   }
 
+  #sync(options: CallOptions): Promise<void> {
+    return this.#replica.sync(limitsOf(options));
+  }
+
   #submit<M extends LoggedMethod>(type: M, request: Request<M>, options: CallOptions): Promise<Response<M>> {
     // A client's own compaction would fail behind a later one.
     if (type !== 'compact') this.#upkeep.makeRoom(this.#replica);
     const quotaBytes = this.quotaBytes + backlogRoomFor(this.machine, this.quotaBytes, type, request);
     const command = { type, request, quotaBytes } as Command;
-    return this.#replica.submit(command, options).then((result) => {
+    return this.#replica.submit(command, limitsOf(options)).then((result) => {
       if (result === 'noSpace' && this.heapAdvice) throw new EtcdError('noSpace', 'synod', true, this.heapAdvice);
       return accepted(result as Response<M> | Refusal);
     });
@@ -426,4 +430,9 @@ export class KvNode implements Omit<Backend, 'close'> {
 function accepted<T extends object>(result: T | Refusal): T {
   if (typeof result === 'string') throw new EtcdError(result);
   return result;
+}
+
+/** The replica must not see a client's other options. It would take a stray `id` for a retry, and skip the write. */
+function limitsOf({ signal, timeoutMs }: CallOptions): CallOptions {
+  return { signal, timeoutMs };
 }

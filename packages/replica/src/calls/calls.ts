@@ -6,6 +6,7 @@
 // An open command is in one of four places: held for its version (`HeldCommands`), queued for a batch or sent in one
 // (`Submissions`), or applied, with an answer that waits for a write (`Answers`).
 import { Alarm, ChurnMap, invariant, SynodError, type Clock, type Time } from '@synod/kernel';
+import { checkSignal, invalid } from '@synod/kernel/internal/arguments';
 import { nothingDone, outcomeError, outcomes } from '@synod/kernel/internal/error-fields';
 import type { Change } from '@synod/paxos/multi';
 import type { Encoded } from '../encoding/commands.js';
@@ -81,11 +82,9 @@ export class Calls {
   /** Throws `SynodError` if an option is invalid, the signal has fired, or the replica is stopping. */
   open<T>(request: CallRequest, settle: Settle<T>, { signal, timeoutMs }: CallOptions): Call {
     if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
-      throw new SynodError('invalid_argument', `timeoutMs: must be a positive number, got ${String(timeoutMs)}`);
+      throw invalid('timeoutMs', 'be a positive number', timeoutMs);
     }
-    if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
-      throw new SynodError('invalid_argument', 'signal: must be an AbortSignal');
-    }
+    checkSignal(signal);
     if (this.#refusal) throw this.#refusal;
     if (signal?.aborted) throw nothingDone('cancelled', 'cancelled', { cause: signal.reason });
     const openedAt = this.#clock.now();

@@ -1,4 +1,5 @@
 import type { EventLevel, NodeId, ServerEvent } from '@synod/kernel';
+import { invalid, textOf } from '@synod/kernel/internal/arguments';
 import { forward, type Log, type Logger } from './log.js';
 import { Listeners } from './listeners.js';
 
@@ -60,6 +61,8 @@ export class EventLog {
 
 function write(event: ServerEvent, { logger }: Log, other: Logger | undefined): void {
   const { server, level, kind, message, fields } = event;
+  // `Replica.log` passes on a program's own level.
+  if (!(textOf(level) in logger)) throw invalid('level', 'be debug, info, warn or error', level);
   logger[level]({ server, kind, ...fields }, message);
   if (other && logger.isLevelEnabled(level)) forward(event, other);
 }

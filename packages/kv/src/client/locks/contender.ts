@@ -11,7 +11,17 @@ import { RenewedLease } from '../leases/lease.js';
 import type { Place, QueueStanding } from './queue-view.js';
 import { marked } from './queue.js';
 import type { Thrown } from '../reporter.js';
-import { bytesOf, guardOf, invalid, keysOf, rangeOf, revisionOf, txnOf, wholeNumber } from '../requests.js';
+import {
+  bytesOf,
+  guardOf,
+  invalid,
+  keysOf,
+  optionCheck,
+  rangeOf,
+  revisionOf,
+  txnOf,
+  wholeNumber,
+} from '../requests.js';
 import { untilChanged } from '../scans.js';
 import { follow, LazyController, unusedControllers } from '../signals.js';
 import type { Waiter } from './waiters.js';
@@ -22,6 +32,7 @@ const watchAfterMs = 100;
 const stuckAfterMs = 5_000;
 const retryMs = 200;
 const keyIsGone = 'has expired or was revoked, or its key was deleted or written without it';
+const checkSetValueOptions = optionCheck('setValue', 'signal', 'timeoutMs');
 
 export type Task<T> = (held: Holding) => T | PromiseLike<T>;
 
@@ -283,6 +294,7 @@ export class Contender {
   }
 
   async #setValue(guard: Condition, value: Value, options: CallOptions): Promise<void> {
+    checkSetValueOptions(options);
     const put = { put: this.#key, value: marked(this.#permits, bytesOf(value)), lease: this.#lease };
     if ((await this.#context.backend.call('txn', txnOf({ if: [guard], then: [put] }), options)).succeeded) return;
     this.#lease.lose(keyIsGone);

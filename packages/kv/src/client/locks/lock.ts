@@ -1,6 +1,7 @@
 // Locks and elections: how long a caller waits, when it queues again, and which error it gets if it does not get the lock.
 import { hostname } from 'node:os';
 import { SynodError } from '@synod/kernel';
+import { checkFunction, checkSignal } from '@synod/kernel/internal/arguments';
 import type { CallOptions } from '@synod/replica';
 import type { LockOptions } from '../../api.js';
 import { after } from '../../clock.js';
@@ -10,7 +11,7 @@ import { Contender, type Task } from './contender.js';
 import type { QueueStanding } from './queue-view.js';
 import { prefixOf } from './queue.js';
 import { bytesOf, invalid } from '../requests.js';
-import { checkSignal, follow, LazyController, sleepUnless } from '../signals.js';
+import { follow, LazyController, sleepUnless } from '../signals.js';
 import { nextStepAfter, refusalFor, type Refusal } from './wait-verdicts.js';
 
 const retryMs = 200;
@@ -52,7 +53,7 @@ async function runTask<T>(holder: Contender, subject: string, task: Task<T>): Re
 }
 
 export function checkWait(task: unknown, { signal, timeoutMs = Infinity }: CallOptions): void {
-  if (typeof task !== 'function') throw invalid('task', 'be a function', task);
+  checkFunction('task', task);
   checkSignal(signal);
   if (!(typeof timeoutMs === 'number' && timeoutMs >= 0)) throw invalid('timeoutMs', 'be 0 or more', timeoutMs);
 }

@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { checkSignal } from '@synod/kernel/internal/arguments';
 import type { CallOptions } from '@synod/replica';
 import type { DownloadOptions } from '../../backup/download.js';
 import { realClock, type KvClock } from '../../clock.js';
@@ -10,7 +11,6 @@ import type { Credentials } from './login.js';
 import { RemoteCall } from './remote-call.js';
 import { RemoteWatch, type WatchContext } from './remote-watch.js';
 import { invalid, optionCheck, rangeOf, type Keys } from '../requests.js';
-import { checkSignal } from '../signals.js';
 import { GrpcTransport } from './transport.js';
 import { WatchReader } from './watch-reader.js';
 
