@@ -1,6 +1,8 @@
 import { randomInt } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { SynodError, cachedNow, type NodeId } from '@synod/kernel';
+import { checkNotNull, invalid, textOf } from '@synod/kernel/internal/arguments';
+import { numberOf } from './calls/arguments.js';
 import { Deadline } from './calls/deadline.js';
 import { Hedging } from './calls/hedging.js';
 import { QuorumReadBatches } from './register/quorum-read-batches.js';
@@ -30,17 +32,18 @@ export class ClientCore {
   /** Throws `SynodError` `invalid_argument`. */
   constructor(options: ConnectOptions) {
     const { timeoutMs = 10_000, hedgeMs = 200, readFrom = 'server' } = options;
-    if (!(hedgeMs >= 0)) throw new SynodError('invalid_argument', `hedgeMs: must be 0 or greater, got ${hedgeMs}`);
+    const hedgeAfterMs = numberOf(hedgeMs);
+    if (!(hedgeAfterMs >= 0)) throw invalid('hedgeMs', 'be 0 or greater', hedgeMs);
     if (!readSources.includes(readFrom)) {
       throw new SynodError(
         'invalid_argument',
-        `readFrom: must be ${readSources.join(' or ')}, got ${String(readFrom)}`,
+        `readFrom: must be ${readSources.join(' or ')}, got ${textOf(readFrom)}`,
       );
     }
     this.readsFromReplicas = readFrom === 'replicas';
     this.servers = new Servers(options);
     this.layout = new Layout(this.servers);
-    this.hedging = new Hedging(hedgeMs === 0 ? Infinity : hedgeMs);
+    this.hedging = new Hedging(hedgeMs === 0 ? Infinity : hedgeAfterMs);
     this.batches = new QuorumReadBatches(this.servers, this.wheel, this.hedging);
     this.#timeoutMs = timeoutMs;
     this.#prefer = options.prefer;
@@ -60,6 +63,7 @@ export class ClientCore {
 
   /** Calls of one moment that ask for nothing else have one in common. Throws `SynodError` `invalid_argument`. */
   deadline(options: CallOptions): Deadline {
+    checkNotNull('options', options);
     if (options.timeoutMs !== undefined || options.signal) return new Deadline(options, this.#timeoutMs);
     const moment = cachedNow();
     if (this.#shared?.start !== moment) this.#shared = new Deadline({}, this.#timeoutMs, moment);

@@ -32,7 +32,7 @@ export function connect(
   >;
   warnOfUnknownOptions('connect', given, connectOptions);
   const servers = typeof given.servers === 'string' ? given.servers.split(',').map((it) => it.trim()) : given.servers;
-  if (!Array.isArray(servers) || !servers.every(isServer)) {
+  if (!Array.isArray(servers) || !Array.from(servers).every(isServer)) {
     const problem = `servers: expected 'host:port' or a list of addresses, got ${inspect(servers ?? options)}`;
     throw new SynodError('invalid_argument', problem);
   }

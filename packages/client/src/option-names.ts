@@ -1,4 +1,5 @@
-import { unknownOptionCheck, type OptionNames } from '@synod/kernel';
+import { unknownFieldCheck, unknownOptionCheck, type OptionNames } from '@synod/kernel';
+import type { AccountSelection, NewAccount } from '@synod/ledger';
 import type {
   AccountReadOptions,
   CallOptions,
@@ -6,6 +7,7 @@ import type {
   ConnectOptions,
   StatementOptions,
   TransferOptions,
+  TransferRequest,
 } from './options.js';
 
 export const warnOfUnknownOptions = unknownOptionCheck(process);
@@ -41,4 +43,25 @@ export const statementOptions: OptionNames<StatementOptions> = {
   onWarning: true,
   onOpeningBalance: true,
   onSummary: true,
+};
+export const openingOptions = { ...callOptions, server: true } as const;
+
+export const warnOfTransferFields = unknownFieldCheck(process, transferOptions);
+export const warnOfAccountFields = unknownFieldCheck(process, openingOptions);
+export const warnOfSelectionFields = unknownFieldCheck(process, callOptions);
+export const warnOfWriteFields = unknownFieldCheck(process, changeOptions);
+
+export const transferFields: OptionNames<TransferRequest> = {
+  id: true,
+  from: true,
+  to: true,
+  amount: true,
+  memo: true,
+};
+export const accountFields: OptionNames<NewAccount> = { id: true, home: true };
+export const selectionFields: OptionNames<AccountSelection> = {
+  accounts: true,
+  after: true,
+  limit: true,
+  catchUp: true,
 };

@@ -1,5 +1,6 @@
 import type { PerformanceReport } from '@synod/kernel';
 import type { NodeDescription, WatchedEvent, WatchedMessage } from '@synod/transport/client';
+import { checkCount } from './calls/arguments.js';
 import { ClientCore } from './client-core.js';
 import { LedgerClient } from './ledger/ledger-client.js';
 import { callOptions, warnOfUnknownOptions } from './option-names.js';
@@ -76,6 +77,7 @@ export class SynodClient {
     warnOfUnknownOptions('performance', options, { ...callOptions, recent: true });
     const deadline = this.#core.deadline(options);
     const { calls } = await this.#core.servers.named(server, deadline);
+    checkCount('recent', options.recent);
     return calls.node.performance({ ...deadline.rest(), recent: options.recent });
   }
 
@@ -88,7 +90,10 @@ export class SynodClient {
    * @throws {@link SynodError} if the connection to the server is lost.
    */
   watchEvents(server: string, signal?: AbortSignal, last = 0): AsyncGenerator<WatchedEvent> {
-    return watchServer(this.#core, server, signal, ({ node }, until) => node.watchEvents({ signal: until, last }));
+    return watchServer(this.#core, server, signal, ({ node }, until) => {
+      checkCount('last', last);
+      return node.watchEvents({ signal: until, last });
+    });
   }
 
   /**

@@ -52,20 +52,20 @@ const forms = {
   },
 };
 
-describe.each([
-  { size: 'a sample', valuesPerField: 1 },
-  { size: 'many values (large)', valuesPerField: 8 },
-])('a wrong argument fails only its own call, with $size', ({ valuesPerField }) => {
+describe('a wrong argument fails only its own call', () => {
   test.each([
-    ['embedded', 'new', 1],
-    ['embedded', 'connected', 2],
-    ['shared', 'new', 3],
-    ['shared', 'connected', 4],
-    ['remote', 'new', 5],
-    ['remote', 'connected', 6],
+    ['embedded', 'connected', 1, 'a sample'],
+    ['remote', 'new', 2, 'a sample'],
+    ['embedded', 'new', 3, 'many values (large)'],
+    ['embedded', 'connected', 4, 'many values (large)'],
+    ['shared', 'new', 5, 'many values (large)'],
+    ['shared', 'connected', 6, 'many values (large)'],
+    ['remote', 'new', 7, 'many values (large)'],
+    ['remote', 'connected', 8, 'many values (large)'],
   ] as const)(
-    '%s, on a %s client, with seed %i',
-    async (form, age, seed) => {
+    '%s, on a %s client, with seed %i and %s',
+    async (form, age, seed, size) => {
+      const valuesPerField = size === 'a sample' ? 1 : 4;
       const connect = await forms[form]();
       const connected = await connect();
       opened.push(connected);

@@ -11,10 +11,11 @@ type View<Outcome, Result> = (outcome: Outcome) => Result | SynodError;
 export function ask<Command, Outcome, Result>(
   core: ClientCore,
   traffic: Traffic<Command, Outcome>,
-  command: Command,
+  command: Command | SynodError,
   options: ChangeOptions,
   view: View<Outcome, Result>,
 ): Promise<Result> {
+  if (command instanceof SynodError) return Promise.reject(command);
   return new Promise((resolve, reject) => {
     new SingleCall(core, traffic, options, view, resolve, reject).start([command]);
   });

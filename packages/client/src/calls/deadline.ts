@@ -1,5 +1,6 @@
-import { setMaxListeners } from 'node:events';
 import { SynodError } from '@synod/kernel';
+import { invalid } from '@synod/kernel/internal/arguments';
+import { allowManyListeners, numberOf } from './arguments.js';
 import type { CallOptions } from '../options.js';
 import { pause } from './pause.js';
 
@@ -20,11 +21,11 @@ export class Deadline {
   /** Throws `SynodError` `invalid_argument`. */
   constructor({ timeoutMs, signal }: CallOptions, defaultMs: number, start = performance.now()) {
     const wanted = timeoutMs ?? defaultMs;
-    if (!(wanted > 0)) throw new SynodError('invalid_argument', `timeoutMs: must be greater than 0, got ${wanted}`);
-    this.timeoutMs = Math.min(wanted, maxTimeoutMs);
+    const wantedMs = numberOf(wanted);
+    if (!(wantedMs > 0)) throw invalid('timeoutMs', 'be greater than 0', wanted);
+    this.timeoutMs = Math.min(wantedMs, maxTimeoutMs);
     this.signal = signal;
-    // A caller may give many calls one signal.
-    if (signal) setMaxListeners(0, signal);
+    if (signal) allowManyListeners(signal);
     this.start = start;
     this.end = start + this.timeoutMs;
   }

@@ -1,12 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError } from '@synod/kernel';
+import { eitherSignal } from './arguments.js';
 
 /** A timer of Node that is set for longer runs at once. */
 const longestTimerMs = 2 ** 31 - 1;
 
 /** Rejects with `cancelled` when one of the signals is aborted. */
 export async function pause(ms: number, given: AbortSignal | undefined, closed: AbortSignal): Promise<void> {
-  const signal = given ? AbortSignal.any([given, closed]) : closed;
+  const signal = eitherSignal(given, closed);
   try {
     let leftMs = ms;
     while (leftMs > longestTimerMs) {

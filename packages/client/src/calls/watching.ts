@@ -1,5 +1,6 @@
 import { SynodError } from '@synod/kernel';
 import type { ServerConnection } from '@synod/transport/client';
+import { eitherSignal } from './arguments.js';
 import type { ClientCore } from '../client-core.js';
 
 /** Streams from one server until the signal is aborted. Throws when the server goes away, even in a graceful stop. */
@@ -25,7 +26,7 @@ export function whileListening<T>(
   values: (until: AbortSignal) => AsyncIterable<T>,
 ): AsyncGenerator<T> {
   const left = new AbortController();
-  const until = signal ? AbortSignal.any([signal, left.signal]) : left.signal;
+  const until = eitherSignal(signal, left.signal);
   const stream = untilAborted(values(until), until);
   const leave = stream.return.bind(stream);
   stream.return = (value) => {

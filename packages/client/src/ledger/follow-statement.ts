@@ -1,6 +1,7 @@
 // A statement that does not end. It asks the home for what follows the latest movement, again and again, so it needs no
 // state at the server, and a restart of the home is only a request that fails.
 import { SynodError, type ErrorCode } from '@synod/kernel';
+import { checkFunction } from '@synod/kernel/internal/arguments';
 import { warningsOf } from '@synod/kernel/internal/statement-warnings';
 import type { AccountId, Movement } from '@synod/ledger';
 import { pause } from '../calls/pause.js';
@@ -37,6 +38,10 @@ export async function* followStatement(
   for (const name of ['until', 'onSummary'] as const) {
     if (options[name] === undefined) continue;
     throw new SynodError('invalid_argument', `${name}: cannot be used with follow, because that statement has no end`);
+  }
+  // A wrong listener must fail now, and not at the first outage.
+  for (const name of ['onWarning', 'onOpeningBalance'] as const) {
+    if (options[name] !== undefined) checkFunction(name, options[name]);
   }
   let count = 0;
   for await (const movement of new Follower(account, options, source).movements()) {

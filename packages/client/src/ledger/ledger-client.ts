@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { SynodError, type NodeId } from '@synod/kernel';
+import { checkList, checkNotNull, checkString, invalid, textOf } from '@synod/kernel/internal/arguments';
 import type {
   AccountBalance,
   AccountId,
@@ -12,10 +13,11 @@ import type {
   NewAccount,
   ServerReport,
   Transfer,
-  TransferCommand,
   TransferOutcome,
 } from '@synod/ledger';
 import type { LedgerConnection, TransferResult } from '@synod/transport/client';
+import { nameOf } from '../calls/arguments.js';
+import { resultOrError } from '../calls/validation-error.js';
 import type { ClientCore } from '../client-core.js';
 import type { Deadline } from '../calls/deadline.js';
 import { askAnyServer } from './any-server.js';
@@ -24,10 +26,17 @@ import { Homes } from './homes.js';
 import { mustBeWhole } from './must-be-whole.js';
 import { openAccounts } from './open-accounts.js';
 import {
+  accountFields,
   accountReadOptions,
   callOptions,
+  openingOptions,
+  selectionFields,
   statementOptions,
+  transferFields,
   transferOptions,
+  warnOfAccountFields,
+  warnOfSelectionFields,
+  warnOfTransferFields,
   warnOfUnknownOptions,
 } from '../option-names.js';
 import type {
@@ -40,6 +49,7 @@ import type {
 import { retry } from '../calls/retry.js';
 import { readStatement, type Page, type PageRequest } from './statement.js';
 import { TransferCall } from './transfer-call.js';
+import { gatherOf, transferCommandOf } from './transfer-command.js';
 import { watchServer, whileListening } from '../calls/watching.js';
 
 /** Accounts per request. */
@@ -71,6 +81,7 @@ export class LedgerClient {
    */
   readonly #name = randomBytes(12).toString('base64url');
   #transfers = 0;
+  readonly #newId = (): string => `${this.#name}-${++this.#transfers}`;
 
   constructor(core: ClientCore) {
     this.#core = core;
@@ -99,11 +110,13 @@ export class LedgerClient {
   async transferBatch(transfers: readonly TransferRequest[], options: TransferOptions = {}): Promise<TransferResult[]> {
     warnOfUnknownOptions('transferBatch', options, transferOptions);
     const deadline = this.#core.deadline(options);
-    if (transfers.length === 0) return [];
+    if (transfers?.length === 0) return [];
+    const listed = checkList('transfers', transfers);
+    if (listed.length === 0) return [];
     return new Promise((resolve) => {
-      const results = new Array<TransferResult>(transfers.length);
-      let missing = transfers.length;
-      transfers.forEach((transfer, i) => {
+      const results = new Array<TransferResult>(listed.length);
+      let missing = listed.length;
+      listed.forEach((transfer, i) => {
         this.#start(transfer, options, deadline, (result) => {
           results[i] = result;
           if (--missing === 0) resolve(results);
@@ -137,10 +150,15 @@ export class LedgerClient {
     accounts: readonly NewAccount[],
     options: CallOptions & { readonly server?: string } = {},
   ): Promise<(NewAccount | SynodError)[]> {
-    warnOfUnknownOptions('openAccounts', options, { ...callOptions, server: true });
-    if (!accounts.every((account) => typeof account?.id === 'string' && typeof account.home === 'string')) {
+    warnOfUnknownOptions('openAccounts', options, openingOptions);
+    if (
+      !checkList('accounts', accounts).every(
+        (account) => typeof account?.id === 'string' && typeof account.home === 'string',
+      )
+    ) {
       throw new SynodError('invalid_argument', "an account needs an id and a home, as in { id: 'cy', home: 'S1' }");
     }
+    for (const account of accounts) warnOfAccountFields('openAccount', account, accountFields);
     const opened = await openAccounts(this.#core, accounts, this.#core.deadline(options), options.server);
     return opened.map((account, i) => {
       this.#homes.learn(account, accounts[i]!.id);
@@ -169,11 +187,11 @@ export class LedgerClient {
    * Returns a transfer of the sending `account` with its present outcome, or undefined if its home has none with this
    * id. It executes nothing. It waits for a transfer that is being decided.
    */
-  lookup(account: AccountId, id: string, options: AccountReadOptions = {}): Promise<FoundTransfer | undefined> {
+  async lookup(account: AccountId, id: string, options: AccountReadOptions = {}): Promise<FoundTransfer | undefined> {
     warnOfUnknownOptions('lookup', options, accountReadOptions);
-    const { requireMajority } = options;
+    const transferId = nameOf('id', id);
     return this.#atHome(account, options, (calls, rest) =>
-      calls.lookup(this.#homes.exactName(account), id, { ...rest, requireMajority }),
+      calls.lookup(this.#homes.exactName(account), transferId, { ...rest, requireMajority: options.requireMajority }),
     );
   }
 
@@ -203,6 +221,8 @@ export class LedgerClient {
    * @throws {@link SynodError} `no_quorum` if no majority confirms the balance.
    */
   async committedBalance(account: AccountId, options: AccountReadOptions = {}): Promise<bigint> {
+    checkString('account', account);
+    checkNotNull('options', options);
     warnOfUnknownOptions('committedBalance', options, accountReadOptions);
     const requireMajority = options.requireMajority ?? true;
     const deadline = this.#core.deadline(options);
@@ -220,9 +240,8 @@ export class LedgerClient {
   /** Returns an account's balance from its home server, including what can be spent now. */
   balance(account: AccountId, options: AccountReadOptions = {}): Promise<AccountBalance> {
     warnOfUnknownOptions('balance', options, accountReadOptions);
-    const { requireMajority } = options;
     return this.#atHome(account, options, (calls, rest) =>
-      calls.balance(this.#homes.exactName(account), { ...rest, requireMajority }),
+      calls.balance(this.#homes.exactName(account), { ...rest, requireMajority: options.requireMajority }),
     );
   }
 
@@ -232,18 +251,18 @@ export class LedgerClient {
    */
   async balanceMap(server?: string, options: CallOptions = {}, selection: AccountSelection = {}): Promise<BalanceMap> {
     warnOfUnknownOptions('balanceMap', options, callOptions);
-    mustBeWhole('after', selection.after, 0);
-    mustBeWhole('limit', selection.limit, 0);
+    const selected = checkSelection(selection);
     const deadline = this.#core.deadline(options);
     if (server === undefined) {
-      return retry(deadline, this.#core.closed, () => this.#homes.anyBalanceMap(deadline.rest(), selection));
+      return retry(deadline, this.#core.closed, () => this.#homes.anyBalanceMap(deadline.rest(), selected));
     }
     const { calls } = await this.#core.servers.named(server, deadline);
-    return calls.ledger.balanceMap(deadline.rest(), selection);
+    return calls.ledger.balanceMap(deadline.rest(), selected);
   }
 
   /** Returns a server's uncommitted transfers with a sequence number above `options.after` (default 0). */
   async log(server: string, options: CallOptions & { readonly after?: number } = {}): Promise<LocalLog> {
+    checkNotNull('options', options);
     warnOfUnknownOptions('log', options, { ...callOptions, after: true });
     mustBeWhole('after', options.after, 0);
     const deadline = this.#core.deadline(options);
@@ -259,11 +278,15 @@ export class LedgerClient {
   ): AsyncGenerator<LedgerBlock> {
     warnOfUnknownOptions('blocks', options, callOptions);
     warnOfUnknownOptions('blocks', range, { from: true, limit: true });
+    checkNotNull('range', range);
     const { from = 1, limit } = range;
     mustBeWhole('from', from, 1);
     mustBeWhole('limit', limit, 1);
     const { calls } = await this.#core.servers.named(server, this.#core.deadline(options));
-    yield* calls.ledger.blocks({ from, limit }, options);
+    yield* calls.ledger.blocks(
+      { from, limit },
+      { signal: options.signal, timeoutMs: Number(options.timeoutMs ?? Infinity) },
+    );
   }
 
   /**
@@ -273,14 +296,15 @@ export class LedgerClient {
    * @param gather - Servers whose logs the round must collect; see {@link TransferOptions.gather}.
    * @returns The ids of the executed transfers, and the height of the chain afterwards.
    */
-  attemptQueue(
+  async attemptQueue(
     account: AccountId,
     gather?: readonly NodeId[],
     options: CallOptions = {},
   ): Promise<{ readonly executed: readonly string[]; readonly height: number }> {
     warnOfUnknownOptions('attemptQueue', options, callOptions);
+    const servers = gatherOf(gather);
     return this.#atHome(account, options, (calls, rest) =>
-      calls.attemptQueue(this.#homes.exactName(account), gather, rest),
+      calls.attemptQueue(this.#homes.exactName(account), servers, rest),
     );
   }
 
@@ -308,9 +332,12 @@ export class LedgerClient {
    * @param id - The id of the transfer.
    * @returns A `rejected` outcome, or the existing outcome if the transfer was already decided.
    */
-  withdraw(account: AccountId, id: string, options: CallOptions = {}): Promise<TransferOutcome> {
+  async withdraw(account: AccountId, id: string, options: CallOptions = {}): Promise<TransferOutcome> {
     warnOfUnknownOptions('withdraw', options, callOptions);
-    return this.#atHome(account, options, (calls, rest) => calls.withdraw(this.#homes.exactName(account), id, rest));
+    const transferId = nameOf('id', id);
+    return this.#atHome(account, options, (calls, rest) =>
+      calls.withdraw(this.#homes.exactName(account), transferId, rest),
+    );
   }
 
   /** Returns a server's status report. */
@@ -336,7 +363,10 @@ export class LedgerClient {
     deadline: Deadline,
     done: (result: TransferResult) => void,
   ): void {
-    new TransferCall(this.#toCommand(transfer, options), this.#core, this.#homes, deadline, done).start();
+    warnOfTransferFields('transfer', transfer, transferFields);
+    const command = resultOrError(() => transferCommandOf(transfer, options, this.#newId));
+    if (command instanceof SynodError) return done(command);
+    new TransferCall(command, this.#core, this.#homes, deadline, done).start();
   }
 
   #statementPage(account: AccountId, page: PageRequest, options: CallOptions): Promise<Page> {
@@ -349,6 +379,7 @@ export class LedgerClient {
     options: CallOptions,
     ask: (calls: LedgerConnection, rest: CallOptions) => Promise<T>,
   ): Promise<T> {
+    checkString('account', account);
     const deadline = this.#core.deadline(options);
     return retry(deadline, this.#core.closed, async () => {
       const known = this.#homes.known(account);
@@ -364,11 +395,15 @@ export class LedgerClient {
       }
     });
   }
+}
 
-  #toCommand(transfer: TransferRequest, options: TransferOptions): TransferCommand {
-    const { id = `${this.#name}-${++this.#transfers}`, from, to, amount, memo = '' } = transfer;
-    const { short = 'queue', durability = 'local', gather } = options;
-    const asked = memo === '' ? { id, from, to, amount } : { id, from, to, amount, memo };
-    return { type: 'transfer', transfer: asked, short, durability, gather };
-  }
+function checkSelection(selection: AccountSelection): AccountSelection {
+  checkNotNull('selection', selection);
+  warnOfSelectionFields('balanceMap', selection, selectionFields);
+  const { after, limit, catchUp } = selection;
+  mustBeWhole('after', after, 0);
+  mustBeWhole('limit', limit, 0);
+  const accounts = selection.accounts ?? [];
+  if (typeof accounts[Symbol.iterator] !== 'function') throw invalid('accounts', 'be an array', accounts);
+  return { after, limit, catchUp, accounts: Array.from(accounts, textOf) };
 }

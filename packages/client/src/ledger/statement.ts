@@ -1,5 +1,6 @@
 import { inspect, types } from 'node:util';
 import { SynodError } from '@synod/kernel';
+import { checkFunction, checkNotNull } from '@synod/kernel/internal/arguments';
 import { warningsOf } from '@synod/kernel/internal/statement-warnings';
 import type { AccountId, Movement } from '@synod/ledger';
 import type { LedgerConnection } from '@synod/transport/client';
@@ -19,15 +20,17 @@ export async function* readStatement(
   options: StatementOptions,
   fetchPage: (request: PageRequest) => Promise<Page>,
 ): AsyncGenerator<Movement> {
-  const { last, limit, onWarning = emitWarning, onOpeningBalance, onSummary } = options;
+  checkNotNull('options', options);
+  const { last, limit, onWarning, onOpeningBalance, onSummary } = options;
   const firstRequest = firstRequestOf(options);
   const period = { since: firstRequest.since, until: firstRequest.until };
   let left = Math.min(limit ?? Infinity, last ?? Infinity);
   const firstPage = await fetchPage(firstRequest);
   let { uncommitted } = firstPage;
   let page = firstPage;
-  for (const warning of warningsOf({ account, ...period, firstPage, now: Date.now() })) onWarning(warning);
-  if (page.openingBalance !== undefined) onOpeningBalance?.(page.openingBalance);
+  for (const warning of warningsOf({ account, ...period, firstPage, now: Date.now() }))
+    notify('onWarning', onWarning ?? emitWarning, warning);
+  if (page.openingBalance !== undefined) notify('onOpeningBalance', onOpeningBalance, page.openingBalance);
   for (;;) {
     yield* page.movements;
     uncommitted &&= withoutMovements(uncommitted, page.movements);
@@ -38,7 +41,7 @@ export async function* readStatement(
   }
   const isKnown = firstPage.final !== undefined;
   const { transfers = [], amount = 0n } = uncommitted ?? {};
-  onSummary?.({
+  notify('onSummary', onSummary, {
     final: firstPage.final === true && !page.more,
     isCutShort: page.more,
     uncommitted: isKnown ? { transfers, amount } : undefined,
@@ -86,6 +89,11 @@ function toMilliseconds(name: string, bound: Date | number | undefined): number 
     );
   }
   return Math.max(0, Math.ceil(Number(bound)));
+}
+
+/** A listener is checked only when it is needed, because a wrong one that is never called has always been accepted. */
+function notify<T>(name: string, listener: ((value: T) => void) | null | undefined, value: T): void {
+  if (listener !== undefined && listener !== null) checkFunction(name, listener)(value);
 }
 
 export function emitWarning({ code, message }: StatementWarning): void {

@@ -1,5 +1,6 @@
 import { inspect, types } from 'node:util';
 import { SynodError } from '@synod/kernel';
+import { checkList, checkNotNull, checkString } from '@synod/kernel/internal/arguments';
 import type { Cell, KeyedCell, Tag } from '@synod/register';
 import type {
   OperationOutcome,
@@ -8,9 +9,11 @@ import type {
   RegisterReport,
   RegisterValue,
 } from '@synod/transport/client';
+import { checkObject, nameOf } from '../calls/arguments.js';
+import { resultOrError } from '../calls/validation-error.js';
 import { ask, askMany, strange } from '../calls/ask.js';
 import type { ClientCore } from '../client-core.js';
-import { callOptions, changeOptions, warnOfUnknownOptions } from '../option-names.js';
+import { callOptions, changeOptions, warnOfUnknownOptions, warnOfWriteFields } from '../option-names.js';
 import type { CallOptions, ChangeOptions } from '../options.js';
 import { registerTraffic } from './register-traffic.js';
 import { watchRegister } from './register-watch.js';
@@ -43,9 +46,9 @@ export class RegistersClient {
   }
 
   /** Reads several registers. Returns a value or an error for each key, in order. */
-  readMany(keys: readonly string[], options: CallOptions = {}): Promise<(RegisterValue | SynodError)[]> {
+  async readMany(keys: readonly string[], options: CallOptions = {}): Promise<(RegisterValue | SynodError)[]> {
     warnOfUnknownOptions('readMany', options, callOptions);
-    const commands = keys.map((key) => ({ type: 'read', key }) as const);
+    const commands = checkList('keys', keys).map((key) => commandOf('read', key, 'each of keys'));
     return askMany(this.#core, registerTraffic, commands, options, valueOf);
   }
 
@@ -53,9 +56,13 @@ export class RegistersClient {
    * Writes several registers. Returns a result or an error for each write, in order. Two writes to the same key are
    * both applied, in either order.
    */
-  writeMany(writes: readonly RegisterWrite[], options: ChangeOptions = {}): Promise<(RegisterWritten | SynodError)[]> {
+  async writeMany(
+    writes: readonly RegisterWrite[],
+    options: ChangeOptions = {},
+  ): Promise<(RegisterWritten | SynodError)[]> {
     warnOfUnknownOptions('writeMany', options, changeOptions);
-    return askMany(this.#core, registerTraffic, writes.map(toCommand), options, writtenOf);
+    const commands = checkList('writes', writes).map((write) => resultOrError(() => listedWriteOf(write)));
+    return askMany(this.#core, registerTraffic, commands, options, writtenOf);
   }
 
   /**
@@ -77,7 +84,7 @@ export class RegistersClient {
     warnOfUnknownOptions('inspect', options, callOptions);
     const deadline = this.#core.deadline(options);
     const { calls } = await this.#core.servers.named(server, deadline);
-    return calls.registers.inspect(key, deadline.rest());
+    return calls.registers.inspect(nameOf('key', key), deadline.rest());
   }
 
   /** Streams all local copies that one server holds, including deleted registers and tokens. */
@@ -140,7 +147,7 @@ export class RegisterHandle {
    */
   read(options: CallOptions = {}): Promise<RegisterValue> {
     warnOfUnknownOptions('read', options, callOptions);
-    return ask(this.#core, registerTraffic, { type: 'read', key: this.key }, options, valueOf);
+    return ask(this.#core, registerTraffic, commandOf('read', this.key), options, valueOf);
   }
 
   /**
@@ -152,15 +159,14 @@ export class RegisterHandle {
    */
   write(value: Uint8Array | string, options: ChangeOptions = {}): Promise<RegisterWritten> {
     warnOfUnknownOptions('write', options, changeOptions);
-    const command = toCommand({ key: this.key, value });
-    if (command instanceof SynodError) return Promise.reject(command);
+    const command = resultOrError(() => writeOf(checkString('key', this.key), value));
     return ask(this.#core, registerTraffic, command, options, writtenOf);
   }
 
   /** Deletes the value by writing a tombstone, even if there was no value. It resolves and fails like `write`. */
   delete(options: ChangeOptions = {}): Promise<RegisterWritten> {
     warnOfUnknownOptions('delete', options, changeOptions);
-    return ask(this.#core, registerTraffic, { type: 'delete', key: this.key }, options, writtenOf);
+    return ask(this.#core, registerTraffic, commandOf('delete', this.key), options, writtenOf);
   }
 
   /**
@@ -170,6 +176,7 @@ export class RegisterHandle {
    */
   watch(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<RegisterValue> {
     warnOfUnknownOptions('watch', options, { signal: true });
+    checkNotNull('options', options);
     return whileListening(options.signal, (until) => watchRegister(this.#core, this.key, { signal: until }));
   }
 }
@@ -182,7 +189,19 @@ function writtenOf(outcome: OperationOutcome): RegisterWritten | SynodError {
   return outcome.type === 'written' ? { tag: outcome.tag } : strange(outcome);
 }
 
-function toCommand({ key, value }: RegisterWrite): KeyOperation | SynodError {
+function commandOf(type: 'read' | 'delete', key: string, name = 'key'): KeyOperation | SynodError {
+  return resultOrError(() => ({ type, key: checkString(name, key) }));
+}
+
+const writeFields = { key: true, value: true } as const;
+
+function listedWriteOf(write: RegisterWrite): KeyOperation | SynodError {
+  checkObject('each of writes', write);
+  warnOfWriteFields('writeMany', write, writeFields);
+  return writeOf(checkString('key', write.key), write.value);
+}
+
+function writeOf(key: string, value: RegisterWrite['value']): KeyOperation | SynodError {
   // To ask Node takes longer, but finds those of other realms too.
   if (value instanceof Uint8Array || types.isUint8Array(value)) return { type: 'write', key, value };
   // Other things would be written as what a buffer makes of them: nothing, mostly.

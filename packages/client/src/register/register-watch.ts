@@ -1,4 +1,5 @@
 import { SynodError, type ErrorCode, type NodeId } from '@synod/kernel';
+import { checkString } from '@synod/kernel/internal/arguments';
 import { isLaterTag } from '@synod/register/vocabulary';
 import type { RegisterValue } from '@synod/transport/client';
 import { Backoff } from '../calls/backoff.js';
@@ -37,6 +38,7 @@ export async function* watchRegister(
   key: string,
   { signal, watchdogMs = 3_000 }: WatchOptions,
 ): AsyncGenerator<RegisterValue> {
+  checkString('key', key);
   const backoff = new Backoff();
   const replicas = new Replicas(core, key);
   let last: RegisterValue | undefined;

@@ -1,5 +1,6 @@
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/transport/client';
+import { eitherSignal } from '../calls/arguments.js';
 import { isPassing } from '../calls/retry.js';
 import type { ServerLink } from './server-link.js';
 
@@ -16,7 +17,7 @@ export async function firstAnswer<T>(
   ask: (link: ServerLink, options: CallOptions) => Promise<T>,
 ): Promise<T> {
   const enough = new AbortController();
-  const until = signal ? AbortSignal.any([signal, enough.signal]) : enough.signal;
+  const until = eitherSignal(signal, enough.signal);
   const end = performance.now() + (timeoutMs ?? Infinity);
   const problems: Error[] = [];
   let timer: NodeJS.Timeout | undefined;

@@ -1,6 +1,7 @@
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError, type NodeId } from '@synod/kernel';
+import { checkString, invalid } from '@synod/kernel/internal/arguments';
 import {
   usesProxy,
   type CallOptions,
@@ -8,6 +9,7 @@ import {
   type NodeDescription,
   type ServerAddress,
 } from '@synod/transport/client';
+import { numberOf } from '../calls/arguments.js';
 import type { Deadline } from '../calls/deadline.js';
 import type { ConnectOptions } from '../options.js';
 import { firstAnswer } from './first-answer.js';
@@ -44,10 +46,11 @@ export class Servers {
   /** Throws `SynodError` `invalid_argument`. */
   constructor({ servers, cluster, lifeSignMs, useProxy, tls }: ConnectOptions) {
     if (servers.length === 0) throw new SynodError('invalid_argument', 'servers: at least one address is required');
-    if (lifeSignMs !== undefined && !(lifeSignMs > 0)) {
-      throw new SynodError('invalid_argument', `lifeSignMs: must be greater than 0, got ${lifeSignMs}`);
+    const silenceMs = lifeSignMs === undefined ? undefined : numberOf(lifeSignMs);
+    if (silenceMs !== undefined && !(silenceMs > 0)) {
+      throw invalid('lifeSignMs', 'be greater than 0', lifeSignMs);
     }
-    this.#options = { cluster, lifeSignMs, useProxy, tls, unreachable: () => void this.#seek() };
+    this.#options = { cluster, lifeSignMs: silenceMs, useProxy, tls, unreachable: () => void this.#seek() };
     this.#given = servers.map((server) => {
       const named = typeof server === 'string' ? { address: server } : server;
       if (!isAddress(named.address)) {
@@ -72,6 +75,7 @@ export class Servers {
   async named(name: string, deadline: Deadline, limitMs = waitLimitMs): Promise<ServerLink> {
     const known = this.#find(name);
     if (known) return known;
+    checkString('server', name);
     const others: ServerAddress[] = [];
     let isLocated = (): void => {};
     const located = new Promise<void>((resolve) => (isLocated = resolve));

@@ -1,4 +1,5 @@
 import type { SynodError } from '@synod/kernel';
+import { checkString, invalid } from '@synod/kernel/internal/arguments';
 import type { Domain } from '@synod/tokens/vocabulary';
 import type {
   TokenChanged,
@@ -8,9 +9,10 @@ import type {
   TokenRead,
   TokenWritten,
 } from '@synod/transport/client';
+import { checkObject } from '../calls/arguments.js';
 import { ask, strange } from '../calls/ask.js';
 import type { ClientCore } from '../client-core.js';
-import { callOptions, changeOptions, warnOfUnknownOptions } from '../option-names.js';
+import { callOptions, changeOptions, warnOfUnknownOptions, warnOfWriteFields } from '../option-names.js';
 import type { CallOptions, ChangeOptions } from '../options.js';
 import { retry } from '../calls/retry.js';
 import { tokenTraffic } from './token-traffic.js';
@@ -72,11 +74,15 @@ export class TokenHandle {
   }
 
   /** Sets the token's name and domain. Returns its partial state, which is undefined if `low` equals `mid`. */
-  write(
-    { name, domain }: { readonly name: string; readonly domain: Domain },
+  async write(
+    token: { readonly name: string; readonly domain: Domain },
     options: ChangeOptions = {},
   ): Promise<TokenWritten> {
     warnOfUnknownOptions('write', options, changeOptions);
+    checkObject('token', token);
+    warnOfWriteFields('write', token, { name: true, domain: true });
+    const name = Buffer.isBuffer(token.name) ? token.name.toString() : checkString('name', token.name);
+    const domain = domainOf(token.domain);
     return this.#ask({ type: 'write', id: this.id, name, domain }, options, (outcome) =>
       outcome.type === 'written' ? { partial: outcome.partial, tag: outcome.tag } : strange(outcome),
     );
@@ -94,15 +100,27 @@ export class TokenHandle {
     );
   }
 
-  #ask<Result>(
+  async #ask<Result>(
     operation: TokenOperation,
     options: ChangeOptions,
     view: (outcome: TokenOutcome) => Result | SynodError,
   ): Promise<Result> {
+    checkString('id', this.id);
     return ask(this.#core, tokenTraffic, operation, options, view);
   }
 }
 
 function changedAs(type: 'created' | 'dropped'): (outcome: TokenOutcome) => TokenChanged | SynodError {
   return (outcome) => (outcome.type === type ? { tag: outcome.tag } : strange(outcome));
+}
+
+/** Returns a copy, because the request is encoded later. */
+function domainOf(domain: Domain): Domain {
+  checkObject('domain', domain);
+  warnOfWriteFields('write', domain, { low: true, mid: true, high: true });
+  const copy = { low: domain.low, mid: domain.mid, high: domain.high };
+  for (const [name, bound] of Object.entries(copy)) {
+    if (typeof bound !== 'bigint') throw invalid(`domain.${name}`, 'be a bigint', bound);
+  }
+  return copy;
 }

@@ -125,11 +125,12 @@ function isClear({ code, definite, message = '' }: Failure, { path, kind }: Mist
   const odd = oddValues[kind]!(valid);
   // A value of the right type may be refused for other reasons, such as a name that nothing has.
   if (typeof odd === typeof valid && typeof valid !== 'object') return true;
-  // In place of an object, the error may name a field that is missing.
+  // In place of an object, the error may name a field that is missing. Of a list, it may name one item.
   const names = [...path, ...pathsIn(valid).flat()].filter((name) => Number.isNaN(Number(name)));
   // An operation of a transaction holds its key under its verb.
   if (['put', 'get', 'delete'].includes(path.at(-1)!)) names.push('key');
-  return names.some((name) => message.includes(name));
+  const words = `${code} ${message}`.split(/[\W_]+/);
+  return names.some((name) => words.includes(name) || words.includes(name.replace(/s$/, '')));
 }
 
 /** Also finds an error among the results of a batch, and at the beginning of a stream. */

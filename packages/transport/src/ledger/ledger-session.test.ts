@@ -42,6 +42,16 @@ test('every transfer gets its own answer', async () => {
   ]);
 });
 
+test('a transfer that cannot be encoded fails alone and definitely, and the session goes on', async () => {
+  const calls = opened(new LedgerConnection(opened(await serveBank(new Bank())).address));
+  const session = calls.session();
+  const results = await Promise.all(['a', 17, null, 'b'].map((id) => submit(session, transfer(id as string))));
+  const refused = { code: 'invalid_argument', definite: true };
+  expect(results).toMatchObject([{ id: 'a', sequence: 1 }, refused, refused, { id: 'b', sequence: 2 }]);
+  expect(await submit(session, transfer('c'))).toMatchObject({ id: 'c', sequence: 3 });
+  await expect(calls.withdraw('S1', Object.create(null) as string)).rejects.toMatchObject(refused);
+});
+
 test('what one turn decides comes back in one frame, in order', async () => {
   const bank = new Bank();
   const client = opened(new Client(opened(await serveBank(bank)).address, credentials.createInsecure()));

@@ -1,0 +1,55 @@
+// The checks of arguments that only this library needs. Each throws `SynodError` `invalid_argument`.
+import { setMaxListeners } from 'node:events';
+import { checkSignal, invalid, textOf } from '@synod/kernel/internal/arguments';
+
+export function checkObject(name: string, value: unknown): void {
+  if (Object(value) !== value) throw invalid(name, 'be an object', value);
+}
+
+/**
+ * For the names that have always been converted to text, so that a number or a database's id object works. A plain
+ * object is refused, because all of them have the same text, and two transfers would count as one.
+ */
+export function nameOf(name: string, value: unknown): string {
+  if (typeof value === 'string') return value;
+  const text = textOf(value);
+  const lacksText = value === undefined || value === null || typeof value === 'symbol' || text.startsWith('[object ');
+  if (lacksText) throw invalid(name, 'be a string', value);
+  return text;
+}
+
+/** A count that travels in 32 bits. It may be given in digits. */
+export function checkCount(name: string, value: unknown): void {
+  if (value === undefined) return;
+  const count = typeof value === 'string' ? Number(value) : value;
+  const isValid = typeof count === 'number' && Number.isInteger(count) && count >= 0 && count < 2 ** 32;
+  if (!isValid) throw invalid(name, 'be a whole number from 0 to 2^32-1', value);
+}
+
+/** Takes whatever converts to a number, such as the digits of an environment variable. Returns NaN for the rest. */
+export function numberOf(value: unknown): number {
+  try {
+    return Number(value);
+  } catch {
+    return NaN;
+  }
+}
+
+/** A caller may give many calls one signal, and Node would warn from the eleventh on. */
+export function allowManyListeners(signal: AbortSignal): void {
+  checkSignal(signal);
+  try {
+    setMaxListeners(0, signal);
+  } catch {
+    throw invalid('signal', 'be an AbortSignal', signal);
+  }
+}
+
+/** A signal that fires with the caller's, or with the library's own. */
+export function eitherSignal(given: AbortSignal | undefined, own: AbortSignal): AbortSignal {
+  try {
+    return given ? AbortSignal.any([given, own]) : own;
+  } catch {
+    throw invalid('signal', 'be an AbortSignal', given);
+  }
+}
