@@ -1,4 +1,5 @@
 import { readOptions, SynodError, type GivenOptions } from '@synod/kernel';
+import { textOf } from '@synod/kernel/internal/arguments';
 import type { EmbeddedKv, FullKv, KvInstance } from './api.js';
 import { KvClient } from './client/kv-client.js';
 import { PortBackend } from './client/remote/remote-backend.js';
@@ -74,7 +75,7 @@ async function open(given: TlsMayBeOff<RemoteOptions> | ServerOptions): Promise<
     throw new SynodError('config', `openKv: give ${choice}`);
   }
   if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
-    throw new SynodError('config', `timeoutMs: must be a positive number, got ${String(timeoutMs)}`);
+    throw new SynodError('config', `timeoutMs: must be a positive number, got ${textOf(timeoutMs)}`);
   }
   if (endpoints !== undefined)
     return new KvClient(new PortBackend(options), timeoutMs, realClock, undefined, remoteReporter(options));

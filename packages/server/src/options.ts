@@ -2,6 +2,7 @@ import { inspect } from 'node:util';
 import type { AccessConfig, Cluster, ClusterServer } from '@synod/cluster';
 import { addressPattern } from '@synod/cluster/vocabulary';
 import { readOptions, SynodError, type GivenOptions, type NodeId, type OptionNames } from '@synod/kernel';
+import { jsonOf } from '@synod/kernel/internal/arguments';
 import type { ServerTlsOptions } from '@synod/rpc/server';
 import { diskIoModes, type DiskIo } from '@synod/storage';
 import { runOptionNames as namesOfRunOptions } from './internal/run-option-names.js';
@@ -106,13 +107,13 @@ export function checkOptions(options: ServerOptions): ClusterServer {
   const names = cluster.servers.map((server) => server.id);
   const own = cluster.servers.find((server) => server.id === id);
   if (!own) {
-    throw wrong('id', `there is no server ${JSON.stringify(id)} in cluster ${cluster.id}: write ${names.join(', ')}`);
+    throw wrong('id', `there is no server ${jsonOf(id)} in cluster ${cluster.id}: write ${names.join(', ')}`);
   }
   if (!dataDirectory) throw wrong('data directory', 'is empty: write its path');
   if (typeof dataDirectory !== 'string') throw wrong('data directory', `must be a path, got ${typeof dataDirectory}`);
   const { logLevel = 'info' } = options;
   if (!isLogLevel(logLevel)) {
-    throw wrong('logLevel', `must be one of ${logLevels.join(', ')}, got ${JSON.stringify(logLevel)}`);
+    throw wrong('logLevel', `must be one of ${logLevels.join(', ')}, got ${jsonOf(logLevel)}`);
   }
   if (listen !== undefined) checkListen(listen, names.length);
   if (admin !== undefined) checkAddress('admin', admin);
@@ -125,7 +126,7 @@ export function checkOptions(options: ServerOptions): ClusterServer {
 export function checkJoin({ listen }: ServerOptions, join: readonly string[]): void {
   for (const address of join) {
     if (addressPattern.test(address)) continue;
-    throw wrong('join', `${JSON.stringify(address)} is not host:port, for example 127.0.0.1:7001`);
+    throw wrong('join', `${jsonOf(address)} is not host:port, for example 127.0.0.1:7001`);
   }
   if (listen !== undefined) checkListen(listen, 1 + join.length);
 }
@@ -144,7 +145,7 @@ function checkListen(listen: string, servers: number): void {
 function checkAddress(option: string, address: string): number {
   const port = Number(/^.+:(\d{1,5})$/.exec(address)?.[1]);
   if (port <= 65_535) return port;
-  throw wrong(option, `${JSON.stringify(address)} is not host:port, for example 127.0.0.1:7001`);
+  throw wrong(option, `${jsonOf(address)} is not host:port, for example 127.0.0.1:7001`);
 }
 
 function wrong(option: string, what: string): SynodError {

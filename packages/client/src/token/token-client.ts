@@ -105,8 +105,8 @@ export class TokenHandle {
     options: ChangeOptions,
     view: (outcome: TokenOutcome) => Result | SynodError,
   ): Promise<Result> {
-    checkString('id', this.id);
-    return ask(this.#core, tokenTraffic, operation, options, view);
+    const id = checkString('id', operation.id);
+    return ask(this.#core, tokenTraffic, { ...operation, id }, options, view);
   }
 }
 

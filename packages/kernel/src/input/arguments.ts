@@ -46,3 +46,12 @@ export function textOf(value: unknown): string {
     return Object.prototype.toString.call(value);
   }
 }
+
+/** Shows a value as JSON in a message. Unlike `JSON.stringify`, it also takes a bigint or a circular object. */
+export function jsonOf(value: unknown): string {
+  try {
+    return JSON.stringify(value);
+  } catch {
+    return inspect(value, { breakLength: Infinity, depth: 1 });
+  }
+}

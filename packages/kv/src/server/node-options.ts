@@ -1,6 +1,7 @@
 // Checks the options of an embedded store, and derives those of its replica. It loads no server.
 import { addressPattern } from '@synod/cluster/vocabulary';
 import { SynodError, unknownOptionCheck } from '@synod/kernel';
+import { jsonOf } from '@synod/kernel/internal/arguments';
 import type { InstanceOptions } from '@synod/replica';
 import { checkOptions, replicaOptionNames, usableOptions } from '@synod/replica/internal/check-options';
 import { alone } from '@synod/server/internal/alone';
@@ -32,7 +33,7 @@ export function checkOwnOptions(options: NodeOptions): void {
   const isAddress = (value: unknown): boolean => typeof value === 'string' && addressPattern.test(value);
   const demand = (name: keyof typeof options, holds: boolean, must: string): void => {
     if (holds || options[name] === undefined) return;
-    throw new SynodError('config', `${name}: must ${must}, got ${JSON.stringify(options[name])}`);
+    throw new SynodError('config', `${name}: must ${must}, got ${jsonOf(options[name])}`);
   };
   demand('quotaBytes', isCount(quotaBytes), 'be a whole number of at least 1');
   demand('keepRevisions', isCount(keepRevisions) || keepRevisions === Infinity, 'be at least 1, or Infinity');

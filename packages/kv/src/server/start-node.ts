@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { SynodError } from '@synod/kernel';
+import { jsonOf } from '@synod/kernel/internal/arguments';
 import { startReplica } from '@synod/replica';
 import { startMemoryReplica } from '@synod/replica/internal/memory';
 import { DataDirectoryError } from '@synod/server/embed';
@@ -49,6 +50,8 @@ export async function startNode(options: NodeOptions, socket?: string): Promise<
   checkOwnOptions(options);
   const { dataDirectory, discover } = options;
   if (isInMemory(options)) return startInMemory(options);
+  if (typeof dataDirectory !== 'string')
+    throw new SynodError('config', `dataDirectory: must be a path, got ${jsonOf(dataDirectory)}`);
   const namesItself = isAlone(options) || discover !== undefined;
   const id = namesItself ? (options.id ?? (await instanceIdIn(dataDirectory))) : options.id;
   const place = replicaOptionsOf(options, id);

@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { jsonOf } from '@synod/kernel/internal/arguments';
 import { runFakeTicks } from '@synod/kernel/internal/real-time';
 import { SharedDirectory } from '@synod/server/internal/shared-directory';
 import { KvClient } from '../client/kv-client.js';
@@ -16,7 +17,7 @@ import { SocketBackend } from './socket-backend.js';
  */
 export async function openShared(given: NodeOptions, timeoutMs: number | undefined): Promise<KvClient> {
   if (typeof given.dataDirectory !== 'string' || given.dataDirectory === '') {
-    throw new SynodError('config', `shared: needs a \`dataDirectory\`, got ${JSON.stringify(given.dataDirectory)}`);
+    throw new SynodError('config', `shared: needs a \`dataDirectory\`, got ${jsonOf(given.dataDirectory)}`);
   }
   // A process with a wrong option must fail now, and not when it is the last one that could take over.
   const { quorumTimeoutMs } = checkWithoutStart(given);

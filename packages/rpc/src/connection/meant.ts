@@ -1,4 +1,5 @@
 import type { Metadata } from '@grpc/grpc-js';
+import { textOf } from '@synod/kernel/internal/arguments';
 
 /** The metadata key under which a client names the intended cluster. */
 export const clusterKey = 'synod-cluster';
@@ -7,7 +8,7 @@ export const serverKey = 'synod-server';
 
 /** Percent-encodes the name, because metadata can hold only printable ASCII. */
 export function writeMeant(metadata: Metadata, key: string, name: string): void {
-  metadata.set(key, encodeURIComponent(name));
+  metadata.set(key, encodeURIComponent(textOf(name)));
 }
 
 /** Returns the name that the client intended if it differs from `name`, otherwise undefined. */

@@ -1,5 +1,6 @@
 import { parseEndpoint } from '@synod/cluster/internal/endpoint';
 import { SynodError } from '@synod/kernel';
+import { jsonOf } from '@synod/kernel/internal/arguments';
 import { sleep, type KvClock } from '../../clock.js';
 import { EtcdError, hasCode, isTransient } from '../../errors.js';
 import type { RemoteOptions } from '../../options.js';
@@ -199,5 +200,5 @@ function addressOf(endpoint: unknown, hasTls: boolean): string {
 }
 
 function wrongEndpoint(endpoint: unknown, problem: string): SynodError {
-  return new SynodError('config', `endpoints: ${JSON.stringify(endpoint)} ${problem}`);
+  return new SynodError('config', `endpoints: ${jsonOf(endpoint)} ${problem}`);
 }
