@@ -39,7 +39,7 @@ export function triedBank(client: SynodClient, unique: string): TriedClient {
       { account, options: { ...reading, ...period, ...listeners } },
     ],
     'followed statement': [
-      ledger.statement.bind(ledger),
+      (account, options) => watchBriefly(ledger.statement(account, options)),
       { account, options: { signal, follow: true, since: 0, after: 0, limit: 1, ...listeners, onSummary: undefined } },
     ],
     committedBalance: [ledger.committedBalance.bind(ledger), { account, options: reading }],
