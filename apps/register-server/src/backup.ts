@@ -21,7 +21,7 @@ export const registers: System<RegisterRecord> = {
   risk: 'acknowledged writes, deletions and drops that had not reached these nodes, and all registers that they do not hold',
 
   async check(images) {
-    const keys = new Set<string>();
+    const counters = new Map<string, number>();
     const omissions: string[] = [];
     for (const image of images) {
       const unknownSets = new Set<string>();
@@ -33,12 +33,14 @@ export const registers: System<RegisterRecord> = {
           omissions.push(`all that ${image.server} had yet to copy: its recovery or replacement has not finished`);
         if (record.kind !== 'cell') continue;
         unknownSets.add(registerKeys.set(record.set));
-        keys.add(key);
+        counters.set(key, Math.max(record.counter, counters.get(key) ?? 0));
       }
       const [unknown] = unknownSets;
       if (unknown) throw corrupt(`the record ${unknown} of ${image.server} is missing`);
     }
-    return { summary: counted(keys.size, 'register'), omissions };
+    let counterSum = 0;
+    for (const counter of counters.values()) counterSum += counter;
+    return { summary: counted(counters.size, 'register'), omissions, counterSum };
   },
 
   async plan(images, configFile) {

@@ -1,22 +1,15 @@
 import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ByteWriter, historyRecord, SynodError, type NodeId, type RecordCodec } from '@synod/kernel';
+import { ByteWriter, SynodError, type NodeId, type RecordCodec } from '@synod/kernel';
 import { configurationKey, generationKey, storeIn, unfinishedStoreIn } from '@synod/server';
 import { LevelStorage, syncPath } from '@synod/storage';
 import type { Image, NewCluster, NewStore } from '@synod/server/internal/backup';
 import { makeDirectory, remove, undoOnFailure, type Undo } from '../files/undo.js';
 import { readBackup, writeBackup, writeDisks } from './backup-file.js';
 import { generationOf, planOf, type Plan, type PlanChoices } from './plan.js';
-import {
-  adviseOnDamage,
-  checkBackup,
-  checkImages,
-  readDisks,
-  systemOf,
-  type BackupReport,
-  type Report,
-} from './verify.js';
+import { readSurvivors } from './survivors.js';
+import { checkBackup, checkImages, systemOf, type BackupReport, type Report } from './verify.js';
 
 /** One write of a restore holds about this many bytes. */
 const writeBytes = 1 << 20;
@@ -63,8 +56,8 @@ export async function restore(file: string, directory: string, choices: PlanChoi
 }
 
 /**
- * Makes the data directories of all servers of a new cluster, under `out`, from the surviving ones of an old cluster. Those
- * stay unchanged. Rejects like {@link restore}.
+ * Makes the data directories of all servers of a new cluster, under `out`, from the surviving ones of an old cluster, and
+ * for registers also from its backups. Those stay unchanged. Rejects like {@link restore}.
  *
  * @param confirm - Receives what survived and what may be lost, before anything is written. It rejects to stop the recovery.
  */
@@ -75,21 +68,7 @@ export async function recover(
   confirm: (report: Report) => Promise<void>,
 ): Promise<Restored> {
   await requireEmpty(out);
-  return readDisks(survivors, async (disks) => {
-    const origins = disks.map(({ cluster, format, generation }) => JSON.stringify([cluster, format, generation]));
-    if (new Set(origins).size > 1) throw new SynodError('config', 'the directories belong to different clusters');
-    for (const { server, founding } of disks) {
-      const other = disks.find((disk) => historyRecord.differ(founding, disk.founding));
-      if (!other) continue;
-      const advice = 'name only those of one, and keep the others';
-      throw new SynodError(
-        'config',
-        `${server} and ${other.server} belong to different histories of the cluster: ${advice}`,
-      );
-    }
-    if (new Set(disks.map(({ server }) => server)).size < disks.length) {
-      throw new SynodError('config', 'two of the directories belong to the same server: name only the newer one');
-    }
+  return readSurvivors(survivors, async (disks) => {
     const found = await checkImages(disks, false);
     await planOf(disks, choices);
     const omissions = [systemOf(disks).risk, ...found.omissions];
@@ -125,7 +104,7 @@ export async function recover(
         },
       );
     });
-  }).catch(adviseOnDamage);
+  });
 }
 
 /** A new volume has a `lost+found`. */

@@ -34,7 +34,7 @@ export interface Report extends Contents {
 export type BackupReport = Report & Pick<Backup, 'id' | 'time'>;
 
 /** The store in a data directory. */
-interface Disk extends Image {
+export interface Disk extends Image {
   readonly generation: string | undefined;
   /** The disks that name its founding. Empty in a store of an earlier release. */
   readonly founding: readonly string[];
@@ -86,7 +86,7 @@ export async function checkImages(images: readonly Image[], mayLackHistory: bool
       else if (key !== configurationKey && key !== generationKey) system.codec.decode(key, bytes);
     }
   }
-  const servers = images.map(({ server }) => server);
+  const servers = [...new Set(images.map(({ server }) => server))];
   return { cluster: images[0]!.cluster, system: system.name, servers, ...(await system.check(images, mayLackHistory)) };
 }
 

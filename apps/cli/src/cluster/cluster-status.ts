@@ -2,6 +2,7 @@ import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import { ServerConnection, type NodeStatus } from '@synod/transport/client';
 import type { ClusterStatus, ServerStatus } from '../commands/answers/status-answer.js';
 import { membersOf } from './list-members.js';
+import { explainLostMajority } from './lost-majority.js';
 import { findClusters, onlyCluster, type NamedServers } from './remote-cluster/find-clusters.js';
 
 /** The gRPC status with which release 0.1.0 answers `Status`. */
@@ -18,7 +19,7 @@ export async function clusterStatus(named: NamedServers, timeoutMs: number): Pro
   const reachedAt = (id: NodeId): string | undefined =>
     found.servers.find((server) => server.id === id && found.reachedAt.includes(server.address))?.address;
   // Asked last, so that the servers have had time to notice a peer that hangs.
-  const servers = await Promise.all(
+  const reported = await Promise.all(
     list.members.map(async (member): Promise<ServerStatus> => {
       const { id, address, state } = member;
       const own = state === 'down' || state === 'unreachable' ? 'down' : await ask(reachedAt(id) ?? address, timeoutMs);
@@ -32,6 +33,8 @@ export async function clusterStatus(named: NamedServers, timeoutMs: number): Pro
       return { id, address, role, state: problem === undefined ? 'ready' : 'not-ready', ...details };
     }),
   );
+  const addressOf = ({ id, address }: ServerStatus): string => reachedAt(id) ?? address;
+  const servers = found.hasRegisters ? await explainLostMajority(reported, addressOf, timeoutMs) : reported;
   return { cluster: found.id, health: healthOf(servers), leader, servers };
 }
 

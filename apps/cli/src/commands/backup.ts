@@ -81,7 +81,10 @@ export function addBackup(program: Command, end: (code: ExitCode) => void): void
   const recovering = program
     .command('recover')
     .description('make a new cluster from the surviving disks of one that has lost its majority')
-    .argument('<dir...>', 'surviving data directories, whose servers are stopped; they are not changed')
+    .argument(
+      '<dir...>',
+      'surviving data directories, whose servers are stopped, and for registers also backups; they are not changed',
+    )
     .requiredOption('--config <file>', 'cluster.yaml or token scheme of the new cluster')
     .requiredOption('--out <dir>', 'where to make a data directory for each server; must be empty or absent')
     .option('--yes', 'accept the possible loss of data without being asked', false)
@@ -107,10 +110,23 @@ export function addBackup(program: Command, end: (code: ExitCode) => void): void
     const verdict = `${path} ${isSound ? 'is sound' : 'needs repair'}: ${describe(report)}`;
     // A disk of registers omits something only while it copies, and must not pass for a whole one then.
     const omissions = report.system === 'registers' ? report.omissions.map((omission) => `not in it: ${omission}`) : [];
-    const lines = [verdict, ...omissions, ...findings.map(describeFinding), ...describeDoubts(report)];
+    const lines = [
+      verdict,
+      ...omissions,
+      ...describeAge(report),
+      ...findings.map(describeFinding),
+      ...describeDoubts(report),
+    ];
     await writeFound(report, { json, render: () => lines });
     if (!isSound) end(exitCodes.failed);
   });
+}
+
+function describeAge({ counterSum }: Report): string[] {
+  if (counterSum === undefined) return [];
+  return [
+    `the counters of its writes add up to ${counterSum}; a disk or backup with a higher sum has writes that it lacks`,
+  ];
 }
 
 function describeDoubts({ doubts = [] }: Pick<Report, 'doubts'>): string[] {

@@ -41,6 +41,8 @@ export interface Contents {
   readonly omissions: readonly string[];
   /** Why the state in them may be wrong. Absent if nothing suggests that. */
   readonly doubts?: readonly string[];
+  /** The sum of the counters of all registers. Every write raises it, so a copy with a lower sum lacks writes. */
+  readonly counterSum?: number;
 }
 
 /** A fault in a data directory that its server mends by itself, or has mended. */

@@ -1,0 +1,94 @@
+// What `synod recover` is given: data directories, and for registers also backups. Timestamps and ballots can only be
+// compared within one cluster, so all must be shown to belong to the same.
+import { statSync } from 'node:fs';
+import { historyRecord, RollbackDetector, rollbackDetectorKey, SynodError } from '@synod/kernel';
+import { generationKey } from '@synod/server';
+import type { Image } from '@synod/server/internal/backup';
+import { readBackup, type Backup } from './backup-file.js';
+import { adviseOnDamage, readDisks, systemOf, type Disk } from './verify.js';
+
+type NamedBackup = Backup & { readonly path: string };
+
+/** Opens the stores at these paths, and passes them to `use`. Rejects with `SynodError` `config` or `corrupt`. */
+export function readSurvivors<T>(paths: readonly string[], use: (images: readonly Image[]) => Promise<T>): Promise<T> {
+  const files = paths.filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile());
+  const directories = paths.filter((path) => !files.includes(path));
+  return readBackups(files, async (backups) => {
+    if (directories.length === 0) {
+      throw wrong(
+        `${files[0]} is a backup, and no data directory is named: if none has survived, use \`synod restore\``,
+      );
+    }
+    return readDisks(directories, async (disks) => {
+      requireOneCluster(disks);
+      for (const backup of backups) await requireBackupOf(disks, backup);
+      return use([...disks, ...backups.flatMap(({ images }) => images)]);
+    }).catch(adviseOnDamage);
+  });
+}
+
+function readBackups<T>([path, ...rest]: readonly string[], use: (backups: NamedBackup[]) => Promise<T>): Promise<T> {
+  if (path === undefined) return use([]);
+  return readBackup(path, (backup) => readBackups(rest, (others) => use([{ ...backup, path }, ...others])));
+}
+
+function requireOneCluster(disks: readonly Disk[]): void {
+  const origins = disks.map(({ cluster, format, generation }) => JSON.stringify([cluster, format, generation]));
+  if (new Set(origins).size > 1) throw wrong('the directories belong to different clusters');
+  for (const { server, founding } of disks) {
+    const other = disks.find((disk) => historyRecord.differ(founding, disk.founding));
+    if (!other) continue;
+    const advice = 'name only those of one, and keep the others';
+    throw wrong(`${server} and ${other.server} belong to different histories of the cluster: ${advice}`);
+  }
+  if (new Set(disks.map(({ server }) => server)).size < disks.length) {
+    throw wrong('two of the directories belong to the same server: name only the newer one');
+  }
+}
+
+async function requireBackupOf(disks: readonly Disk[], { path, images }: NamedBackup): Promise<void> {
+  const disk = disks[0]!;
+  const system = systemOf(disks).name;
+  const advice = 'Leave it out, or use only it with `synod restore`';
+  if (system !== 'registers') {
+    throw wrong(
+      `${path} is a backup, which can be merged with directories of registers, but not of a ${system}. ${advice}`,
+    );
+  }
+  const backedUp = systemOf(images).name;
+  const image = images[0]!;
+  if (backedUp !== system || image.cluster !== disk.cluster) {
+    const difference = `the ${backedUp} "${image.cluster}", and not the registers "${disk.cluster}"`;
+    throw wrong(`${path} is a backup of another cluster: it holds ${difference}`);
+  }
+  const generationBytes = await recordOf(image, generationKey);
+  const generation = generationBytes && new TextDecoder().decode(generationBytes);
+  if (generation !== disk.generation) {
+    const problem = `${path} and the directories are of different generations: one of them is from before a restore`;
+    throw wrong(`${problem}, and would bring back writes that the restore has undone. ${advice}`);
+  }
+  // A backup holds no cluster id. But its servers remember the disks that they have met, and a disk serves one cluster.
+  const known = new Set([...disks.flatMap(({ founding }) => founding), ...(await disksMetBy(disks))]);
+  const metInBackup = await disksMetBy(images);
+  if (metInBackup.some((met) => known.has(met))) return;
+  const problem = `${path} knows none of the disks that the directories know`;
+  throw wrong(`${problem}, so it counts as a backup of another cluster with the same name. ${advice}`);
+}
+
+async function disksMetBy(images: readonly Image[]): Promise<string[]> {
+  const met: string[] = [];
+  for (const image of images) {
+    const record = await recordOf(image, rollbackDetectorKey);
+    met.push(...new RollbackDetector({ disk: '', incarnation: 0n, recovered: 0 }, record).disksOf());
+  }
+  return met;
+}
+
+async function recordOf(image: Image, key: string): Promise<Uint8Array | undefined> {
+  for await (const [, bytes] of image.scan({ from: key, to: `${key}\0` })) return bytes;
+  return undefined;
+}
+
+function wrong(message: string): SynodError {
+  return new SynodError('config', message);
+}
