@@ -6,13 +6,14 @@ import type { ApplyProgress, LayoutPlan } from '@synod/transport/internal/apply-
 import { renderMissing, renderPlan, renderProgress } from './answers/layout-answer.js';
 import { renderAdded, renderMembers } from './answers/member-answers.js';
 import { renderReplaced } from './answers/replace-answer.js';
-import { exitCodeHelp, type ExitCode } from '../exit-codes.js';
+import { exitCodeHelp, exitCodes, type ExitCode } from '../exit-codes.js';
 import { addServer, removeServer } from '../cluster/change-members.js';
 import { listMembers } from '../cluster/list-members.js';
 import { refuseOtherSystems } from '../cluster/other-systems.js';
 import { untilInterrupted } from '../signals.js';
 import { writeErr, writeFound } from './write-out.js';
 import { milliseconds } from './arguments.js';
+import type { RepairChoices } from './cluster-repair.js';
 import { request } from './request.js';
 import { addressesIn, namedIn } from './target-options.js';
 
@@ -45,8 +46,9 @@ interface ApplyChoices extends ClusterChoices {
 
 const defaultTimeoutMs = 30_000;
 const listTimeoutMs = 3_000;
+const repairTimeoutMs = 10_000;
 
-/** `synod cluster`: lists, adds, removes and replaces servers, and changes layouts. */
+/** `synod cluster`: lists, adds, removes and replaces servers, changes layouts, and repairs registers. */
 export function addCluster(program: Command, end: End): void {
   const cluster = program.command('cluster').description('manage cluster membership');
   const listing = cluster
@@ -89,6 +91,15 @@ export function addCluster(program: Command, end: End): void {
     .option('--allow-missing', 'go on without nodes that gain a role and do not answer', false);
   withOptions(withConnect(applying), 'how long to keep retrying without progress').action(
     (file: string, choices: ApplyChoices) => apply(file, choices, end),
+  );
+  const repairing = cluster
+    .command('repair')
+    .description('bring every stale copy of a register or token up to date')
+    .option('--connect <host:port,…>', 'addresses of one or more servers; the others are discovered')
+    .addOption(new Option('--config <file>', 'cluster.yaml or token scheme').conflicts('connect'))
+    .option('--check', 'only count the stale copies, and exit with 1 if there are any', false);
+  withOptions(repairing, 'how long to wait for a server', repairTimeoutMs).action((choices: RepairChoices) =>
+    repair(choices, end),
   );
 }
 
@@ -174,7 +185,7 @@ async function applyFile(file: string, choices: ApplyChoices, signal: AbortSigna
   const ask = addressesIn(connect);
   // The file of another system, or its servers, would otherwise get an error about a detail.
   const explain = async (error: unknown): Promise<never> => {
-    if (plan === undefined && !signal.aborted) await refuseOtherSystems(ask);
+    if (plan === undefined && !signal.aborted) await refuseOtherSystems(ask, 'apply');
     throw error;
   };
   const config = await loadRegisterConfig(file).catch(explain);
@@ -184,6 +195,15 @@ async function applyFile(file: string, choices: ApplyChoices, signal: AbortSigna
   const result = dryRun ? 'dry run: nothing was changed' : `layout ${layout} is in force`;
   await writeFound({ ...plan, layout, missing, dryRun }, { json, render: () => [result] });
   if (missing.length > 0 && !json) writeErr(`${renderMissing(missing, dryRun)}\n`);
+}
+
+function repair(choices: RepairChoices, end: End): Promise<void> {
+  const run = async (signal: AbortSignal): Promise<void> => {
+    const { repairCluster } = await import('./cluster-repair.js');
+    const { isUpToDate } = await repairCluster(choices, signal);
+    if (!isUpToDate) end(exitCodes.failed);
+  };
+  return request(() => untilInterrupted(run), { json: choices.json, end });
 }
 
 function checkAddress(address: string): void {

@@ -7,6 +7,7 @@ import { serverSubject } from '../record/server-subject.js';
 import { judgeHistory, type SystemFindings, type TortureSystem } from './driver.js';
 import { erase } from './eraser.js';
 import { LayoutChanges } from './layout-changes.js';
+import { Repairs } from './repairs.js';
 import { runFor } from './time-limit.js';
 import type { TortureRun } from './torture-run.js';
 
@@ -15,7 +16,7 @@ const keyCount = 5;
 /** The prefix of the keys that are also deleted. */
 const gone = 'gone/';
 
-/** Registers are read, written and deleted while their layout changes, and the history must be linearizable. */
+/** Registers are read, written, deleted and repaired while their layout changes, and the history must be linearizable. */
 export const registerTorture: TortureSystem<OwnCluster> = {
   name: 'register',
   output: 'history',
@@ -31,7 +32,11 @@ export const registerTorture: TortureSystem<OwnCluster> = {
       atPeers: run.ofRecovery.filter((name) => name.startsWith('copy:')),
     };
     const layouts = new LayoutChanges(local.config, run.options);
-    const options = { ...recordingOf(cluster, run, layouts), output: (await emptied(file)).createWriteStream() };
+    const repairs = new Repairs(local, run.options.log);
+    const options = {
+      ...recordingOf(cluster, run, layouts, repairs),
+      output: (await emptied(file)).createWriteStream(),
+    };
     const work = async (signal: AbortSignal): Promise<void> => void (await record({ ...options, signal }));
     // Faults can defeat every attempt at a change in a short run, which then goes on until one succeeds.
     const extension = run.extension(classes, () => !layouts.hasChangedUnderLoad);
@@ -39,7 +44,7 @@ export const registerTorture: TortureSystem<OwnCluster> = {
       faulty,
       work: () => runFor(seconds, run.signal, work, extension),
       judge: async () => ({
-        ...(await judge(path, local.servers.length)),
+        ...(await judge(path, local.servers.length, repairs)),
         layouts: layouts.count,
         missing: layouts.hasChangedUnderLoad ? [] : ['a change of layout'],
       }),
@@ -51,6 +56,7 @@ function recordingOf(
   cluster: OwnCluster,
   run: TortureRun,
   layouts: LayoutChanges,
+  repairs: Repairs,
 ): Omit<RecordingOptions, 'signal' | 'output'> {
   const { local, faulty, subjects, keys } = cluster;
   const { classes, perSecond, seed } = run.options;
@@ -62,19 +68,22 @@ function recordingOf(
       (signal) => new FailpointHunt({ failpoints, servers, names: run.atWork, seed, signal }).run(),
       (signal, recorder) => erase({ client: local.client, prefix: gone, seed, recorder, signal }),
       (signal) => layouts.run(signal),
+      (signal) => repairs.run(signal),
     ],
     atRest: async () => {
       await faulty.settled();
       for (const server of servers) await local.untilTakingPart(server);
       await layouts.restore();
+      await repairs.finish();
     },
     last: servers.map((server) => serverSubject(local, server)),
   };
 }
 
 /** The history ends with a read of every key at every server. */
-async function judge(path: string, servers: number): Promise<SystemFindings> {
+async function judge(path: string, servers: number, repairs: Repairs): Promise<SystemFindings> {
   const { history, findings } = await judgeHistory(path);
   const failed = history.slice(-servers * keyCount).filter(({ outcome }) => outcome !== 'ok');
-  return { ...findings, problems: failed.map(({ key }) => `${key} could not be read after all faults were healed`) };
+  const unread = failed.map(({ key }) => `${key} could not be read after all faults were healed`);
+  return { ...findings, problems: [...unread, ...repairs.problemsIn(history)] };
 }

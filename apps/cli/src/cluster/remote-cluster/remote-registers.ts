@@ -1,8 +1,8 @@
-import { connect } from '@synod/client';
 import { SynodError, type NodeId } from '@synod/kernel';
-import type { RegisterLayout, RegisterReport, ServerConnection } from '@synod/transport/client';
+import type { RegisterReport, ServerConnection } from '@synod/transport/client';
 import { RegisterCluster, type KnownRegisters } from '@synod/lab';
 import type { FoundCluster } from './find-clusters.js';
+import { layoutOf } from './register-layout.js';
 import { followAll, RemoteServers } from './remote-servers.js';
 
 /** How long a server may take to respond to a query about itself. */
@@ -14,8 +14,8 @@ export class RemoteRegisters extends RegisterCluster {
   readonly #refusing = new Set<NodeId>();
 
   /** Rejects with `SynodError` if no server returns the layout. */
-  static async open({ id, servers }: FoundCluster): Promise<RemoteRegisters> {
-    const registers = new RemoteRegisters({ id, layout: { ...(await layoutAt(id, servers)), nodes: servers } });
+  static async open(found: FoundCluster): Promise<RemoteRegisters> {
+    const registers = new RemoteRegisters({ id: found.id, layout: await layoutOf(found, waitLimitMs) });
     await followAll(registers.board, registers.servers);
     registers.#findLinks();
     await Promise.all(registers.running().map((server) => registers.#learnFaults(server)));
@@ -65,14 +65,5 @@ export class RemoteRegisters extends RegisterCluster {
       if (!(error instanceof SynodError)) throw error;
       if (error.code === 'refused') this.#refusing.add(server);
     }
-  }
-}
-
-async function layoutAt(cluster: string, servers: FoundCluster['servers']): Promise<RegisterLayout> {
-  const client = connect({ servers, cluster });
-  try {
-    return await client.registers.layout(undefined, { timeoutMs: waitLimitMs });
-  } finally {
-    client.close();
   }
 }
