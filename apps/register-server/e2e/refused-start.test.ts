@@ -92,7 +92,9 @@ describe('a wrong configuration is refused in one line with the file, the field 
     const scheme = `- { token: 101, writer: "${address}", readers: [], name: abc, domain: [0, 5, 100] }`;
     const file = await written('scheme.yaml', scheme);
     const said = await refused('--config', file, '--listen', address, '--max-range', '99', ...data());
-    expect(said).toBe('token "101": domain: [0, 100) has 100 numbers: the range bound is 99');
+    expect(said).toBe(
+      'token "101": domain: [0, 100) has 100 numbers: the range bound is 99 (the servers\' --max-range)',
+    );
   });
 
   test('a file that is not there', async () => {

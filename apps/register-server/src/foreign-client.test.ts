@@ -48,13 +48,19 @@ describe('what makes no sense is refused, clearly, and nothing is stored', () =>
       'an id that leads upwards',
       'drop',
       { id: '../101' },
-      { code: 'unknown_token', message: 'no token "../101" is configured' },
+      {
+        code: 'unknown_token',
+        message: 'no token "../101" is configured: add it to the scheme, and run `synod cluster apply`',
+      },
     ],
     [
       'an id that is a property of every object',
       'create',
       { id: '__proto__' },
-      { code: 'unknown_token', message: 'no token "__proto__" is configured' },
+      {
+        code: 'unknown_token',
+        message: 'no token "__proto__" is configured: add it to the scheme, and run `synod cluster apply`',
+      },
     ],
   ])('%s', async (_, operation, request, refusal) => {
     const method = `${operation.charAt(0).toUpperCase()}${operation.slice(1)}`;

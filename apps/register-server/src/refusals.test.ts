@@ -53,7 +53,7 @@ const write = (id: string, domain: { low: bigint; mid: bigint; high: bigint } = 
 const invalid = (message: string | RegExp): Refusal => ({ code: 'invalid_argument', message });
 const unknown = (id: string): Refusal => ({
   code: 'unknown_token',
-  message: `no token ${JSON.stringify(id)} is configured`,
+  message: `no token ${JSON.stringify(id)} is configured: add it to the scheme, and run \`synod cluster apply\``,
 });
 
 describe('of a token, with an error of its own, by a call and on a session', () => {
@@ -97,7 +97,7 @@ describe('of a token, with an error of its own, by a call and on a session', () 
       'a range beyond the bound',
       'S1',
       write('101', { low: 0n, mid: 1n, high: 10_000_001n }),
-      invalid('domain: [0, 10000001) has 10000001 numbers: the range bound is 10000000'),
+      invalid("domain: [0, 10000001) has 10000001 numbers: the range bound is 10000000 (the servers' --max-range)"),
     ],
     [
       'all numbers there are',

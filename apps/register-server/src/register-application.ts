@@ -14,6 +14,7 @@ import {
   TokenManager,
   type RegisterConfig,
 } from '@synod/tokens';
+import { unknownToken } from '@synod/tokens/internal/vocabulary';
 import { placementOf } from '@synod/tokens/internal/layouts';
 import { showValue } from '@synod/tokens/internal/show-value';
 import type { SilenceSubject } from '@synod/transport/server';
@@ -243,7 +244,7 @@ function peersOf(self: NodeId, config: RegisterConfig): NodeId[] {
 function subjectKey({ key, token }: SilenceSubject, config: RegisterConfig): string {
   if (token !== undefined) {
     if (config.tokens.some(({ id }) => id === token)) return tokenKey(token);
-    throw new SynodError('unknown_token', `no token ${JSON.stringify(token)} is configured`);
+    throw unknownToken(token);
   }
   if (key !== undefined && replicationIn(config)(key)) return key;
   throw new SynodError('unknown_key', `no register ${JSON.stringify(key)} is configured`);

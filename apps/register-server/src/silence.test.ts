@@ -169,7 +169,7 @@ test('from a time on: until then it answers, then it does not, and whoever watch
 test('what is not configured can not be silent', async () => {
   await expect(silence('S1', { token: '404' })).rejects.toMatchObject({
     code: 'unknown_token',
-    message: 'no token "404" is configured',
+    message: 'no token "404" is configured: add it to the scheme, and run `synod cluster apply`',
   });
   await expect(silence('S1', { key: 'nowhere' })).rejects.toMatchObject({
     code: 'unknown_key',

@@ -27,7 +27,7 @@ export interface ConnectOptions {
   readonly timeoutMs?: number;
   /**
    * If a read of a register or token has no answer after this many milliseconds, it is also sent to the next eligible
-   * server. Default 200; 0 turns this off.
+   * server, unless the first shows that it is searching the token's domain. Default 200; 0 turns this off.
    */
   readonly hedgeMs?: number;
   /**

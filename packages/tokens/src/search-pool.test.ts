@@ -60,7 +60,7 @@ test('a range beyond the bound is refused, naming it', async () => {
   await expect(other.argMin('abc', 5n, 1006n)).rejects.toEqual(
     expect.objectContaining({
       code: 'invalid_argument',
-      message: 'domain: [5, 1006) has 1001 numbers: the range bound is 1000',
+      message: "domain: [5, 1006) has 1001 numbers: the range bound is 1000 (the servers' --max-range)",
     }),
   );
   await other.close();

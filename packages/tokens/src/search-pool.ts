@@ -75,7 +75,7 @@ export class SearchPool {
     if (high - low <= this.maxRange) return;
     throw new SynodError(
       'invalid_argument',
-      `domain: [${low}, ${high}) has ${high - low} numbers: the range bound is ${this.maxRange}`,
+      `domain: [${low}, ${high}) has ${high - low} numbers: the range bound is ${this.maxRange} (the servers' --max-range)`,
     );
   }
 

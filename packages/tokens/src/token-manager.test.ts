@@ -172,7 +172,10 @@ describe('who may:', () => {
   });
 
   test('unknown tokens are unknown everywhere', async () => {
-    const unknown = failure('unknown_token', 'no token "11" is configured');
+    const unknown = failure(
+      'unknown_token',
+      'no token "11" is configured: add it to the scheme, and run `synod cluster apply`',
+    );
     await expect(tokens.create('11')).rejects.toEqual(unknown);
     await expect(managerAt(stranger).read('11')).rejects.toEqual(unknown);
   });
@@ -198,7 +201,7 @@ describe('is refused before anything is asked:', () => {
     [
       'a range that is too long, though its first part is not',
       { id: '10', name: 'abc', domain: { low: 0n, mid: 1n, high: 2n ** 41n } },
-      'domain: [0, 2199023255552) has 2199023255552 numbers: the range bound is 1099511627776',
+      "domain: [0, 2199023255552) has 2199023255552 numbers: the range bound is 1099511627776 (the servers' --max-range)",
     ],
   ])('%s', async (_, token, message) => {
     await expect(tokens.write(token)).rejects.toEqual(failure('invalid_argument', message));

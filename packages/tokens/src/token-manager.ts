@@ -4,6 +4,7 @@ import type { Hashed } from './arg-min.js';
 import { refuseIfAborted, type SearchOptions } from './cancelled.js';
 import { checkDomain } from './domain.js';
 import { FinalStates } from './final-states.js';
+import { unknownToken } from './internal-vocabulary.js';
 import type { RegisterPort, RegisterState, RegisterTag } from './register-port.js';
 import type { TokenConfig, TokenScheme } from './scheme.js';
 import type { SearchPool } from './search-pool.js';
@@ -181,7 +182,7 @@ export class TokenManager {
   #check(id: string, access: Access): void {
     checkId(id);
     const config = this.#configs.get(id);
-    if (!config) throw new SynodError('unknown_token', `no token ${JSON.stringify(id)} is configured`);
+    if (!config) throw unknownToken(id);
     checkAccess(config, access, this.#self);
   }
 

@@ -77,7 +77,7 @@ test('where faults are not allowed it is refused, with the reason', async () => 
 });
 
 test.each([
-  [['--token', 'none'], 'no token "none" is configured'],
+  [['--token', 'none'], 'no token "none" is configured: add it to the scheme, and run `synod cluster apply`'],
   [['--key', 'none'], 'no register "none" is configured'],
 ])('about %j it is refused', async (flags, message) => {
   expect(await runMain('silence', ...flags, ...servers.at('S1'))).toEqual({

@@ -1,6 +1,7 @@
 import { connect, type CallOptions, type ConnectOptions, type SynodClient } from '@synod/client';
 import { SynodError } from '@synod/kernel';
 import { ServerConnection } from '@synod/transport/client';
+import { searchErrors } from './token-search.js';
 
 /** Where a request goes. */
 export type Target = ({ readonly kind: 'server' } & ServerTarget) | ({ readonly kind: 'cluster' } & ClusterTarget);
@@ -53,6 +54,7 @@ export async function reachServer<T>({ address, timeoutMs }: ServerTarget, make:
 function withAddress(error: SynodError, address: string, timeoutMs: number): SynodError {
   const { code, message, definite } = error;
   const again = (words: string) => new SynodError(code, words, { definite, cause: error });
+  if (searchErrors.of(error).isSearchTimeout) return error;
   if (code === 'deadline') return again(`${address} did not respond within ${timeoutMs / 1000} s`);
   // The text of gRPC or of the server may name the address already, and no field says so.
   return code === 'unavailable' && !message.includes(address) ? again(`${address}: ${message}`) : error;

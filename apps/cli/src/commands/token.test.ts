@@ -28,6 +28,9 @@ test('the life of a token, asked of exactly one server', async () => {
   expect(await token('read', '101', ...atReader)).toEqual(done(whole));
   expect(await token('read', '101', ...atWriter)).toEqual(done(whole));
   expect(await token('drop', '101', ...atWriter)).toEqual(done('token 101 dropped  tag 2@S1\n'));
+  expect((await runMain('token', 'list', ...atReader)).stdout).toMatch(/^ +10\n +101 +dropped\n/m);
+  const listed = await runMain('token', 'list', '--json', '--connect', servers.addressOf('S3'));
+  expect(JSON.parse(listed.stdout).tokens).toContainEqual(expect.objectContaining({ id: '101', state: 'dropped' }));
   expect(await token('create', '101', ...atWriter)).toEqual(done('token 101 created  tag 3@S1\n'));
 });
 
@@ -81,10 +84,38 @@ describe('each refusal is an error of its own', () => {
     ['read', 'dropped', 'S2', 'dropped', exitCodes.refused, 'token "dropped" was dropped: create it first'],
     ['drop', 'dropped', 'S1', 'dropped', exitCodes.refused, 'token "dropped" was dropped: create it first'],
     ['read', 'new', 'S2', 'never_written', exitCodes.refused, 'token "new" was never written'],
-    ['read', 'none', 'S1', 'unknown_token', exitCodes.refused, 'no token "none" is configured'],
-    ['read', '/', 'S1', 'unknown_token', exitCodes.refused, 'no token "/" is configured'],
-    ['read', '..', 'S1', 'unknown_token', exitCodes.refused, 'no token ".." is configured'],
-    ['drop', '__proto__', 'S1', 'unknown_token', exitCodes.refused, 'no token "__proto__" is configured'],
+    [
+      'read',
+      'none',
+      'S1',
+      'unknown_token',
+      exitCodes.refused,
+      'no token "none" is configured: add it to the scheme, and run `synod cluster apply`',
+    ],
+    [
+      'read',
+      '/',
+      'S1',
+      'unknown_token',
+      exitCodes.refused,
+      'no token "/" is configured: add it to the scheme, and run `synod cluster apply`',
+    ],
+    [
+      'read',
+      '..',
+      'S1',
+      'unknown_token',
+      exitCodes.refused,
+      'no token ".." is configured: add it to the scheme, and run `synod cluster apply`',
+    ],
+    [
+      'drop',
+      '__proto__',
+      'S1',
+      'unknown_token',
+      exitCodes.refused,
+      'no token "__proto__" is configured: add it to the scheme, and run `synod cluster apply`',
+    ],
     [
       'create',
       'new',
@@ -116,14 +147,15 @@ describe('each refusal is an error of its own', () => {
     const long = ['--name', 'abc', '--low', '0', '--mid', '1', '--high', '10000001'];
     expect(await token('write', '101', ...long, ...flags)).toMatchObject({
       code: exitCodes.usage,
-      stderr: 'synod: domain: [0, 10000001) has 10000001 numbers: the range bound is 10000000\n',
+      stderr:
+        "synod: domain: [0, 10000001) has 10000001 numbers: the range bound is 10000000 (the servers' --max-range)\n",
     });
   });
 
   test('of an unknown token, by a cluster', async () => {
     expect(await token('read', 'none', '--connect', servers.addressOf('S1'))).toMatchObject({
       code: exitCodes.refused,
-      stderr: 'synod: no token "none" is configured\n',
+      stderr: 'synod: no token "none" is configured: add it to the scheme, and run `synod cluster apply`\n',
     });
   });
 
@@ -138,7 +170,7 @@ describe('each refusal is an error of its own', () => {
 
 describe('nobody there is no answer, and it did not happen', () => {
   test.each([
-    [['--host', '127.0.0.1', '--port', '1'], /^synod: 127\.0\.0\.1:1 cannot be reached\n$/],
+    [['--host', '127.0.0.1', '--port', '1'], /^synod: 127\.0\.0\.1:1 cannot be reached\. .* `synod cluster apply`\n$/],
     [
       ['--connect', '127.0.0.1:1', '--timeout', '0.2'],
       /^synod: .* could not be sent in 200 ms: .*127\.0\.0\.1:1 cannot be reached\n$/,

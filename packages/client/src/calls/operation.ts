@@ -92,8 +92,9 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   }
 
   passOver(link: ServerLink, now: number): void {
-    const { traffic } = this.#call;
-    traffic.session(link).probe(traffic.asRead(this.#command), now, this.replicas);
+    // For a token it reads the register, so that the server does not search.
+    const key = this.#call.traffic.keyOf(this.#command);
+    link.registers.probe({ type: 'read', key }, now, this.replicas);
   }
 
   /** `late`: a try of this read that was not answered. */
@@ -141,7 +142,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     if (this.#wasRefused && !this.#mayHaveHappened && !deadline.allowsRetry(now)) return;
     this.#tries = begin(this.#tries, link, now, core.hedging);
     const sent = this.#tries.at(-1)!;
-    if (this.#isRead) this.#lookAt = now + core.hedging.waitLimitMs;
+    if (this.#isRead) this.#lookAt = now + this.#lookMs;
     else this.#lookAt = candidates > 1 ? now + connectMs : 0;
     sent.isCheck = isCheck;
     const command = isCheck ? traffic.asRead(this.#command) : this.#command;
@@ -220,11 +221,12 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
 
   /** Handles a read that has been in flight for too long. */
   #lookAtRead(now: number): void {
-    const { core, traffic } = this.#call;
-    this.#lookAt = now + core.hedging.waitLimitMs;
+    const { traffic } = this.#call;
+    this.#lookAt = now + this.#lookMs;
     const oldest = this.#tries[0];
     const newest = this.#tries.at(-1);
     if (!oldest || !newest) return;
+    if (this.#watchSearches(newest, now) === 'wait') return;
     const { health } = oldest.link;
     if (traffic.isBrief && isSilent(health, oldest.sentAt, now)) {
       this.#withdraw(oldest);
@@ -232,6 +234,33 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
       this.#attempt(now);
     } else {
       this.#attempt(now, newest);
+    }
+  }
+
+  /** A read that may search is looked at twice as often: first to ask the server about it, and then to move on. */
+  get #lookMs(): number {
+    const { core, traffic } = this.#call;
+    return traffic.watchSearch ? core.hedging.waitLimitMs / 2 : core.hedging.waitLimitMs;
+  }
+
+  /** While one server searches, a second one would only repeat its work. */
+  #watchSearches(newest: Try, now: number): 'wait' | 'move on' {
+    const { watchSearch } = this.#call.traffic;
+    if (!watchSearch) return 'move on';
+    for (const { search } of this.#tries) search?.poll(now);
+    if (!newest.search) {
+      newest.search = watchSearch(newest.link, this.#command, () => this.#leaveSearchTo(newest));
+      return 'wait';
+    }
+    return this.#tries.some(({ search }) => search?.isSearching(now)) ? 'wait' : 'move on';
+  }
+
+  /** Withdraws the other tries, which ends their searches. One that is known to be further along keeps its chance. */
+  #leaveSearchTo(searching: Try): void {
+    searching.link.health.answered(performance.now());
+    for (const other of this.#tries) {
+      const isAhead = other.sentAt < searching.sentAt && other.search?.numbers !== undefined;
+      if (other !== searching && !isAhead) this.#withdraw(other);
     }
   }
 
@@ -247,6 +276,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   }
 
   #timeUp(now: number): void {
+    const searched = this.#tries.find(({ search }) => search?.isSearching(now))?.search?.numbers;
     for (const { link } of this.#tries) link.health.failed(now);
     this.#call.core.layout.refresh(now);
     const sent = this.#withdrawAll();
@@ -254,7 +284,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     const { traffic, deadline } = this.#call;
     const what = traffic.describe(this.#command);
     const { timeoutMs } = deadline;
-    this.#settle(tooLate({ what, timeoutMs, sent, isDefinite: this.#isDefinite, problem: this.#problem }));
+    this.#settle(tooLate({ what, timeoutMs, sent, isDefinite: this.#isDefinite, problem: this.#problem, searched }));
   }
 
   #settle(result: Outcome | SynodError): void {

@@ -11,11 +11,16 @@ export interface Late {
   readonly isDefinite: boolean;
   /** What stood in the way last. */
   readonly problem: SynodError | undefined;
+  /** How many numbers a server was still searching for this read, if one was. */
+  readonly searched?: bigint | undefined;
 }
 
-export function tooLate({ what, timeoutMs, sent, isDefinite, problem }: Late): SynodError {
+export function tooLate({ what, timeoutMs, sent, isDefinite, problem, searched }: Late): SynodError {
   const because = problem ? `: ${problem.message}` : '';
   const unanswered = `${what} was not answered in ${timeoutMs} ms`;
+  if (searched !== undefined) {
+    return new SynodError('deadline', `${unanswered}: the search of its ${searched} numbers needs a longer timeout`);
+  }
   if (!isDefinite) {
     // What an earlier try came to says nothing of the one that was lost.
     const before = problem?.definite ? `; an earlier attempt: ${problem.message}` : because;

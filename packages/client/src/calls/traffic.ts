@@ -4,6 +4,7 @@ import type { Deadline } from './deadline.js';
 import type { ReconnectingSession } from '../routing/reconnecting-session.js';
 import type { Access, Routes } from '../routing/routes.js';
 import type { ServerLink } from '../routing/server-link.js';
+import type { SearchWatch } from '../token/search-watch.js';
 
 /** An operation on its way. */
 export interface Running {
@@ -20,6 +21,8 @@ export interface Traffic<Command, Outcome> {
   isRead(command: Command): boolean;
   /** A read of the same. */
   asRead(command: Command): Command;
+  /** The register that it is about. */
+  keyOf(command: Command): string;
   access(routes: Routes, command: Command): Access | undefined;
   /** Why there can be no such register or token, whatever is configured. */
   rejection(command: Command): SynodError | undefined;
@@ -33,6 +36,8 @@ export interface Traffic<Command, Outcome> {
     | undefined;
   /** Each of its reads is answered soon: one that is not may as well be asked anew. */
   readonly isBrief: boolean;
+  /** For reads that are not brief: finds out whether a server is still working on one. */
+  readonly watchSearch?: (link: ServerLink, command: Command, onSearching: () => void) => SearchWatch;
 }
 
 /** What the operations of one call have in common. */

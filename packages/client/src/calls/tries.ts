@@ -1,6 +1,7 @@
 import type { Submission } from '@synod/transport/client';
 import type { Hedging } from './hedging.js';
 import type { ServerLink } from '../routing/server-link.js';
+import type { SearchWatch } from '../token/search-watch.js';
 
 /** One operation on its way to one server. */
 export interface Try {
@@ -12,6 +13,8 @@ export interface Try {
   /** It is a read sent ahead of a change, to see whether the server has a majority again. */
   isCheck: boolean;
   submission: Submission | undefined;
+  /** Set once the read of a token has taken a while. */
+  search: SearchWatch | undefined;
 }
 
 /** The tries of one operation that are in flight, oldest first. Only a hedged read has more than one. */
@@ -22,12 +25,13 @@ export const noTries: Tries = [];
 export function begin(tries: Tries, link: ServerLink, sentAt: number, hedging: Hedging): Tries {
   const isHedge = tries.length > 0;
   if (isHedge) hedging.inFlight++;
-  const begun: Try = { link, sentAt, isHedge, isCheck: false, submission: undefined };
+  const begun: Try = { link, sentAt, isHedge, isCheck: false, submission: undefined, search: undefined };
   return isHedge ? [...tries, begun] : [begun];
 }
 
 export function end(tries: Tries, ended: Try, hedging: Hedging): Tries {
   if (ended.isHedge) hedging.inFlight--;
+  ended.search?.stop();
   return tries.length === 1 ? noTries : tries.filter((one) => one !== ended);
 }
 

@@ -9,6 +9,7 @@ export const registerTraffic: Traffic<KeyOperation, OperationOutcome> = {
   session: (link) => link.registers,
   isRead: ({ type }) => type === 'read',
   asRead: ({ key }) => ({ type: 'read', key }),
+  keyOf: ({ key }) => key,
   access: (routes, { key }) => routes.ofKey(key),
   rejection: ({ key }) => validationError(() => checkKey(key)),
   unknown: ({ key }) => new SynodError('unknown_key', `no register ${JSON.stringify(key)} is configured`),

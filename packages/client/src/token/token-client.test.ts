@@ -38,7 +38,7 @@ describe('a token', () => {
     await expect(client().token('7').read()).rejects.toMatchObject({
       code: 'unknown_token',
       definite: true,
-      message: 'no token "7" is configured',
+      message: 'no token "7" is configured: add it to the scheme, and run `synod cluster apply`',
     });
   });
 
@@ -57,7 +57,11 @@ describe('a token', () => {
     const token = client().token('a');
     await token.write(abc);
     await node('S1').hangUp();
-    await expect(token.write(abc, { timeoutMs: 200 })).rejects.toMatchObject({ code: 'unavailable', definite: true });
+    await expect(token.write(abc, { timeoutMs: 200 })).rejects.toMatchObject({
+      code: 'unavailable',
+      definite: true,
+      message: expect.stringContaining('cluster apply'),
+    });
     for (let i = 0; i < 4; i++) expect(await token.read({ timeoutMs: 5_000 })).toMatchObject({ token: { final } });
   });
 

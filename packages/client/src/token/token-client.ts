@@ -1,7 +1,9 @@
-import type { SynodError } from '@synod/kernel';
+import { SynodError } from '@synod/kernel';
 import { checkString, invalid } from '@synod/kernel/internal/arguments';
+import { lostWriterAdvice, tokenKey } from '@synod/tokens/internal/vocabulary';
 import type { Domain } from '@synod/tokens/vocabulary';
 import type {
+  RegisterValue,
   TokenChanged,
   TokenLayout,
   TokenOperation,
@@ -15,7 +17,7 @@ import type { ClientCore } from '../client-core.js';
 import { callOptions, changeOptions, warnOfUnknownOptions, warnOfWriteFields } from '../option-names.js';
 import type { CallOptions, ChangeOptions } from '../options.js';
 import { retry } from '../calls/retry.js';
-import { tokenTraffic } from './token-traffic.js';
+import { storedTokenTraffic, tokenTraffic } from './token-traffic.js';
 
 /** The tokens of a cluster, available as `client.tokens`. */
 export class TokensClient {
@@ -100,13 +102,35 @@ export class TokenHandle {
     );
   }
 
+  /** @internal Reads the token's register, without a search, where an operation of this type would go. */
+  readRegister(type: 'read' | 'write', options: CallOptions): Promise<RegisterValue> {
+    const read = { type: 'read', key: tokenKey(this.id) } as const;
+    const answer = ask(this.#core, storedTokenTraffic(this.id, type), read, options, (outcome) =>
+      outcome.type === 'value' ? outcome : strange(outcome),
+    );
+    return type === 'read' ? answer : this.#fromWriter(answer);
+  }
+
+  /** Adds the next step to the error of a writer that cannot be reached, in a cluster that can. */
+  async #fromWriter<Result>(answer: Promise<Result>): Promise<Result> {
+    try {
+      return await answer;
+    } catch (error) {
+      const isWriterAway = error instanceof SynodError && error.code === 'unavailable' && this.#core.layout.routes;
+      if (!isWriterAway) throw error;
+      const { code, message, definite } = error;
+      throw new SynodError(code, `${message}. ${lostWriterAdvice}`, { definite, cause: error });
+    }
+  }
+
   async #ask<Result>(
     operation: TokenOperation,
     options: ChangeOptions,
     view: (outcome: TokenOutcome) => Result | SynodError,
   ): Promise<Result> {
     const id = checkString('id', operation.id);
-    return ask(this.#core, tokenTraffic, { ...operation, id }, options, view);
+    const answer = ask(this.#core, tokenTraffic, { ...operation, id }, options, view);
+    return operation.type === 'read' ? answer : this.#fromWriter(answer);
   }
 }
 

@@ -1,19 +1,37 @@
-import { SynodError } from '@synod/kernel';
+import { tokenKey, unknownToken } from '@synod/tokens/internal/vocabulary';
 import { checkId } from '@synod/tokens/vocabulary';
-import type { TokenOperation, TokenOutcome } from '@synod/transport/client';
+import type { KeyOperation, OperationOutcome, TokenOperation, TokenOutcome } from '@synod/transport/client';
 import { validationError } from '../calls/validation-error.js';
 import type { Traffic } from '../calls/traffic.js';
+import { registerTraffic } from '../register/register-traffic.js';
+import { SearchWatch } from './search-watch.js';
 
 /** Operations of tokens. */
 export const tokenTraffic: Traffic<TokenOperation, TokenOutcome> = {
   session: (link) => link.tokens,
   isRead: ({ type }) => type === 'read',
   asRead: ({ id }) => ({ type: 'read', id }),
+  keyOf: ({ id }) => tokenKey(id),
   access: (routes, { id }) => routes.ofToken(id),
   rejection: ({ id }) => validationError(() => checkId(id)),
-  unknown: ({ id }) => new SynodError('unknown_token', `no token ${JSON.stringify(id)} is configured`),
+  unknown: ({ id }) => unknownToken(id),
   describe: ({ type, id }) => `the ${type} of token ${JSON.stringify(id)}`,
   // A reader may have to search for long, and would begin again.
   readByQuorum: undefined,
   isBrief: false,
+  watchSearch: (link, { id }, onSearching) => new SearchWatch(link, id, onSearching),
 };
+
+/** Reads of a token's register, which go where an operation of this type would go, and fail in its words. */
+export function storedTokenTraffic(id: string, type: 'read' | 'write'): Traffic<KeyOperation, OperationOutcome> {
+  return {
+    ...registerTraffic,
+    access(routes) {
+      const access = routes.ofToken(id);
+      return access && type === 'write' ? { ...access, readers: access.writers } : access;
+    },
+    unknown: () => unknownToken(id),
+    describe: () => `the ${type} of token ${JSON.stringify(id)}`,
+    readByQuorum: undefined,
+  };
+}

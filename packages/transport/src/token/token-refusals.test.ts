@@ -74,7 +74,7 @@ describe('a write that makes no sense is refused, and never reaches the register
     ['name: has 1025 bytes: the limit is 1024', { name: 'x'.repeat(1025) }],
     ['name: is not valid Unicode', { name: 'a\uFFFD' }],
     [
-      'domain: [0, 10000001) has 10000001 numbers: the range bound is 10000000',
+      "domain: [0, 10000001) has 10000001 numbers: the range bound is 10000000 (the servers' --max-range)",
       { domain: { low: 0n, mid: 1n, high: 10_000_001n } },
     ],
   ];

@@ -85,7 +85,11 @@ describe.each(Object.entries(callers))('by %s', (_admission, via) => {
   });
 
   test.each<[ErrorCode, string, TokenOperation]>([
-    ['unknown_token', 'no token "other" is configured', { type: 'read', id: 'other' }],
+    [
+      'unknown_token',
+      'no token "other" is configured: add it to the scheme, and run `synod cluster apply`',
+      { type: 'read', id: 'other' },
+    ],
     ['never_written', 'token "9" was never written', { type: 'read', id: '9' }],
     ['exists', 'token "9" exists', { type: 'create', id: '9' }],
   ])('%s comes back with its words', async (code, message, operation) => {

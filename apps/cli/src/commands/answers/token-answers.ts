@@ -22,7 +22,13 @@ export interface ChangeAnswer {
 
 /** The tokens. `writer` and `replicas` are set if a cluster was asked rather than one server. */
 export interface ListAnswer {
-  readonly tokens: readonly { readonly id: string; readonly writer?: string; readonly replicas?: readonly string[] }[];
+  readonly tokens: readonly {
+    readonly id: string;
+    readonly writer?: string;
+    readonly replicas?: readonly string[];
+    /** Absent for a token that exists. `unknown`: no majority answered, or the caller may not read it. */
+    readonly state?: 'dropped' | 'unknown';
+  }[];
 }
 
 export function tokenAnswer(token: Omit<Token, 'final'> & Partial<Pick<Token, 'final'>>, tag: Tag): TokenAnswer {
@@ -53,11 +59,15 @@ export function renderDropped({ id, tag }: ChangeAnswer): string[] {
 
 export function renderList({ tokens }: ListAnswer): string[] {
   if (tokens.length === 0) return ['no tokens'];
-  const rows = tokens.map(({ id, writer, replicas }) => [
+  const hasLayout = tokens[0]!.writer !== undefined;
+  const hasStates = tokens.some(({ state }) => state !== undefined);
+  const header = ['token', ...(hasLayout ? ['writer', 'replicas'] : []), ...(hasStates ? ['state'] : [])];
+  const rows = tokens.map(({ id, writer = '', replicas = [], state = '' }) => [
     shownName(id),
-    ...(writer === undefined ? [] : [writer, (replicas ?? []).join(' ')]),
+    ...(hasLayout ? [writer, replicas.join(' ')] : []),
+    ...(hasStates ? [state] : []),
   ]);
-  return table(rows[0]!.length === 1 ? ['token'] : ['token', 'writer', 'replicas'], rows);
+  return table(header, rows);
 }
 
 function renderState({ x, hash }: Hashed): string {
