@@ -575,8 +575,8 @@ export const mutants = [
     name: 'a queue that starts no round when a transfer joins',
     rule: 'a server with a queue also starts a round for its head when a transfer joins',
     file: 'src/transfer-requests.ts',
-    find: '    replies.pending([id], transfer, `${waiting} pending before it`, effects);\n    queueRounds.hurry(now);',
-    replace: '    replies.pending([id], transfer, `${waiting} pending before it`, effects);',
+    find: "reasonCode: 'behind_pending' }, effects);\n    queueRounds.hurry(now);",
+    replace: "reasonCode: 'behind_pending' }, effects);",
     killedBy: { file: pending, test: 'a transfer that joins starts one' },
   },
   {
