@@ -1,9 +1,11 @@
 import { showTransfer, type Transfer } from '@synod/ledger';
 import { pendingReasons } from '@synod/ledger/internal/pending-reasons';
+import { clean } from '../layout/clean.js';
 import { line, type Line } from '../layout/line.js';
 import { table, type Column } from '../layout/table.js';
 import { count } from '../layout/text.js';
-import { showWindow, windowUpTo } from '../layout/window.js';
+import { showWindow, windowUpTo, type Window } from '../layout/window.js';
+import { wrap } from '../layout/wrap.js';
 import { latest } from '../model/latest.js';
 import { ledgerServers, type Model } from '../model/model.js';
 import { stateOf, type ServerModel } from '../model/server-model.js';
@@ -27,7 +29,11 @@ export const logView: View = {
 
   draw({ model }, state, size): Line[] {
     const rows = rowsOf(model.servers, state);
-    const window = windowUpTo(state.cursor ?? rows.length - 1, rows.length, size.rows - 2);
+    const reasons = reasonsIn(model);
+    const reasonAt = (index: number): Line[] => reasonLines(reasons.get(rows[index]!.value) ?? '', size.columns);
+    const selected = state.cursor ?? rows.length - 1;
+    const height = size.rows - 2;
+    const window = fitted(windowUpTo(selected, rows.length, height), selected, height, (i) => 1 + reasonAt(i).length);
     const pending = rows.filter(({ sequence }) => sequence === undefined).length;
     const about =
       `${state.server ?? 'all servers'}: ${count(rows.length - pending, 'transfer')} in local logs, ` +
@@ -38,10 +44,8 @@ export const logView: View = {
       return [head, line(isEmpty ? '  Empty: every transfer is in a block.' : '  Nothing to show.', 'quiet')];
     }
     const shown = rows.slice(window.from, window.to);
-    if (pending === 0) return [head, ...table(columns, shown.map(drawRow), size.columns)];
-    const reasons = reasonsIn(model);
-    const cells = shown.map((row) => [...drawRow(row), line(reasons.get(row.value) ?? '')]);
-    return [head, ...table(columnsWithReason(size.columns), cells, size.columns)];
+    const [titles, ...lines] = table(columns, shown.map(drawRow), size.columns);
+    return [head, titles!, ...lines.flatMap((one, i) => [one, ...reasonAt(window.from + i)])];
   },
 
   move(model, state, motion) {
@@ -59,14 +63,23 @@ const columns: readonly Column[] = [
   { title: 'id', grows: true },
 ];
 
-/** On a narrow screen, a long id leaves room for the beginning of the reason. */
-function columnsWithReason(width: number): Column[] {
-  return [
-    ...columns.slice(0, -2),
-    { title: 'transfer', max: 60 },
-    { title: 'id', max: Math.max(8, width - 68) },
-    { title: 'reason', grows: true },
-  ];
+const reasonIndent = '     ';
+
+/** The reason stands under its transfer, because a column would cut it off. */
+function reasonLines(reason: string, width: number): Line[] {
+  return wrap(clean(reason), width - reasonIndent.length).map((part) => line(reasonIndent + part));
+}
+
+/** Shrinks a window whose rows need more than `height` lines, and keeps the selected row in it. */
+function fitted(window: Window, selected: number, height: number, heightOf: (index: number) => number): Window {
+  let { from, to } = window;
+  let needed = 0;
+  for (let index = from; index < to; index++) needed += heightOf(index);
+  while (needed > height && to - from > 1) {
+    const dropped = to - 1 > selected ? --to : from++;
+    needed -= heightOf(dropped);
+  }
+  return { from, to };
 }
 
 /** Why each pending transfer waits now. */
