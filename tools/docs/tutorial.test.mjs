@@ -116,6 +116,19 @@ async function startStore() {
   throw new Error('synod up --kv exited without printing its endpoints');
 }
 
+test("the tokens' tutorial makes a replica stale, and its read repairs it", async () => {
+  folder = mkdtempSync(join(tmpdir(), 'synod-tutorial-'));
+  const page = readFileSync(join(root, 'docs/start/ledger-and-tokens.md'), 'utf8');
+  const section = page.split(/^## /m).find((text) => text.startsWith('Read at a stale replica'));
+  const example = readFileSync(join(root, 'examples/tokens.yaml'), 'utf8');
+  const [scheme, steps] = (await onFreePorts(`${example}\0${section}`.replaceAll(':810', ':700'))).split('\0');
+  writeFileSync(join(folder, 'tokens.yaml'), scheme);
+  const input = [...steps.matchAll(/^\| `(.*?)`/gm)].map(([, command]) => `${command}\n`).join('');
+  const args = [join(root, 'apps/cli/bin/synod.js'), 'up', '--registers', 'tokens.yaml', '--no-ledger', '--plain'];
+  const { stdout } = spawnSync(process.execPath, args, { cwd: folder, input, encoding: 'utf8', timeout: 60_000 });
+  expect(stdout).toMatch(/101: 2 of 3 replicas hold tag 2.*token 101 "xyz".*101: all 3 replicas hold tag 2/s);
+});
+
 test("the tokens' tutorial adds a reader", async () => {
   folder = mkdtempSync(join(tmpdir(), 'synod-tutorial-'));
   const page = readFileSync(join(root, 'docs/start/ledger-and-tokens.md'), 'utf8');

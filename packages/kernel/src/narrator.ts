@@ -26,3 +26,6 @@ export function listed<T>(items: readonly T[], show: (item: T) => string): strin
 export function counted(count: number, one: string, many = `${one}s`): string {
   return `${count} ${count === 1 ? one : many}`;
 }
+
+/** Begins the contents of a register's `write` that only writes back. The subject of the read follows. */
+export const writeBackPrefix = 'the write-back of the read of ';

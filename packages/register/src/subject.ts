@@ -22,7 +22,7 @@ export function subjectOf(message: RegisterMessage): string {
   }
 }
 
-function subjectOfList(items: readonly Item[]): string {
+export function subjectOfList(items: readonly Item[]): string {
   const texts = items.slice(0, named).map(({ key, number }) => `${key}, request ${number}`);
   if (items.length > named) texts.push(`${items.length - named} more`);
   return texts.join('; ');

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { TracedMessage } from '@synod/kernel';
-import { beginOf, outcomeOf, pairMessages } from './arrows.js';
+import { beginOf, outcomeOf, pairMessages, topicOf } from './arrows.js';
 
 const message = (timeUs: number, sent: boolean, changes: Partial<TracedMessage> = {}): TracedMessage => {
   return { timeUs, sent, from: 'S1', to: 'S2', type: 'prepare', subject: 'ballot (1, S1), height 1', ...changes };
@@ -64,4 +64,21 @@ describe('what is sent to a server that nobody watches yet', () => {
     const watched = pairMessages([message(6_000_100, true), message(5_999_999, true, answer), restarted]);
     expect(watched.map((arrow) => outcomeOf(arrow, 9e9))).toEqual(['arrived', 'lost']);
   });
+});
+
+test("a write-back and its ack belong to their read, and another node's write of the same number does not", () => {
+  const write = { type: 'write', subject: 'a, request 4', contents: ['a: tag (1, S1), value blue'] };
+  const arrows = pairMessages([
+    message(1, true, { type: 'read', subject: 'a, request 3' }),
+    message(2, true, { ...write, contents: ['the write-back of the read of a, request 3', ...write.contents] }),
+    message(3, false, write),
+    message(4, true, { type: 'ack', subject: write.subject, from: 'S2', to: 'S1' }),
+    message(5, true, { ...write, from: 'S3' }),
+  ]);
+  expect(arrows.map((arrow) => `${arrow.type} ${topicOf(arrow)}`)).toEqual([
+    'read a, request 3 of S1',
+    'impose a, request 3 of S1',
+    'ack a, request 3 of S1',
+    'write a, request 4 of S3',
+  ]);
 });

@@ -1,4 +1,5 @@
 import type { NodeId, TracedMessage } from '@synod/kernel';
+import { writeBackPrefix } from '@synod/kernel/internal/narrator';
 
 /** One message between two servers. */
 export interface Arrow {
@@ -16,6 +17,8 @@ export interface Arrow {
   readonly contents?: readonly string[] | undefined;
   readonly origin?: string | undefined;
   readonly reaction?: string | undefined;
+  /** For an `impose` and its `ack`: the subject of the read that they belong to. */
+  readonly partOf?: string;
 }
 
 /** What became of a message, as far as the trace shows. */
@@ -44,9 +47,33 @@ export function pairMessages(messages: Iterable<TracedMessage>): Arrow[] {
     const index = waiting.splice(at, 1)[0]!;
     const arrow = arrows[index]!;
     const end = sent ? { sentUs: timeUs } : { receivedUs: timeUs, reaction };
-    arrows[index] = { ...arrow, ...end, contents: contents ?? arrow.contents, origin: origin ?? arrow.origin };
+    // Only the sender knows that a write is a write-back.
+    const described = sent ? (contents ?? arrow.contents) : (arrow.contents ?? contents);
+    arrows[index] = { ...arrow, ...end, contents: described, origin: origin ?? arrow.origin };
   }
-  return withUnwatched(arrows).sort((a, b) => beginOf(a) - beginOf(b));
+  return withImposes(withUnwatched(arrows)).sort((a, b) => beginOf(a) - beginOf(b));
+}
+
+/** The subject of the read whose write-back this is; undefined for any other message. */
+function readBehind({ type, contents }: Arrow): string | undefined {
+  const first = contents?.[0];
+  return type === 'write' && first?.startsWith(writeBackPrefix) ? first.slice(writeBackPrefix.length) : undefined;
+}
+
+/** Calls each write-back `impose`, and makes it and its acknowledgements part of their read. */
+function withImposes(arrows: readonly Arrow[]): Arrow[] {
+  const requestOf = (arrow: Arrow): string => JSON.stringify([topicOf(arrow), arrow.origin]);
+  const reads = new Map<string, string>();
+  for (const arrow of arrows) {
+    const read = readBehind(arrow);
+    if (read !== undefined) reads.set(requestOf(arrow), read);
+  }
+  return arrows.map((arrow) => {
+    if (arrow.type !== 'write' && arrow.type !== 'ack') return arrow;
+    const partOf = reads.get(requestOf(arrow));
+    if (partOf === undefined) return arrow;
+    return { ...arrow, type: arrow.type === 'write' ? 'impose' : 'ack', partOf };
+  });
 }
 
 /** The clocks of two machines differ, so a receipt may come before its send. */
@@ -58,11 +85,13 @@ function isOtherEnd({ sent, origin }: TracedMessage, arrow: Arrow): boolean {
 }
 
 /** The messages of the registers whose subjects have the number of a request. Each node numbers its own. */
-const numberedRequests = new Set(['read', 'write', 'copy']);
+const numberedRequests = new Set(['read', 'write', 'impose', 'copy']);
 const numberedReplies = new Set(['value', 'ack', 'page']);
 
 /** The subject of a message, with the node whose request it names. */
-export function topicOf({ type, subject, from, to }: Arrow): string {
+export function topicOf(arrow: Arrow): string {
+  const { type, from, to } = arrow;
+  const subject = arrow.partOf ?? arrow.subject;
   if (numberedRequests.has(type)) return `${subject} of ${from}`;
   return numberedReplies.has(type) ? `${subject} of ${to}` : subject;
 }

@@ -249,6 +249,7 @@ export abstract class Coordinator<O extends Operation> {
       quorum: phase.heard.size,
       cell: round.phase!.imposed ?? round.highest,
       beginsWritePhase: round.phase !== phase,
+      phaseNumber: round.phase!.number,
     });
   }
 

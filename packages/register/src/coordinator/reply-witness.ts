@@ -11,6 +11,8 @@ export interface CountedReply {
   readonly cell: Timestamp | undefined;
   /** The reply completed a read phase, and a write phase follows. */
   readonly beginsWritePhase: boolean;
+  /** The request number of the round's phase after this reply. */
+  readonly phaseNumber?: number;
 }
 
 /** Observes coordinators, whose decisions do not show in the output of the step in which they are made. */

@@ -85,6 +85,7 @@ test('a read is said to write back only if the replies differ', () => {
   invoke('S1', { type: 'read', key: 'a' });
   hand(next('read'));
   expect(hand(next('value'))).toMatch(/^S1 began to write back tag \(1, S1\), because the majority's replies differed/);
+  expect(contents(next('write'))).toEqual(['the write-back of the read of a, request 3', 'a: tag (1, S1), value blue']);
   settle();
   invoke('S1', { type: 'read', key: 'a' });
   hand(next('read'));

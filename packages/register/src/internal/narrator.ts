@@ -1,12 +1,16 @@
 import type { Input, NodeId, Output } from '@synod/kernel';
-import type { Narrator } from '@synod/kernel/internal/narrator';
+import { writeBackPrefix, type Narrator } from '@synod/kernel/internal/narrator';
 import type { CountedReply, ReplyWitness } from '../coordinator/reply-witness.js';
 import type { Item, RegisterMessage } from '../messages.js';
 import type { RegisterProtocol } from '../protocol.js';
 import { registerKeys } from '../replica/records.js';
+import { subjectOfList } from '../subject.js';
 import { compareTimestamps } from '../timestamp.js';
 import { contentsOf, type ShowValue } from './message-contents.js';
 import { reactionTo } from './reactions.js';
+
+/** How many write-backs are remembered. Each is needed only while its request may be sent again. */
+const keptWriteBacks = 4_096;
 
 /**
  * Describes the messages of one node of the registers, from what that node sends, stores and counts. It must also be the
@@ -18,6 +22,10 @@ export class RegisterNarrator implements Narrator<RegisterProtocol>, ReplyWitnes
   readonly #showValue: ShowValue;
   /** The replies that have counted in steps which `follow` has not seen yet. */
   readonly #counted = new WeakMap<Item, CountedReply>();
+  /** The read that caused each write-back, by the write-back's request number. The message itself does not tell. */
+  readonly #reads = new Map<number, Item>();
+  /** The writes that this node has sent. Those that it receives are numbered by other nodes. */
+  readonly #ownWrites = new WeakSet<RegisterMessage>();
 
   constructor(self: NodeId, showValue: ShowValue) {
     this.#self = self;
@@ -30,10 +38,18 @@ export class RegisterNarrator implements Narrator<RegisterProtocol>, ReplyWitnes
 
   counted(item: Item, reply: CountedReply): void {
     this.#counted.set(item, reply);
+    if (reply.operation !== 'read' || !reply.beginsWritePhase || reply.phaseNumber === undefined) return;
+    this.#reads.set(reply.phaseNumber, { key: item.key, number: item.number });
+    if (this.#reads.size > keptWriteBacks) this.#reads.delete(this.#reads.keys().next().value!);
   }
 
   contentsOf(message: RegisterMessage): string[] {
-    return contentsOf(message, this.#showValue);
+    const contents = contentsOf(message, this.#showValue);
+    if (message.type !== 'write' || !this.#ownWrites.has(message)) return contents;
+    const reads = message.items.flatMap(({ number }) => this.#reads.get(number) ?? []);
+    if (reads.length === 0) return contents;
+    const writeBack = writeBackPrefix + subjectOfList(reads);
+    return [reads.length === message.items.length ? writeBack : `includes ${writeBack}`, ...contents];
   }
 
   /** The incarnation of the node that asked, because its request numbers begin again at each start. */
@@ -43,6 +59,7 @@ export class RegisterNarrator implements Narrator<RegisterProtocol>, ReplyWitnes
   }
 
   follow(input: Input<RegisterProtocol>, output: Output<RegisterProtocol>): string | undefined {
+    for (const sent of output.send) if (sent.message.type === 'write') this.#ownWrites.add(sent.message);
     if (input.kind !== 'deliver') return undefined;
     const { from, message } = input;
     const items: readonly Item[] = 'items' in message ? message.items : [];

@@ -30,6 +30,7 @@ const types: Readonly<Record<string, MessageType>> = {
   read: { letter: 'R', style: 'accent', colour: '#2f7ed8', ...ask },
   value: { letter: 'v', style: 'accent', colour: '#2f7ed8', ...reply },
   write: { letter: 'I', style: 'warn', colour: '#c98500', ...ask },
+  impose: { letter: 'M', style: 'good', colour: '#2e9e4f', ...ask },
   ack: { letter: 'k', style: 'warn', colour: '#c98500', ...reply },
   introduce: { letter: 'D', ...background, ...ask },
   acquainted: { letter: 'd', ...background, ...reply },

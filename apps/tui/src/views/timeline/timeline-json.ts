@@ -6,8 +6,20 @@ import { arrowsOf } from './timeline.js';
 export function timelineJson(model: Model): string {
   const nowUs = model.nowMs * 1000;
   const messages = arrowsOf(model.trace.messages, model.trace.background).map((arrow) => {
-    const { type, subject, from, to, sentUs = null, receivedUs = null, contents, origin, reaction } = arrow;
-    return { type, subject, from, to, sentUs, receivedUs, fate: outcomeOf(arrow, nowUs), contents, origin, reaction };
+    const { type, subject, from, to, sentUs = null, receivedUs = null, contents, origin, reaction, partOf } = arrow;
+    return {
+      type,
+      subject,
+      from,
+      to,
+      sentUs,
+      receivedUs,
+      fate: outcomeOf(arrow, nowUs),
+      contents,
+      origin,
+      reaction,
+      partOf,
+    };
   });
   const states = [...model.trace.changes];
   return `${JSON.stringify({ cluster: model.cluster, servers: model.servers.map(({ id }) => id), messages, states }, null, 2)}\n`;

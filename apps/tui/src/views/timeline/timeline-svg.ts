@@ -111,7 +111,7 @@ function message(arrow: Arrow, y: (server: NodeId) => number, scale: TimeScale, 
   const place = isWhole ? 0.7 : 0.3;
   const [hx, hy] = [x1 + (x2 - x1) * place, y1 + (y2 - y1) * place];
   const dash = fate === 'lost' ? ' stroke-dasharray="5 4"' : '';
-  const title = `${arrow.type}, ${arrow.subject}: ${arrow.from} to ${arrow.to}, ${fate}`;
+  const title = `${arrow.type}, ${arrow.partOf ?? arrow.subject}: ${arrow.from} to ${arrow.to}, ${fate}`;
   return [
     `<g><title>${escape(title)}</title>`,
     `<line x1="${round(x1)}" y1="${y1}" x2="${round(x2)}" y2="${round(y2)}" stroke="${colour}" stroke-width="1.5"${dash}/>`,
