@@ -109,7 +109,7 @@ describe('register servers alone', () => {
     );
     expect(await synod.ask('ReadToken 101')).toMatch(/tag 2@/);
     expect(await synod.ask('WriteToken 101 x 1 2 3')).toBe(
-      `only ${a} can change token 101: ${a} has crashed: RestartServer ${a} restarts it`,
+      `only ${a} can change token 101: ${a} has crashed: RestartServer ${a} restarts it. If it is lost, name another writer in the scheme and run \`synod cluster apply\``,
     );
     expect(await synod.ask(`Silence ${a}`)).toBe(`${a} has crashed: RestartServer ${a} restarts it`);
     expect(await synod.ask(`Performance ${a}`)).toBe(`${a} (crashed): no stats, because they are not stored on disk`);

@@ -19,8 +19,11 @@ export interface Commands {
   check(line: string): { readonly ok: boolean; readonly text: string };
   /** @internal Whether `check` refuses a line only because it cannot run now, so that there is nothing to correct. */
   isUntimely?(line: string): boolean;
-  /** Runs a line. Never rejects: errors are in the outcome's lines. */
-  run(line: string): Promise<CommandOutcome>;
+  /** Runs a line. Never rejects: errors are in the outcome's lines. A hash search reports to `search`, and ends at its signal. */
+  run(
+    line: string,
+    search?: { readonly onProgress: (line: string) => void; readonly signal: AbortSignal },
+  ): Promise<CommandOutcome>;
 }
 
 export interface CommandOutcome {

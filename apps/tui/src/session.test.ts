@@ -480,3 +480,24 @@ test('a session that begins with nothing shows that it waits', () => {
   );
   expect(seen().join('\n')).toContain('waiting for the servers');
 });
+
+test('a search shows its progress with its result closed, and Ctrl-X cancels it and shows the outcome', async () => {
+  session.commands.run = (_line, search) =>
+    new Promise((resolve) => {
+      search!.onProgress('searching 9 numbers');
+      search!.signal.addEventListener('abort', () => resolve({ failed: true, lines: ['outcome unknown'] }));
+    });
+  const drawn = () => session.draw().lines.map(textOf).join('\n');
+  press(':PrintDB S3<enter><esc>');
+  expect(drawn()).toContain('Ctrl-X cancels  searching 9 numbers');
+  press('<ctrl+x>');
+  await jest.advanceTimersByTimeAsync(100);
+  expect(drawn()).toContain('outcome unknown');
+  expect(drawn()).not.toContain('searching');
+});
+
+test('the error of a refused line is shown in full if the footer is too narrow for it', () => {
+  session.commands.check = () => ({ ok: false, text: `${'long '.repeat(20)}advice` });
+  press(':PrintDB X<enter>');
+  expect(session.draw().lines.map(textOf).join()).toContain('advice');
+});

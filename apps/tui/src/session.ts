@@ -6,6 +6,7 @@ import { bodyRows, isTooSmall } from './chrome/areas.js';
 import { screen } from './chrome/screen.js';
 import { commandsIn, joinLines } from './input/command-lines.js';
 import { beginsWithCommand } from './input/completion.js';
+import { cancelKey } from './input/general-keys.js';
 import type { KeyPress } from './input/key-presses.js';
 import { bindingFor } from './input/keymap.js';
 import type { Size } from './layout/line.js';
@@ -38,6 +39,13 @@ export interface Surroundings {
 export interface Shown {
   readonly model: Model;
   readonly ui: Ui;
+}
+
+interface RunningCommand {
+  readonly number: number;
+  readonly cancel: AbortController;
+  /** The progress of its hash search, once it has reported one. */
+  search?: string;
 }
 
 /** Whether an input may change only statistics. */
@@ -86,7 +94,8 @@ export class Session implements Display {
   #wanted = '';
   /** Entered lines that wait until no command is running. */
   #queued: string[] = [];
-  #running = 0;
+  /** The oldest first. */
+  #running: RunningCommand[] = [];
 
   constructor(around: Surroundings, size: Size, history: readonly string[] = []) {
     this.#around = around;
@@ -135,6 +144,7 @@ export class Session implements Display {
     }
     const isQuit = key.name === 'ctrl+c' || (key.name === 'q' && isTooSmall(size));
     if (isQuit) return this.#perform({ type: 'quit' });
+    if (key.name === cancelKey) return this.#cancelSearch();
     if (isTooSmall(size)) return;
     const binding = bindingFor(key.name, placesOf(this.#ui, this.#model));
     const spelled = this.#spell(key, binding !== undefined);
@@ -154,9 +164,10 @@ export class Session implements Display {
     this.#take({ ui: { ...this.#ui, size } });
   }
 
-  /** Stops the feed and all drawing. */
+  /** Stops the searches, the feed and all drawing. */
   close(): void {
     this.#queued = [];
+    for (const { cancel } of this.#running) cancel.abort();
     this.#stopFeed();
     this.#frames.cancel();
     this.#listeners.clear();
@@ -202,12 +213,18 @@ export class Session implements Display {
   }
 
   async #run(number: number, line: string): Promise<void> {
-    this.#running++;
+    const command: RunningCommand = { number, cancel: new AbortController() };
+    this.#running.push(command);
     this.#around.remember(line);
     this.#deliverNews({ type: 'command-began', number, line });
-    const { failed, lines } = await this.commands.run(line);
+    const onProgress = (progress: string): void => {
+      command.search = progress;
+      this.#showSearch();
+    };
+    const { failed, lines } = await this.commands.run(line, { onProgress, signal: command.cancel.signal });
     this.#deliverNews({ type: 'command-ended', number, failed, lines });
-    this.#running--;
+    this.#running = this.#running.filter((other) => other !== command);
+    this.#showSearch();
     if (this.#queued.length === 0) return;
     if (!failed) return this.#runQueued();
     // The later lines may rely on this one, and their results would hide its error.
@@ -215,8 +232,26 @@ export class Session implements Display {
     this.#queued = [];
   }
 
+  #newestSearch(): RunningCommand | undefined {
+    return this.#running.findLast(({ search }) => search !== undefined);
+  }
+
+  #showSearch(): void {
+    const search = this.#newestSearch()?.search;
+    if (search !== this.#ui.search) this.#take({ ui: { ...this.#ui, search } });
+  }
+
+  /** Also opens the command's result, which warns of a write's unknown outcome. */
+  #cancelSearch(): void {
+    // A search reports only after a second. A command without one ignores the signal.
+    const command = this.#newestSearch() ?? this.#running.at(-1);
+    if (!command) return;
+    command.cancel.abort();
+    this.#take({ ui: { ...this.#ui, result: { number: command.number, scroll: 0 } } });
+  }
+
   #runQueued(): void {
-    while (this.#running === 0 && this.#queued.length > 0) this.#take(enter(this.#ui, this.#queued.shift()!));
+    while (this.#running.length === 0 && this.#queued.length > 0) this.#take(enter(this.#ui, this.#queued.shift()!));
     this.#note(this.#queued.length === 0 ? '' : `… runs next: ${joinLines(this.#queued)}`);
   }
 

@@ -3,11 +3,13 @@ import { SynodError } from '@synod/kernel';
 
 export { tokenKey } from './token-key.js';
 
+export const unknownTokenAdvice = 'add it to the scheme, and run `synod cluster apply`';
+
 export function unknownToken(id: string): SynodError {
-  const advice = 'add it to the scheme, and run `synod cluster apply`';
-  return new SynodError('unknown_token', `no token ${JSON.stringify(id)} is configured: ${advice}`);
+  return new SynodError('unknown_token', `no token ${JSON.stringify(id)} is configured: ${unknownTokenAdvice}`);
 }
 
+export const newWriterAdvice = 'name another writer in the scheme and run `synod cluster apply`';
+
 /** For the error of a change that the token's writer has not answered. */
-export const lostWriterAdvice =
-  'Only its writer can change a token: start that server, or name another writer in the scheme and run `synod cluster apply`';
+export const lostWriterAdvice = `Only its writer can change a token: start that server, or ${newWriterAdvice}`;

@@ -1,6 +1,6 @@
 import { escapeControls } from '@synod/kernel';
 import { OutputLog } from './output-log.js';
-import { writeOut } from '../commands/write-out.js';
+import { writeErr, writeOut } from '../commands/write-out.js';
 
 /** Writes user-facing output to the terminal and to the output log of this run. */
 export class Screen {
@@ -47,9 +47,20 @@ export class Screen {
   /** Shows a line that the next output overwrites. Only on a terminal that supports it, and never in the log. */
   progress(text: string): void {
     const stream = this.#toStderr ? process.stderr : process.stdout;
-    if (!stream.isTTY || process.env['TERM'] === 'dumb' || (text === '' && !this.#hasProgress)) return;
+    if (!this.#canOverwrite || (text === '' && !this.#hasProgress)) return;
     stream.write(`\r\u001b[K${escapeControls(text)}`);
     this.#hasProgress = text !== '';
+  }
+
+  /** @internal Says what a command waits for: as `progress` if possible, and otherwise on stderr. */
+  waiting(text: string): void {
+    if (this.#canOverwrite) this.progress(text);
+    else writeErr(`${text}\n`);
+  }
+
+  get #canOverwrite(): boolean {
+    const stream = this.#toStderr ? process.stderr : process.stdout;
+    return stream.isTTY && process.env['TERM'] !== 'dumb';
   }
 
   close(): void {

@@ -4,15 +4,18 @@ import type { Commands } from '../commands.js';
 import type { Binding } from '../input/action.js';
 import { commandsIn } from '../input/command-lines.js';
 import { complete } from '../input/completion.js';
+import { cancelKey } from '../input/general-keys.js';
 import { bindingFor, bindings, showKey } from '../input/keymap.js';
 import type { Model } from '../model/model.js';
 import { placesOf } from '../ui/places.js';
 import type { Ui } from '../ui/ui.js';
 
-/** The keys that matter here; while a command is typed, what it would do or what is wrong with it. */
+/** The keys that matter here, or the search that runs; while a command is typed, what it would do or what is wrong with it. */
 export function footer(ui: Ui, model: Model, commands: Commands): Line {
   const { columns } = ui.size;
   if (ui.mode === 'command line' && ui.editor.text.trim() !== '') return fit(preview(ui, commands), columns);
+  if (ui.search !== undefined)
+    return fit(join(' ', span(showKey(cancelKey), 'accent'), ` cancels  ${ui.search}`), columns);
   const places = placesOf(ui, model);
   const hints = places
     .flatMap((place) => bindings.filter((binding) => binding.places.includes(place)))

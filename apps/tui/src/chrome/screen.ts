@@ -1,6 +1,8 @@
 import { letterOf } from '../input/general-keys.js';
+import { clean } from '../layout/clean.js';
 import { blank, line, inverse, join, span, type Line } from '../layout/line.js';
 import { fit, lineWidth } from '../layout/width.js';
+import { wrap } from '../layout/wrap.js';
 import type { Commands } from '../commands.js';
 import type { Model } from '../model/model.js';
 import type { Ui } from '../ui/ui.js';
@@ -39,13 +41,23 @@ export function screen(model: Model, ui: Ui, commands: Commands): Line[] {
 function middle(model: Model, ui: Ui, commands: Commands): Line[] {
   const rows = middleRows(ui);
   if (ui.mode === 'help') return drawHelp(ui, commands.rows, rows);
-  const list = ui.mode === 'command line' ? palette(ui, commands.rows, Math.floor(rows * (2 / 3))) : [];
+  const list = ui.mode === 'command line' ? aboveCommandLine(ui, commands, Math.floor(rows * (2 / 3))) : [];
   const isListed = list.length > 0;
   const bottom = isListed ? list : ui.result ? drawResult(ui, model, resultRows(ui, model)) : [];
   const room = isListed ? rows - list.length : bodyRows(ui, model);
   const size = { columns: ui.size.columns, rows: room };
   const scene = { model, commands: commands.rows };
   return [...exactly(views[ui.view].draw(scene, ui.views[ui.view], size), room, size.columns), ...bottom];
+}
+
+/** The completions. If there are none, the whole error of a refused line, where the footer cuts it off. */
+function aboveCommandLine(ui: Ui, commands: Commands, rows: number): Line[] {
+  const completions = palette(ui, commands.rows, rows);
+  if (completions.length > 0 || !ui.isRefused) return completions;
+  const { ok, text } = commands.check(ui.editor.text);
+  const parts = wrap(clean(` ✗ ${text}`), ui.size.columns);
+  if (ok || parts.length === 1) return [];
+  return parts.slice(0, rows).map((part) => line(part, 'bad'));
 }
 
 /** Cuts or fills lines to exactly this size. */

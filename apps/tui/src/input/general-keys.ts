@@ -28,6 +28,9 @@ export function letterOf(view: ViewId): string {
   return letters[view];
 }
 
+/** Cancels a search in every mode. The footer shows it while one runs. */
+export const cancelKey = 'ctrl+x';
+
 /** Keys that mean the same in every view. */
 export const generalKeys: readonly Binding[] = [
   ...viewIds.map((view): Binding => {

@@ -23,6 +23,8 @@ export interface Ui {
   readonly helpScroll: number;
   /** A message from the UI itself, such as the path of an exported file; empty if there is none. */
   readonly note: string;
+  /** @internal The progress of the newest hash search, while one runs. */
+  readonly search?: string | undefined;
   /** How many commands were given. */
   readonly given: number;
   readonly size: Size;

@@ -36,6 +36,15 @@ export interface Command {
 export interface CommandOptions {
   /** Print the result as JSON. `Performance` then lists all recorded requests. */
   readonly json: boolean;
+  /** @internal */
+  readonly search?: SearchControl | undefined;
+}
+
+/** How a front end follows and cancels the hash search of a command. */
+export interface SearchControl {
+  /** Gets a line about once a second, while a search runs. */
+  readonly onProgress: (line: string) => void;
+  readonly signal?: AbortSignal;
 }
 
 type ValuesOf<Arguments extends readonly Argument[]> = {

@@ -90,7 +90,7 @@ describe('what a line would do now', () => {
     expect(forecast('Transfer S2 S1 5')).toBe('✗ S2 has crashed: RestartServer S2 restarts it');
     expect(forecast('ReadToken 101 R1')).toBe('✗ R1 has crashed: RestartServer R1 restarts it');
     expect(forecast('DropToken 101')).toBe(
-      '✗ only R1 can change token 101: R1 has crashed: RestartServer R1 restarts it',
+      '✗ only R1 can change token 101: R1 has crashed: RestartServer R1 restarts it. If it is lost, name another writer in the scheme and run `synod cluster apply`',
     );
   });
 });

@@ -1,7 +1,7 @@
 import { toJson } from '@synod/client';
 import { SynodError } from '@synod/kernel';
 import type { SetResult } from '../play/run-result.js';
-import type { Command, CommandOptions } from './command.js';
+import type { Command, CommandOptions, SearchControl } from './command.js';
 import { commands } from './commands.js';
 import type { Facts } from './facts.js';
 import { find, runs, type KnownNames, type System } from './known-names.js';
@@ -69,7 +69,7 @@ export class Interpreter {
    * Runs one line. Errors, including bugs, are printed instead of thrown, so that the servers keep running. Rejects
    * with `cancelled` when the cluster is stopped.
    */
-  async take(line: string, print: PrintLines): Promise<Taken> {
+  async take(line: string, print: PrintLines, search?: SearchControl): Promise<Taken> {
     try {
       const learning = this.#learnFor(line);
       if (learning) await learning;
@@ -77,12 +77,13 @@ export class Interpreter {
       if (parsed.kind === 'nothing' || parsed.kind === 'quit') return parsed.kind;
       if (parsed.kind === 'help') print(helpLines(this.names));
       else {
-        const { command, values, options } = parsed;
+        const { command, values } = parsed;
+        const options = { ...parsed.options, search };
         await this.#show(await command.run(this.#operator, values, options), options, print);
       }
       return 'done';
     } catch (error) {
-      if (error instanceof SynodError && error.code === 'cancelled') throw error;
+      if (error instanceof SynodError && error.code === 'cancelled' && !search?.signal?.aborted) throw error;
       print(error instanceof SynodError ? [error.message] : whereMade(error));
       return 'failed';
     }
@@ -123,14 +124,14 @@ export class Interpreter {
     return wordsOf(line).some((word) => find(word, 'ledger server', this.names) !== undefined);
   }
 
-  async #show(facts: Facts, { json }: CommandOptions, print: PrintLines): Promise<void> {
+  async #show(facts: Facts, { json, search }: CommandOptions, print: PrintLines): Promise<void> {
     print(json ? [toJson(plain(facts))] : render(facts, (id) => this.shortId(id)));
     if (facts.kind !== 'set') return;
     // No other line can run in between, because nothing was awaited since the set ended.
     await this.#operator.ledger.behindSet(facts.result.set, async () => {
       for (const line of facts.commands) {
         print([`> ${line}`]);
-        await this.take(line, print);
+        await this.take(line, print, search);
       }
     });
   }

@@ -37,7 +37,9 @@ export class Menu {
     for await (const line of lines) {
       this.#screen.typed(line, isTerminal);
       isBusy = true;
-      const taken = await this.#interpreter.take(line, this.#print);
+      const taken = await this.#interpreter.take(line, this.#print, {
+        onProgress: (text) => this.#screen.waiting(text),
+      });
       isBusy = false;
       if (taken !== 'nothing') given++;
       if (taken === 'quit') return given;

@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { unknownTokenAdvice } from '@synod/tokens/internal/vocabulary';
 import { shownName } from '@synod/lab/internal/text';
 import { usage, type Argument, type Command, type CommandOptions } from './command.js';
 import { commands } from './commands.js';
@@ -109,7 +110,8 @@ function valueOf(argument: Argument, word: string, names: KnownNames): string {
       ? `unclosed quote before ${quote(word.slice(1))}`
       : `unknown ${noun(kind, names)} ${quote(word)}`;
     const meant = isOpen ? undefined : meantBy(word, [...choicesFor(kind, names), ...(all ? ['all'] : [])]);
-    throw invalid(`${wrong}${suggestion(meant)}: ${choiceText(argument, names)}`);
+    const advice = kind === 'token' && !isOpen ? `; or ${unknownTokenAdvice}` : '';
+    throw invalid(`${wrong}${suggestion(meant)}: ${choiceText(argument, names)}${advice}`);
   }
   const isAccountAlone = kind === 'server or account' && !names.ledger?.servers.includes(found);
   return isAccountAlone ? `account:${found}` : found;

@@ -1,13 +1,15 @@
 import type { TokenHandle } from '@synod/client';
-import type { NodeId } from '@synod/kernel';
+import { SynodError, type NodeId } from '@synod/kernel';
 import type { Domain } from '@synod/tokens/vocabulary';
 import type { RegisterCluster } from '@synod/lab';
 import { naming } from '@synod/lab/internal/cluster';
 import { shownName } from '@synod/lab/internal/text';
 import { tokenAnswer } from '../../commands/answers/token-answers.js';
+import { awaitSearch, reading, readingAt, writing, type SearchingRequest } from '../../commands/token-search.js';
 import type { RegisterReport, TokenRead } from '@synod/transport/client';
 import { RegisterView } from '../../cluster/register-view.js';
 import { askServers } from './ask-servers.js';
+import type { SearchControl } from './command.js';
 import type { Facts, PerformanceFacts } from './facts.js';
 import type { RegisterNames } from './known-names.js';
 import { RegisterPreview } from './register-preview.js';
@@ -15,7 +17,7 @@ import { said, startedElsewhere } from './said.js';
 import type { Processes, ServerCommands } from './server-commands.js';
 import { tokenFacts } from './token-facts.js';
 
-/** How long a read may take, and how long links may take to come up or to end. */
+/** How long a request may take apart from its search, and how long links may take to come up or to end. */
 const timeoutMs = 10_000;
 
 export interface RegisterOperatorOptions {
@@ -79,15 +81,15 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
   }
 
   /** Without a `reader`, the client chooses one, and tries others if it fails. */
-  async read(id: string, reader?: NodeId): Promise<Facts> {
+  async read(id: string, reader?: NodeId, control?: SearchControl): Promise<Facts> {
     const { token, tag } = await (reader === undefined
-      ? this.#cluster.client.token(id).read()
-      : this.#readAt(id, reader));
+      ? search('read', reading(this.#cluster.client.token(id)), control)
+      : this.#readAt(id, reader, control));
     return { kind: 'token', ...tokenAnswer(token, tag) };
   }
 
-  async write(id: string, name: string, domain: Domain): Promise<Facts> {
-    const { partial, tag } = await this.#atWriter(id).write({ name, domain });
+  async write(id: string, name: string, domain: Domain, control?: SearchControl): Promise<Facts> {
+    const { partial, tag } = await search('write', writing(this.#atWriter(id), { name, domain }), control);
     return { kind: 'token', ...tokenAnswer({ id, name, domain, partial }, tag) };
   }
 
@@ -160,14 +162,34 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
     return board.get(server)!.peers.flatMap(({ node, linked }) => (linked ? [node] : []));
   }
 
-  #readAt(id: string, reader: NodeId): Promise<TokenRead> {
+  #readAt(id: string, reader: NodeId, control: SearchControl | undefined): Promise<TokenRead> {
     this.forecast.requireReader(id, reader);
-    return naming(reader, this.#cluster.connection(reader).tokens.read(id, { timeoutMs }));
+    return naming(reader, search('read', readingAt(this.#cluster.connection(reader), id), control));
   }
 
   /** Returns the handle for changing a token. Throws if its writer is not running. */
   #atWriter(id: string): TokenHandle {
     this.forecast.writerOf(id);
     return this.#cluster.client.token(id);
+  }
+}
+
+const cancellations = {
+  read: 'The read and its search were cancelled.',
+  write: 'The write was cancelled, and its outcome is unknown: it may still take effect. Tokens shows what is stored.',
+};
+
+/** Waits for a request as long as its search needs, or until the user cancels it. */
+async function search<T>(
+  kind: 'read' | 'write',
+  request: SearchingRequest<T>,
+  control: SearchControl | undefined,
+): Promise<T> {
+  const { signal, onProgress = () => undefined } = control ?? {};
+  try {
+    return await awaitSearch(request, { timeoutMs, includesSearch: false, onProgress, signal });
+  } catch (error) {
+    if (!signal?.aborted) throw error;
+    throw new SynodError('cancelled', cancellations[kind], { definite: kind === 'read', cause: error });
   }
 }

@@ -1,4 +1,5 @@
 import { SynodError, type NodeId } from '@synod/kernel';
+import { newWriterAdvice, unknownToken } from '@synod/tokens/internal/vocabulary';
 import type { Domain } from '@synod/tokens/vocabulary';
 import type { RegisterCluster } from '@synod/lab';
 import { shownName } from '@synod/lab/internal/text';
@@ -112,12 +113,15 @@ export class RegisterPreview implements ServerPreview {
     const { writer } = this.#token(id);
     if (this.#cluster.isRunning(writer)) return writer;
     const why = this.isOwn(writer) ? hasCrashed(writer) : doesNotAnswer(writer);
-    throw new SynodError('unavailable', `only ${writer} can change token ${shownName(id)}: ${why.message}`);
+    throw new SynodError(
+      'unavailable',
+      `only ${writer} can change token ${shownName(id)}: ${why.message}. If it is lost, ${newWriterAdvice}`,
+    );
   }
 
   #token(id: string): TokenLayout {
     const token = this.#cluster.layout.tokens.find((one) => one.id === id);
-    if (!token) throw new SynodError('unknown_token', `unknown token ${shownName(id)}`);
+    if (!token) throw unknownToken(id);
     return token;
   }
 }

@@ -26,7 +26,7 @@ export const tokenCommands: readonly Command[] = [
     arguments: [token, { kind: 'register server', shown: '[server]', optional: true }],
     summary: 'read a token from a majority of its replicas, at any of them or the one named',
     forecast: ({ registers }, [id, reader]) => registers.forecast.read(id, reader),
-    run: ({ registers }, [id, reader]) => registers.read(id, reader),
+    run: ({ registers }, [id, reader], { search }) => registers.read(id, reader, search),
   }),
   command({
     number: undefined,
@@ -42,7 +42,8 @@ export const tokenCommands: readonly Command[] = [
     summary: 'set the name and domain of a token (low <= mid < high) and print its partial state',
     forecast: ({ registers }, [id, name, low, mid, high]) =>
       registers.forecast.write(id, name, parseDomain(low, mid, high)),
-    run: ({ registers }, [id, name, low, mid, high]) => registers.write(id, name, parseDomain(low, mid, high)),
+    run: ({ registers }, [id, name, low, mid, high], { search }) =>
+      registers.write(id, name, parseDomain(low, mid, high), search),
   }),
   command({
     number: undefined,

@@ -117,3 +117,17 @@ describe('what is given', () => {
     expect(lines[1]).toContain('terminal-commands.test');
   });
 });
+
+test('a long write reports its search, and has an unknown outcome if it is cancelled', async () => {
+  const terminal = open();
+  const token = fake.registers.client.token('101');
+  fake.registers.client.token = () => token;
+  token.readRegister = async () => ({ value: undefined, tag: undefined });
+  token.write = (_content, options) =>
+    new Promise((_resolve, reject) => options!.signal!.addEventListener('abort', () => reject(new Error('aborted'))));
+  const cancel = new AbortController();
+  const search = { signal: cancel.signal, onProgress: (line: string) => cancel.abort(line) };
+  const outcome = await terminal.run('WriteToken 101 big 0 9999999 10000000', search);
+  expect(cancel.signal.reason).toMatch(/^searching 9,999,999 numbers/);
+  expect(outcome).toEqual({ failed: true, lines: [expect.stringContaining('its outcome is unknown')] });
+});

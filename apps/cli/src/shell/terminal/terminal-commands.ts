@@ -1,6 +1,6 @@
 import { escapeControls } from '@synod/kernel';
 import type { CommandOutcome, CommandRow, Commands } from '@synod/tui';
-import { usage, type Command } from '../menu/command.js';
+import { usage, type Command, type SearchControl } from '../menu/command.js';
 import type { Interpreter, PrintLines } from '../menu/interpreter.js';
 import { choicesFor } from '../menu/known-names.js';
 import type { Screen } from '../screen.js';
@@ -27,18 +27,18 @@ export class TerminalCommands implements Commands {
     return this.#interpreter.isUntimely(line);
   }
 
-  async run(line: string): Promise<CommandOutcome> {
+  async run(line: string, search?: SearchControl): Promise<CommandOutcome> {
     const output: (readonly string[])[] = [];
-    const failed = await this.#take(line, (lines) => output.push(lines));
+    const failed = await this.#take(line, (lines) => output.push(lines), search);
     const lines = output.flat().map(escapeControls);
     // Log in one write, so that the output of concurrent commands does not interleave.
     this.#screen.log([`> ${line}`, ...lines].join('\n'));
     return { failed, lines };
   }
 
-  async #take(line: string, print: PrintLines): Promise<boolean> {
+  async #take(line: string, print: PrintLines, search: SearchControl | undefined): Promise<boolean> {
     try {
-      return (await this.#interpreter.take(line, print)) === 'failed';
+      return (await this.#interpreter.take(line, print, search)) === 'failed';
     } catch (error) {
       // Commands that are in flight when the servers stop end here.
       print([String(error)]);
