@@ -62,7 +62,7 @@ async function prepareAndPromise(director: Director): Promise<void> {
   show(director, { rows: ['Promised', 'Chain', 'Local log'] });
   director.stop(
     'A majority promises',
-    'S2 answers with a promise, the hollow p: it will refuse all lower ballots. With the promise of S1, that is a majority.\n\nA promise also reports the server’s local log, and any block that it has voted for, with the ballot of that vote. S2 has not voted yet.',
+    'S2 answers with a promise, the hollow p: it will refuse any lower ballot. With the promise of S1, that is a majority.\n\nA promise also reports the server’s local log, and any block that it has voted for, with the ballot of that vote. S2 has not voted yet.',
     promise,
   );
 }
