@@ -3,10 +3,12 @@ import { systemClock, type Clock, type Time } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { backgroundClock, nextBeat } from '@synod/kernel/internal/system-clock';
 
-/** The kernel's clock, with two optional methods that matter only in a real process. */
+/** The kernel's clock, with some optional methods. */
 export interface KvClock extends Clock {
   /** The time of day in milliseconds. Unlike `now`, it goes on while the machine sleeps, and it may be set back. */
   wall?(): number;
+  /** A signal that fires when the time of day is next set. Only the clock of a test can tell. */
+  wallSet?(): AbortSignal;
   /** Like `at`, but the timer does not keep the process alive. */
   atInBackground?(time: Time, task: () => void): () => void;
 }

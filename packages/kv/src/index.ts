@@ -34,7 +34,7 @@ export type {
   WatchOptions,
 } from './api.js';
 export { defineJob } from './define-job.js';
-export type { Job, JobAttempt, JobContext, JobOptions, JobRun, JobRunsOptions } from './jobs/api.js';
+export type { Job, JobAttempt, JobContext, JobOptions, JobRun, JobRunsOptions, ScheduleOptions } from './jobs/api.js';
 export { listRuns } from './list-runs.js';
 export { openKv } from './open-kv.js';
 export type {
@@ -46,3 +46,4 @@ export type {
   RemoteOptions,
 } from './options.js';
 export { runOnce } from './run-once.js';
+export { scheduleJob } from './schedule-job.js';

@@ -46,6 +46,8 @@ export interface Backend {
    * `refused` if the store has gone back. `seen`: a revision that the store is known to have had.
    */
   watch(request: pb.WatchCreateRequest, signal: AbortSignal, seen?: number): AsyncIterable<pb.Event[]>;
+  /** The time of day at which this client started the store, if that is a single-node store which nobody was running. */
+  readonly startedAt?: number | undefined;
   /** Fills a file with a backup of the store. A simulated store has none. */
   writeBackup?(file: string, options: CallOptions): Promise<void>;
   /** True if the store is known to end the lease of a `ttl` by itself once that has lost its keys. */

@@ -9,6 +9,12 @@ async function simulate(from: number, to: number) {
   return coverage;
 }
 
+/** For seeds that are chosen for their timing, which the requests of further clients would shift. */
+function withoutSchedules(seed: number) {
+  const plan = kvSystem.plan(seed);
+  return { ...plan, operations: plan.operations.filter(({ type }) => !type.startsWith('schedule-')) };
+}
+
 test('keys, locks, leases and watches keep their guarantees through the faults of servers and clients', async () => {
   expect((await simulate(1, 6)).answers['guarded']).toBeGreaterThan(0);
 }, 300_000);
@@ -56,19 +62,28 @@ test('a seed gives the same run each time, although its code awaits promises', a
 }, 60_000);
 
 test('(large) a caller starts no task whose completion is noted while it records its own start', async () => {
-  const { violation } = await Tape.of(kvSystem, kvSystem.plan(1_035_381_033));
+  const { violation } = await Tape.of(kvSystem, withoutSchedules(1_035_381_033));
   expect(violation?.message).toBeUndefined();
 }, 60_000);
 
 test("(large) a refused lock waits a second for its release by its own clock, also if a server's clock jumps", async () => {
-  const { violation } = await Tape.of(kvSystem, kvSystem.plan(147_391_095));
+  const { violation } = await Tape.of(kvSystem, withoutSchedules(147_391_095));
   expect(violation?.message).toBeUndefined();
 }, 60_000);
 
 // It does not shrink a schedule that fails, so it notices a mutant within seconds.
 test('(large) no call of a random run fails, and no watch ends, without an injected fault', async () => {
   for (let seed = 151; seed <= 160; seed++) {
-    const { violation } = await Tape.of(kvSystem, kvSystem.plan(seed));
+    const { violation } = await Tape.of(kvSystem, withoutSchedules(seed));
+    expect(violation?.message).toBeUndefined();
+  }
+}, 300_000);
+
+test('(large) every tick of a schedule is run or reported, through crashes, outages and wrong clocks', async () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const plan = kvSystem.plan(seed);
+    const operations = plan.operations.filter(({ type }) => type.startsWith('schedule-'));
+    const { violation } = await Tape.of(kvSystem, { ...plan, operations });
     expect(violation?.message).toBeUndefined();
   }
 }, 300_000);

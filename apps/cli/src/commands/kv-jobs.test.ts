@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
-import { defineJob, openKv, runOnce, type FullKv, type JobContext } from '@synod/kv';
+import { defineJob, openKv, runOnce, scheduleJob, type FullKv, type JobContext } from '@synod/kv';
 import { runMain } from '../../test/run-main.js';
 import { exitCodes } from '../exit-codes.js';
 
@@ -83,6 +83,29 @@ test('a backlog that fills the table is summed up below it', async () => {
   expect(stdout).toContain('3 runs of invoices wait, behind a, which is running');
   finish();
   await Promise.all(calls);
+});
+
+test('a schedule is shown with its next tick, and passes the checks before its first', async () => {
+  scheduleJob(kv, 'leap', '0 6 29 2 *', () => {}, { timeZone: 'Europe/Berlin' });
+  await until(() => kv.get('run-once/schedule/leap'));
+  const line = /^schedule of leap: 0 6 29 2 \* in Europe\/Berlin, next tick \d+-02-29T05:00:00Z$/m;
+  for (const args of [[], ['--check'], ['leap', '--check'], ['leap', '--max-age', '1h']]) {
+    expect(await jobs(...args)).toEqual({ code: exitCodes.done, stdout: expect.stringMatching(line), stderr: '' });
+  }
+});
+
+test('--check fails for a tick that is unqueued after two minutes, until its advice has retired the schedule', async () => {
+  await defineJob(kv, 'invoices', () => {}).run('by hand');
+  const stopFor = (ms: number) =>
+    kv.put('run-once/schedule/invoices', { pattern: '* * * * * *', timeZone: 'UTC', lastTick: Date.now() - ms });
+  await stopFor(60_000);
+  expect(await json('--check')).toMatchObject({ problems: [] });
+  await stopFor(125_000);
+  expect(await json('--max-age', '1h')).toMatchObject({ problems: [] });
+  const { code, stderr } = await jobs('--check');
+  expect([code, stderr]).toEqual([exitCodes.failed, expect.stringContaining('no worker has queued the tick')]);
+  await runMain(.../`synod (.*)`/.exec(stderr)![1]!.split(' '));
+  expect(await json('--check')).toMatchObject({ problems: [] });
 });
 
 describe('--check', () => {

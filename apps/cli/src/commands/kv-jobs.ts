@@ -2,11 +2,13 @@ import { InvalidArgumentError, type Command } from 'commander';
 import { SynodError } from '@synod/kernel';
 import type { FullKv, JobRun, Kv } from '@synod/kv';
 import { describeAttempt, jobNames, lastOutcomeOf, onceRunsOf, retryRun, runsOf } from '@synod/kv/internal/job-history';
+import { scheduleOf, type ScheduleStatus } from '@synod/kv/internal/job-history';
 import { shownName, table } from '@synod/lab/internal/text';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
 import { countOf } from './arguments.js';
 import { backToLastDone, problemsOf, timeOf, type Series } from './kv-job-checks.js';
 import type { JobSource } from './kv-job-copy.js';
+import { overdueProblem, scheduleLine } from './kv-job-schedules.js';
 import { clientOf, keyText, onStore, storeIn, useAndClose, withStore, type StoreChoices } from './kv-store.js';
 import { request } from './request.js';
 import { writeErr, writeFound } from './write-out.js';
@@ -23,11 +25,14 @@ const unitsMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 /** `synod kv jobs`. `retry` is an argument and no subcommand, so that the flags of the store may stand anywhere. */
 export function addJobCommands(group: Command, end: (code: ExitCode) => void): void {
   withStore(group.command('jobs'))
-    .description('list the runs of defineJob and runOnce, or queue a run again')
+    .description('list the runs and schedules of jobs and the runs of runOnce, or queue a run again')
     .usage('[options] [name | retry <name> <id>]')
     .argument('[words...]', 'a job, or the beginning of names of runOnce; or `retry`, a job, and the id of its run')
     .option('--limit <n>', 'the most runs to list for each job', countOf('runs'), 10)
-    .option('--check', 'exit with 1 if the last run of a job has failed, or one is stuck or has no worker')
+    .option(
+      '--check',
+      'exit with 1 if the last run of a job has failed, one is stuck or has no worker, or a tick is overdue',
+    )
     .option('--max-age <time>', 'like --check, and also if no run was done within this time, such as 90m or 26h', age)
     .action((words: string[], choices: JobsChoices) => {
       if (words.length <= 1) {
@@ -76,20 +81,28 @@ async function listRuns(
   const runs: (JobRun & Pick<Series, 'job'>)[] = [];
   const problems: string[] = isCheck && outage ? [outage] : [];
   const backlogs: string[] = [];
+  const schedules: ScheduleStatus[] = [];
   for (const series of await seriesIn(kv, name)) {
     const newest = await series.read(limit);
     runs.push(...newest.map((run) => ({ job: series.job, ...run })));
     const mayHideBacklog = newest.length === limit && newest.at(-1)!.state === 'waiting';
     if (mayHideBacklog && !json) backlogs.push(await backlogOf(series));
     if (isCheck && newest.length > 0) problems.push(...(await problemsOf(look, series, maxAge)));
+    const schedule = series.job === null ? undefined : await scheduleOf(kv, series.job, Date.now());
+    if (!schedule) continue;
+    schedules.push(schedule);
+    // `--max-age` says how late a job may be. Until there is a run to measure, the ticks decide.
+    const checksTicks = isCheck && (maxAge === undefined || newest.length === 0);
+    if (checksTicks && schedule.overdueTick !== undefined) problems.push(overdueProblem(schedule, choices));
   }
   const nothing = name === undefined ? 'the store knows no run' : `the store knows no run of ${shownName(name)}`;
   // A misspelt name, or a job that has never run, must not pass for a healthy one.
-  if (runs.length === 0 && isCheck) problems.push(nothing);
+  if (runs.length === 0 && schedules.length === 0 && isCheck) problems.push(nothing);
   const header = ['job', 'run', 'state', 'queued', 'ended', 'last attempt'];
-  const render = (): string[] =>
-    runs.length > 0 || isCheck ? [...table(header, runs.map(rowOf)), ...backlogs] : [nothing];
-  await writeFound({ runs, ...(isCheck && { problems }) }, { json, render });
+  const listed = runs.length > 0 || isCheck ? [...table(header, runs.map(rowOf)), ...backlogs] : [nothing];
+  const render = (): string[] => [...listed, ...schedules.map(scheduleLine)];
+  const found = { runs, ...(schedules.length > 0 && { schedules }), ...(isCheck && { problems }) };
+  await writeFound(found, { json, render });
   if (outage && !isCheck) writeErr(`synod: ${outage}\n`);
   if (!json) for (const problem of problems) writeErr(`synod: ${problem}\n`);
   return problems.length > 0 ? exitCodes.failed : exitCodes.done;
@@ -100,7 +113,8 @@ async function seriesIn(kv: Kv, name: string | undefined): Promise<Series[]> {
   const ofJob = (job: string): Series => ({ job, read: (limit) => runsWithLastOutcome(kv, job, limit) });
   const once: Series = { job: null, read: (limit) => onceRunsOf(kv, name ?? '', limit) };
   if (name === undefined) return [...(await jobNames(kv)).map(ofJob), once];
-  const isJob = (await ofJob(name).read(1)).length > 0;
+  const hasRun = (await ofJob(name).read(1)).length > 0;
+  const isJob = hasRun || (await scheduleOf(kv, name, Date.now())) !== undefined;
   return [isJob ? ofJob(name) : once];
 }
 

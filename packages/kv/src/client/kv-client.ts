@@ -117,6 +117,7 @@ export class KvClient implements api.FullKv {
       hasLockCalls: () => backend.hasLockCalls?.() === true,
       mayOmitLeases: () => backend.mayOmitLeases?.() === true,
       onStoreGone: backend.onStoreGone?.bind(backend),
+      startedAt: backend.startedAt,
       close: () => backend.close(),
       call: (method, request, options) => {
         if (this.#order.isFree || !changesKeys.includes(method))

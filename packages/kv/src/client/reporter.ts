@@ -14,6 +14,9 @@ export type WarningKind =
   | 'job-interrupted'
   | 'job-backlog'
   | 'job-refused'
+  | 'job-missed'
+  | 'job-clock'
+  | 'job-time-zone'
   | 'job-defined-twice';
 
 /** What a task has thrown, which may be any value. */

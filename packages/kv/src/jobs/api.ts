@@ -9,15 +9,22 @@ export interface JobOptions extends Pick<LockOptions, 'ttl'> {
   readonly pauseMs?: number | undefined;
   /** Fires the signal of an attempt after so many milliseconds. Default: no limit, but an attempt counts as stuck after an hour. */
   readonly limitMs?: number | undefined;
-  /** What becomes of a run while an earlier one has not ended. Default `wait`. */
+  /** What becomes of a run while a worker attends to an earlier one. Default `wait`. */
   readonly overlap?: 'wait' | 'skip' | undefined;
   /** Seconds for which a run is remembered after its end; at least 2. `Infinity` keeps it for ever. Default: a week. */
   readonly keep?: number | undefined;
 }
 
+export interface ScheduleOptions extends JobOptions {
+  /** The zone of the pattern, such as `Europe/Berlin`. Default `UTC`, whatever zone the host has. */
+  readonly timeZone?: string | undefined;
+  /** Whether to run the latest of the ticks that were missed (`once`, the default), or none (`skip`). */
+  readonly missed?: 'once' | 'skip' | undefined;
+}
+
 /** What the task of a job is called with. */
 export interface JobContext extends Holding {
-  /** As it was given to {@link Job.run}. */
+  /** As it was given to {@link Job.run}. For a tick of a schedule, its `toISOString()`. */
   readonly id: string;
   /** Counts the starts of this run, from 1. */
   readonly attempt: number;
@@ -57,7 +64,7 @@ export interface JobRunsOptions extends CallOptions {
   readonly limit?: number | undefined;
 }
 
-/** What {@link defineJob} returns. Later releases may add methods. */
+/** What {@link defineJob} and {@link scheduleJob} return. Later releases may add methods. */
 export interface Job<T> {
   readonly name: string;
   /**

@@ -1,12 +1,13 @@
 import type { Holding, Kv, RunOnceOptions, RunOnceResult } from '../api.js';
 import { invalid, optionCheck, wholeNumber } from '../client/requests.js';
-import type { Job, JobOptions, JobRun, JobRunsOptions } from './api.js';
+import type { Job, JobOptions, JobRun, JobRunsOptions, ScheduleOptions } from './api.js';
 import { checkIsObject, checkName } from './checks.js';
-import { definitionOf, type JobTask } from './definition.js';
+import { definitionOf, scheduleFrom, type Definition, type JobTask } from './definition.js';
 import { runsOf } from './history.js';
 import { JobWorker } from './job-worker.js';
 import { OnceCall } from './once-call.js';
 import { RecordStore, type ClientParts } from './record-store.js';
+import { Scheduler } from './schedule/scheduler.js';
 import { TickOrder } from './tick-order.js';
 
 /**
@@ -24,7 +25,7 @@ export function jobsOf(kv: Kv): ClientJobs {
   return jobs;
 }
 
-/** `runOnce`, `defineJob` and `listRuns` on one client. */
+/** `runOnce`, `defineJob`, `scheduleJob` and `listRuns` on one client. */
 export class ClientJobs {
   readonly #kv: Kv;
   readonly #parts: ClientParts;
@@ -49,17 +50,21 @@ export class ClientJobs {
   }
 
   defineJob<T>(name: string, task: JobTask<T>, options: JobOptions): Job<T> {
-    const definition = definitionOf(name, task, options);
-    const isDefined = this.#orders.has(name);
-    const order = this.#orders.get(name) ?? new TickOrder();
-    const worker = new JobWorker(this.#records, definition, order);
-    this.#orders.set(name, order);
-    if (isDefined) worker.warnings.definedTwice();
-    return {
-      name,
-      run: (id, callOptions = {}) => worker.run(id, callOptions),
-      runs: (runsOptions = {}) => this.listRuns(name, runsOptions),
-    };
+    const worker = this.#startWorker(definitionOf('defineJob', name, task, options));
+    return this.#jobOf(name, worker);
+  }
+
+  scheduleJob<T>(name: string, pattern: string, task: JobTask<T>, options: ScheduleOptions): Job<T> {
+    const store = this.#records;
+    const job = definitionOf('scheduleJob', name, task, options);
+    const schedule = scheduleFrom(pattern, options);
+    const worker = this.#startWorker(job);
+    void new Scheduler({ kv: this.#kv, store, job, schedule, worker }).run();
+    if (options.timeZone === undefined) {
+      const hostZone = new Intl.DateTimeFormat().resolvedOptions().timeZone;
+      if (schedule.ticks.differsIn(hostZone, store.now)) worker.warnings.defaultZone(hostZone);
+    }
+    return this.#jobOf(name, worker);
   }
 
   async listRuns(name: string, options: JobRunsOptions): Promise<JobRun[]> {
@@ -69,6 +74,24 @@ export class ClientJobs {
     const { limit = defaultLimit, signal, timeoutMs } = options;
     if (limit !== Infinity) wholeNumber('limit', limit, 1);
     return runsOf(this.#kv, name, limit, { signal, timeoutMs });
+  }
+
+  #startWorker<T>(definition: Definition<T>): JobWorker<T> {
+    const { name } = definition;
+    const isDefined = this.#orders.has(name);
+    const order = this.#orders.get(name) ?? new TickOrder();
+    const worker = new JobWorker(this.#records, definition, order);
+    this.#orders.set(name, order);
+    if (isDefined) worker.warnings.definedTwice();
+    return worker;
+  }
+
+  #jobOf<T>(name: string, worker: JobWorker<T>): Job<T> {
+    return {
+      name,
+      run: (id, callOptions = {}) => worker.run(id, callOptions),
+      runs: (runsOptions = {}) => this.listRuns(name, runsOptions),
+    };
   }
 
   get #records(): RecordStore {

@@ -1,12 +1,17 @@
 import { checkWait } from '../client/locks/lock.js';
 import { invalid, optionCheck } from '../client/requests.js';
-import type { JobContext, JobOptions } from './api.js';
+import type { JobContext, JobOptions, ScheduleOptions } from './api.js';
 import { checkIsObject, checkName, checkRunOptions, defaultKeep, maxKeep } from './checks.js';
 import { keysOfJob, type JobKeys } from './keys.js';
+import { Ticks } from './schedule/ticks.js';
 
 /** About 25 days. */
 const maxPauseMs = 2 ** 31 - 2;
-const checkNames = optionCheck('defineJob', 'ttl', 'keep', 'attempts', 'pauseMs', 'limitMs', 'overlap');
+const optionNames = ['ttl', 'keep', 'attempts', 'pauseMs', 'limitMs', 'overlap'];
+const checkNames = {
+  defineJob: optionCheck('defineJob', ...optionNames),
+  scheduleJob: optionCheck('scheduleJob', ...optionNames, 'timeZone', 'missed'),
+};
 
 export type JobTask<T> = (context: JobContext) => T | PromiseLike<T>;
 
@@ -24,11 +29,22 @@ export interface Definition<T> {
   readonly overlap: 'wait' | 'skip';
 }
 
-export function definitionOf<T>(name: string, task: JobTask<T>, options: JobOptions): Definition<T> {
+/** What `scheduleJob` takes beyond a definition. */
+export interface Schedule {
+  readonly ticks: Ticks;
+  readonly missed: 'once' | 'skip';
+}
+
+export function definitionOf<T>(
+  caller: keyof typeof checkNames,
+  name: string,
+  task: JobTask<T>,
+  options: JobOptions,
+): Definition<T> {
   checkName('name', name);
   checkWait(task, {});
   checkIsObject(options);
-  checkNames(options);
+  checkNames[caller](options);
   checkRunOptions(options);
   const { ttl, keep = defaultKeep, attempts = 3, pauseMs = 1_000, limitMs, overlap = 'wait' } = options;
   // A worker has no caller to whom the store's refusal could go.
@@ -38,6 +54,11 @@ export function definitionOf<T>(name: string, task: JobTask<T>, options: JobOpti
   if (!isLimit) throw invalid('limitMs', 'be a positive number of milliseconds, or Infinity', limitMs);
   if (overlap !== 'wait' && overlap !== 'skip') throw invalid('overlap', 'be wait or skip', overlap);
   return { name, keys: keysOfJob(name), task, ttl, keep, attempts, pauseMs, limitMs, overlap };
+}
+
+export function scheduleFrom(pattern: string, { timeZone = 'UTC', missed = 'once' }: ScheduleOptions): Schedule {
+  if (missed !== 'once' && missed !== 'skip') throw invalid('missed', 'be once or skip', missed);
+  return { ticks: new Ticks(pattern, timeZone), missed };
 }
 
 /** Names a run in errors and warnings. */

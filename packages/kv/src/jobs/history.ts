@@ -8,6 +8,7 @@ import { subjectOf } from './definition.js';
 import { jobInKey, jobPrefixes, keysOfJob, oncePrefixes } from './keys.js';
 
 export { describeAttempt, keptAttempts } from './attempts.js';
+export { scheduleOf, type ScheduleStatus } from './schedule/schedule-status.js';
 
 /** A run, and the revision at which it was first queued. */
 interface Ordered {
@@ -54,10 +55,10 @@ export async function hasActiveWorker(kv: Kv, job: string): Promise<boolean> {
   return contenders.length > 0;
 }
 
-/** The names of all jobs that have a run or a last outcome in the store, in order. */
+/** The names of all jobs that have a run, a last outcome or a schedule in the store, in order. */
 export async function jobNames(kv: Kv): Promise<string[]> {
   const names = new Set<string>();
-  for (const prefix of [jobPrefixes.open, jobPrefixes.ended, jobPrefixes.last]) {
+  for (const prefix of [jobPrefixes.open, jobPrefixes.ended, jobPrefixes.last, jobPrefixes.schedule]) {
     for (const { key } of await kv.list(prefix, { keysOnly: true })) names.add(jobInKey(key, prefix));
   }
   return [...names].sort();

@@ -4,16 +4,25 @@ import { WarningThrottle } from '../warning-throttle.js';
 import { describeAttempt, firstLineOf, type RunRecord } from './attempts.js';
 import { subjectOf, type Definition } from './definition.js';
 import type { RecordStore } from './record-store.js';
+import type { TickRange } from './schedule/stored-schedule.js';
+import { idOfTick } from './schedule/ticks.js';
 
-/** A backlog and a refusal last, and are reported at most once in this time. */
+/** A backlog, a refusal and a wrong clock last, and are reported at most once in this time. */
 const repeatMs = 60_000;
 /** One interruption is a deploy. More of the same run may mean that the run itself ends its workers. */
 const suspiciousInterruptions = 2;
 
+const reasonsToDrop = {
+  once: 'Only the latest missed tick is caught up, and only if it cannot have run yet',
+  skip: "The job has `missed: 'skip'`",
+  newSchedule: 'A new or changed schedule catches nothing up',
+  otherSchedule: "The stored schedule is not this worker's, so it catches nothing up",
+};
+
 export class JobWarnings {
   readonly #store: RecordStore;
   readonly #job: Pick<Definition<unknown>, 'name' | 'attempts'>;
-  readonly #throttle: WarningThrottle<'job-backlog' | 'job-refused'>;
+  readonly #throttle: WarningThrottle<'job-backlog' | 'job-refused' | 'job-clock'>;
 
   constructor(store: RecordStore, job: Pick<Definition<unknown>, 'name' | 'attempts'>) {
     this.#store = store;
@@ -62,6 +71,26 @@ export class JobWarnings {
     const problem = `the job ${this.#job.name} is defined twice on one client, and either task may get any of its runs`;
     const advice = 'Define it once and share the result. To read its runs without a task, use listRuns';
     this.#store.context.warn('job-defined-twice', `${problem}. ${advice}`);
+  }
+
+  dropped({ first, last }: TickRange, reason: keyof typeof reasonsToDrop): void {
+    const ticks = first === last ? `tick ${idOfTick(first)}` : `ticks from ${idOfTick(first)} to ${idOfTick(last)}`;
+    const problem = `the job ${this.#job.name} has dropped its missed ${ticks}`;
+    const advice = "To run a tick all the same, pass that time to the job's `run`";
+    this.#store.context.warn('job-missed', `${problem}. ${reasonsToDrop[reason]}. ${advice}`);
+  }
+
+  tickInFuture(lastTick: number, now: number): void {
+    if (!this.#throttle.tryPass('job-clock')) return;
+    const problem = `the last tick of the job ${this.#job.name}, ${idOfTick(lastTick)}, is in the future`;
+    const advice = `The clock here says ${idOfTick(now)}, and ticks go on by it. Check the clocks of all workers`;
+    this.#store.context.warn('job-clock', `${problem}. ${advice}`);
+  }
+
+  defaultZone(hostZone: string): void {
+    const problem = `the job ${this.#job.name} is scheduled in UTC, and would have other ticks in this host's time zone`;
+    const advice = `Give it \`timeZone: '${hostZone}'\` or \`timeZone: 'UTC'\``;
+    this.#store.context.warn('job-time-zone', `${problem}. ${advice}`);
   }
 
   #interrupted(id: string, { attempts }: RunRecord): void {

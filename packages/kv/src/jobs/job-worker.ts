@@ -3,16 +3,21 @@ import type { RunOnceResult } from '../api.js';
 import { follow, sleepUnless } from '../client/signals.js';
 import { hasCode, isTransient } from '../errors.js';
 import type { RunRecord } from './attempts.js';
+import { isAttended } from './attendance.js';
 import type { Definition } from './definition.js';
 import { JobWarnings } from './job-warnings.js';
 import { OpenRuns, type OpenRun } from './open-runs.js';
 import { QueuedRun, type OwnAttempt } from './queued-run.js';
 import type { RecordStore } from './record-store.js';
 import { RunCall } from './run-call.js';
+import { RunQueue, type Together } from './run-queue.js';
 import type { TickOrder } from './tick-order.js';
 
 const timing = {
-  /** A worker without a caller leaves a new run to the others for this long, so that the task's value reaches a caller. */
+  /**
+   * A worker that has asked for no run leaves a new one to the others for this long. So the task's value reaches a caller, and
+   * only one worker queues for the lock at a tick.
+   */
   deferMs: 1_000,
   afterOutageMs: 200,
   /** A full store gets room whenever a run expires, and new runs take it unless the workers do. */
@@ -27,10 +32,14 @@ export class JobWorker<T> {
   readonly #job: Definition<T>;
   readonly #order: TickOrder;
   readonly #open: OpenRuns;
+  readonly #runs: RunQueue;
   /** The calls that wait, by the id of their run, oldest first. */
   readonly #calls = new Map<string, Set<RunCall<T>>>();
   /** The run of the latest attempt. It may have ended. */
   #current: QueuedRun<T> | undefined;
+  /** The latest run that this worker has queued without a caller. */
+  #queuedId: string | undefined;
+  #hasEndedAttempt = false;
   /** Fires when there may be something new to do. */
   #news = new AbortController();
 
@@ -44,13 +53,15 @@ export class JobWorker<T> {
       changed: (ended) => this.#changed(ended),
       refused: (error) => this.warnings.refused(error),
     });
+    this.#runs = new RunQueue(store, job, (limits) => this.#isOldestAttended(limits));
     void this.#open.follow();
     void this.#work();
   }
 
   async run(id: string, options: CallOptions): Promise<RunOnceResult<T>> {
     const isAttemptedHere = (): boolean => this.#current?.open.id === id && this.#current.isAttempting;
-    const call = new RunCall({ store: this.#store, job: this.#job, order: this.#order, isAttemptedHere }, id, options);
+    const parts = { store: this.#store, job: this.#job, order: this.#order, runs: this.#runs, isAttemptedHere };
+    const call = new RunCall(parts, id, options);
     const calls = this.#calls.get(id) ?? new Set();
     calls.add(call);
     this.#calls.set(id, calls);
@@ -63,6 +74,28 @@ export class JobWorker<T> {
     }
   }
 
+  /** Tries once to queue a run, and does not wait for its end. Resolves to whether this try has written. */
+  async queue(id: string, together: Together, limits: CallOptions): Promise<boolean> {
+    const { hasWritten, found } = await this.#runs.add(id, together, limits);
+    const [open] = found;
+    if (hasWritten && open) {
+      this.#queuedId = id;
+      this.#announce();
+    }
+    return hasWritten;
+  }
+
+  async #isOldestAttended(limits: CallOptions): Promise<boolean> {
+    const isAtWork = this.#hasEndedAttempt || this.#current?.isAttempting === true;
+    if (isAtWork) return true;
+    const worker = { startRevision: () => this.#open.startRevision, hasCallerFor: (id: string) => this.#calls.has(id) };
+    return isAttended(this.#store, this.#job.keys, worker, limits);
+  }
+
+  get #hasAskedForRun(): boolean {
+    return this.#calls.size > 0 || (this.#queuedId !== undefined && this.#open.has(this.#queuedId));
+  }
+
   async #work(): Promise<void> {
     const { clock, draining } = this.#store.context;
     while (!draining.aborted) {
@@ -73,7 +106,7 @@ export class JobWorker<T> {
         await this.#untilNews();
         continue;
       }
-      const deferMs = this.#calls.size > 0 ? 0 : run.seenAt + timing.deferMs - clock.now();
+      const deferMs = this.#hasAskedForRun ? 0 : run.seenAt + timing.deferMs - clock.now();
       if (deferMs >= 1) await sleepUnless(clock, deferMs, this.#news.signal, draining);
       else await this.#attempt(run);
     }
@@ -105,6 +138,7 @@ export class JobWorker<T> {
 
   /** Only the first caller gets the task's value, so that exactly one has `ran: true`. */
   #attempted(id: string, own: OwnAttempt<T>): void {
+    this.#hasEndedAttempt = true;
     const [first] = this.#calls.get(id) ?? [];
     if (first) first.own = own;
   }

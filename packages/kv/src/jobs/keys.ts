@@ -12,9 +12,10 @@ export const jobPrefixes = {
   ended: 'run-once/ended/',
   lock: 'run-once/job-lock/',
   last: 'run-once/last/',
+  schedule: 'run-once/schedule/',
 };
 
-/** The name of a job's lock, the key of its last outcome, and the prefixes that the ids of its runs follow. */
+/** The name of a job's lock, the keys of its last outcome and its schedule, and the prefixes that the ids of its runs follow. */
 export type JobKeys = Readonly<typeof jobPrefixes>;
 
 /** The name is escaped, so that the keys of the job `a` do not include those of `a/b`. */
@@ -25,6 +26,7 @@ export function keysOfJob(name: string): JobKeys {
     ended: `${jobPrefixes.ended}${escaped}/`,
     lock: `${jobPrefixes.lock}${escaped}`,
     last: `${jobPrefixes.last}${escaped}`,
+    schedule: `${jobPrefixes.schedule}${escaped}`,
   };
 }
 

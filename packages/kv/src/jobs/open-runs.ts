@@ -25,6 +25,8 @@ export interface OpenRunsListener {
 
 /** Follows the runs of one job that have not ended, with one watch, until the client begins to close. */
 export class OpenRuns {
+  /** The revision of its first list; `Infinity` until then. */
+  startRevision: number = Infinity;
   readonly #context: ClientContext;
   readonly #prefix: string;
   readonly #listener: OpenRunsListener;
@@ -47,6 +49,10 @@ export class OpenRuns {
     return this.#runs.size;
   }
 
+  has(id: string): boolean {
+    return this.#runs.has(id);
+  }
+
   async follow(): Promise<void> {
     const { backend, clock, draining: signal } = this.#context;
     const keys = keysOf(this.#prefix, true);
@@ -66,6 +72,7 @@ export class OpenRuns {
   async #list(keys: Keys): Promise<number> {
     const { backend, draining: signal } = this.#context;
     const { kvs, revision } = await scan(backend, rangeOf(keys), { signal });
+    this.startRevision = Math.min(this.startRevision, revision);
     const runs = kvs.map((kv) => this.#runOf(kv)).sort((a, b) => a.place - b.place);
     this.#runs = new Map(runs.map((run) => [run.id, run]));
     this.#listener.changed(undefined);

@@ -44,6 +44,13 @@ export interface Commit {
   readonly reads: readonly string[];
 }
 
+export interface Committed {
+  /** The keys of `reads`, as they are afterwards. */
+  readonly found: (KeyValue | undefined)[];
+  /** It may be false although an earlier copy of the request has written. */
+  readonly hasWritten: boolean;
+}
+
 /** The requests by which records of runs are read and written. */
 export class RecordStore {
   readonly context: ClientContext;
@@ -60,7 +67,7 @@ export class RecordStore {
     this.#ttls = ttls;
   }
 
-  /** The time to put into a record. A test clock has no time of day. */
+  /** The time to put into a record. A test clock may have no time of day. */
   get now(): number {
     const { clock } = this.context;
     return Math.round(clock.wall?.() ?? clock.now());
@@ -79,11 +86,17 @@ export class RecordStore {
   }
 
   /** Resolves to the keys as they are afterwards, so a repeat settles the unknown outcome of an earlier try. */
-  commit(commit: Commit, limits: CallOptions): Promise<(KeyValue | undefined)[]> {
+  async commit(commit: Commit, limits: CallOptions): Promise<(KeyValue | undefined)[]> {
+    const { found } = await this.tryCommit(commit, limits);
+    return found;
+  }
+
+  /** Like `commit`, for a caller that competes with others for the write. */
+  tryCommit(commit: Commit, limits: CallOptions): Promise<Committed> {
     if (commit.keep === Infinity) return this.#transact(commit, undefined, limits);
-    const transact = (lease: bigint): Promise<(KeyValue | undefined)[]> => this.#transact(commit, lease, limits);
-    const hasWritten = (kvs: (KeyValue | undefined)[], lease: bigint): boolean => kvs.some((kv) => kv?.lease === lease);
-    return this.#ttls.with({ ...limits, ttl: commit.keep }, transact, hasWritten);
+    const transact = (lease: bigint): Promise<Committed> => this.#transact(commit, lease, limits);
+    const usesLease = ({ found }: Committed, lease: bigint): boolean => found.some((kv) => kv?.lease === lease);
+    return this.#ttls.with({ ...limits, ttl: commit.keep }, transact, usesLease);
   }
 
   /** Repeats a request until the store answers or the time is up. */
@@ -117,12 +130,16 @@ export class RecordStore {
     { conditions, writes, reads }: Commit,
     lease: bigint | undefined,
     limits: CallOptions,
-  ): Promise<(KeyValue | undefined)[]> {
+  ): Promise<Committed> {
     const gets = reads.map((key) => ({ get: key }));
     const request = txnOf({ if: conditions, then: [...writes(lease), ...gets], else: gets });
     try {
-      const { responses } = await this.context.backend.call('txn', request, { ...limits, isIdempotent: true });
-      return responses.slice(-reads.length).map((response) => keyValuesOf(response)[0]);
+      const { responses, succeeded } = await this.context.backend.call('txn', request, {
+        ...limits,
+        isIdempotent: true,
+      });
+      const found = responses.slice(responses.length - reads.length).map((response) => keyValuesOf(response)[0]);
+      return { found, hasWritten: succeeded };
     } catch (cause) {
       if (isTransient(cause)) throw cause;
       const error = cause as SynodError;

@@ -1,17 +1,18 @@
 import { SynodError } from '@synod/kernel';
 import { withoutNothingDone } from '@synod/kernel/internal/error-fields';
 import type { CallOptions } from '@synod/replica';
-import type { Condition, Operation, RunOnceResult } from '../api.js';
+import type { Condition, RunOnceResult } from '../api.js';
 import { checkWait } from '../client/locks/lock.js';
 import { optionCheck } from '../client/requests.js';
 import { follow, waitWithin } from '../client/signals.js';
 import { after } from '../clock.js';
 import type { KeyValue } from '../protocol.js';
-import { describeAttempt, newRecord, parseRecord, type RunRecord } from './attempts.js';
+import { describeAttempt, parseRecord, type RunRecord } from './attempts.js';
 import { checkIsObject, checkName } from './checks.js';
 import { subjectOf, type Definition } from './definition.js';
 import type { OwnAttempt } from './queued-run.js';
 import type { RecordStore } from './record-store.js';
+import { alone, isKnown, type RunQueue } from './run-queue.js';
 import type { TickOrder, TickPlace } from './tick-order.js';
 import { TimeLimit } from './time-limit.js';
 
@@ -24,6 +25,7 @@ interface CallParts<T> {
   readonly store: RecordStore;
   readonly job: Definition<T>;
   readonly order: TickOrder;
+  readonly runs: RunQueue;
   /** Whether this process is making an attempt for the run. */
   readonly isAttemptedHere: () => boolean;
 }
@@ -39,6 +41,7 @@ export class RunCall<T> {
   readonly #keys: readonly [open: string, ended: string];
   readonly #isAttemptedHere: () => boolean;
   readonly #order: TickOrder;
+  readonly #runs: RunQueue;
   readonly #limit: TimeLimit;
   #ended: RunRecord | undefined;
   /** The run may have ended since it was last read. */
@@ -47,7 +50,7 @@ export class RunCall<T> {
   #isFailureInDoubt = false;
   #wake = (): void => {};
 
-  constructor({ store, job, order, isAttemptedHere }: CallParts<T>, id: string, options: CallOptions) {
+  constructor({ store, job, order, runs, isAttemptedHere }: CallParts<T>, id: string, options: CallOptions) {
     checkName('id', id);
     checkIsObject(options);
     checkNames(options);
@@ -59,6 +62,7 @@ export class RunCall<T> {
     this.#keys = [job.keys.open + id, job.keys.ended + id];
     this.#isAttemptedHere = isAttemptedHere;
     this.#order = order;
+    this.#runs = runs;
     this.#limit = new TimeLimit(store.context.clock, options.timeoutMs);
   }
 
@@ -111,34 +115,13 @@ export class RunCall<T> {
     if (turn) {
       // On a healthy store the earlier write arrives first, so many calls need not wait for each other's commits.
       const isPreviousQueued: Condition = { key: previousKey, op: '>', createRevision: 0 };
-      const found = await this.#putUnlessKnown([isPreviousQueued], limits);
-      if (isKnown(found)) return found;
+      const together = { conditions: [isPreviousQueued], writes: [] };
+      const committed = await this.#runs.addUnlessOverlapping(this.id, together, limits);
+      if (isKnown(committed)) return committed.found;
       await waitWithin(this.#store.context.clock, turn, limits);
     }
-    const found = await this.#putUnlessKnown([], limits);
-    // Only an earlier run can have kept it out.
-    return isKnown(found) ? found : this.#putAsSkipped(limits);
-  }
-
-  #putUnlessKnown(further: readonly Condition[], limits: CallOptions): Promise<Found> {
-    const { keys, overlap } = this.#job;
-    const [open] = this.#keys;
-    const conditions = [...this.#isUnknown, ...further];
-    if (overlap === 'skip') conditions.push({ key: keys.open, prefix: true, createRevision: 0 });
-    const writes = (): Operation[] => [{ put: open, value: newRecord(this.#store.now) }];
-    return this.#store.commit({ conditions, writes, keep: Infinity, reads: this.#keys }, limits);
-  }
-
-  #putAsSkipped(limits: CallOptions): Promise<Found> {
-    const [, ended] = this.#keys;
-    const record = newRecord(this.#store.now);
-    const value: RunRecord = { ...record, end: { state: 'skipped', at: record.queuedAt } };
-    const writes = (lease: bigint | undefined): Operation[] => [{ put: ended, value, lease }];
-    return this.#store.commit({ conditions: this.#isUnknown, writes, keep: this.#job.keep, reads: this.#keys }, limits);
-  }
-
-  get #isUnknown(): Condition[] {
-    return this.#keys.map((key) => ({ key, createRevision: 0 }));
+    const { found } = await this.#runs.add(this.id, alone, limits);
+    return found;
   }
 
   async #wait(): Promise<void> {
@@ -226,8 +209,4 @@ export class RunCall<T> {
   get #subject(): string {
     return subjectOf(this.#job.name, this.id);
   }
-}
-
-function isKnown(found: Found): boolean {
-  return found.some((kv) => kv !== undefined);
 }

@@ -36,15 +36,17 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
   const ownership: Ownership = new Ownership({ directory, ownStore, start, warn });
   const leave = (): Promise<void> =>
     ownership.close().finally(() => Promise.all([ownStore.close(), directory.close()]));
+  // In a cluster the locks do not depend on one disk, and the peers fill an empty store.
+  const isOnlyCopy = options.cluster === undefined;
+  const openedAt = realClock.wall!();
   try {
     await ownership.open(timeoutMs);
-    // In a cluster the locks do not depend on one disk, and the peers fill an empty store.
-    const isOnlyCopy = options.cluster === undefined;
     if (isOnlyCopy) await ownStore.bind();
   } catch (error) {
     await leave();
     throw error;
   }
   const backend = new SocketBackend({ socket: directory.socket, ownStore, ownNode: () => ownership.node, leave });
+  if (isOnlyCopy && ownership.node) backend.startedAt = openedAt;
   return new KvClient(backend, timeoutMs ?? quorumTimeoutMs, realClock, undefined, reporter);
 }

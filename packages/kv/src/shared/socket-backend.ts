@@ -30,6 +30,7 @@ interface SocketBackendOptions {
 
 /** A remote client of a shared store's socket. */
 export class SocketBackend extends RemoteBackend {
+  startedAt: number | undefined;
   readonly #options: SocketBackendOptions;
   #calledAt = realClock.now();
   #cancelCheck = (): void => {};

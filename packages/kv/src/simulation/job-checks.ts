@@ -25,9 +25,18 @@ export class JobChecks {
   readonly #starts = new Map<number, Start>();
   /** The tokens of the attempts whose value a caller has got. */
   readonly #delivered = new Set<number>();
+  /** The keys of the runs whose caller may find an earlier run that no live worker attends to. */
+  readonly #mayWait = new Set<string>();
+  /** Each worker and job for which it has started a task. */
+  readonly #atWork = new Set<string>();
 
   constructor(truth: Truth) {
     this.#truth = truth;
+  }
+
+  /** A worker that has started a task of the job attends to all its runs. */
+  called({ job, run }: Run, worker: string): void {
+    if (!this.#atWork.has(`${worker} ${job}`)) this.#mayWait.add(keysOfJob(job).open + run);
   }
 
   /** A task has started, on the worker with this name. */
@@ -39,6 +48,7 @@ export class JobChecks {
     invariant(!this.#starts.has(attempt.token), () => `attempt ${number} of ${run} starts once`);
     const start = { job, run, token: attempt.token, isComplete: false, hasLeftOutWork: false, hasMisbehaved: false };
     this.#starts.set(attempt.token, start);
+    this.#atWork.add(`${worker} ${job}`);
     return start;
   }
 
@@ -119,7 +129,8 @@ export class JobChecks {
     const open = this.#truth.keysAt(keys.open, change.mod);
     const record = parseRecord(change.value);
     const isNew = change.version === 1;
-    if (isNew && record.order === undefined && jobDefinitions[job].overlap === 'skip')
+    const mustNotWait = jobDefinitions[job].overlap === 'skip' && !this.#mayWait.has(change.key);
+    if (isNew && record.order === undefined && mustNotWait)
       invariant(open.length === 1, () => `the run ${id} is skipped if it would wait`);
     if (isNew) return;
     const isOldest = open.every(({ create }) => create >= change.create);

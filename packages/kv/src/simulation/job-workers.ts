@@ -138,6 +138,7 @@ export class JobWorkers {
   async #call(worker: Worker, plan: RunPlan): Promise<void> {
     this.#plans.set(`${plan.job} ${plan.run}`, plan);
     worker.calls.push(plan);
+    this.#checks.called(plan, worker.name);
     worker.openCalls++;
     try {
       const result = await worker.jobs.get(plan.job)!.run(plan.run);

@@ -29,9 +29,15 @@ import {
   remoteClients,
   type KvOperation,
 } from './operations.js';
+import {
+  drawScheduleOperations,
+  scheduleOperationTypes,
+  ScheduleWorkers,
+  type ScheduleOperation,
+} from './schedule-workers.js';
 import { Workload, type Client } from './workload.js';
 
-type Operation = KvOperation | JobOperation | Parameters<OperatedCluster<Command>['operate']>[0];
+type Operation = KvOperation | JobOperation | ScheduleOperation | Parameters<OperatedCluster<Command>['operate']>[0];
 type Machine = ConstructorParameters<typeof OperatedCluster<Command>>[1]['machine'];
 
 const lockKey = /^(run-once\/)?lock\//;
@@ -55,7 +61,7 @@ export const kvSystem: System = {
   ...replicaSystem,
   name: 'kv',
   isAsync: true,
-  operations: [...operationTypes, ...jobOperationTypes, 'join', 'remove', 'replace', 'stop'],
+  operations: [...operationTypes, ...jobOperationTypes, ...scheduleOperationTypes, 'join', 'remove', 'replace', 'stop'],
   answers: [
     ...[
       'read',
@@ -75,6 +81,7 @@ export const kvSystem: System = {
     ...['held', 'shared', 'released', 'busy', 'lost', 'guarded', 'fenced', 'ran', 'skipped'],
     ...['mirrored', 'observed'],
     ...['job done', 'job left to others', 'job failed', 'job handed on', 'job retried'],
+    ...['tick queued', 'tick dropped'],
   ],
   ceilings,
   plan(seed, options = {}) {
@@ -88,7 +95,8 @@ export const kvSystem: System = {
       const jobs = drawJobOperations(random, Array.from({ length: draw.scaled(2) }, momentOfOthers));
       // Nothing may begin once the healing has.
       const lastAt = Math.max(...operations.map(({ at }) => at));
-      return [...operations, ...jobs.filter(({ at }) => at <= lastAt)];
+      const schedules = drawScheduleOperations(seededRandom(seed, 'schedules'), Math.max(0, lastAt));
+      return [...operations, ...jobs.filter(({ at }) => at <= lastAt), ...schedules];
     });
     // Its commands and snapshots are larger than those of the replica's own system.
     const snapshotEvery = limits['snapshotEvery']! * 4;
@@ -111,6 +119,7 @@ class Run implements RunningSystem<Operation> {
   readonly #servers = new Map<NodeId, { node: KvNode; level: number; port?: MemoryPort; client?: Client }>();
   readonly #remote: Client[];
   readonly #jobs: JobWorkers;
+  readonly #schedules: ScheduleWorkers;
   /** The index of the first command that enabled a level. */
   #enabledAt = Infinity;
   readonly #haltRandom: Random;
@@ -136,6 +145,7 @@ class Run implements RunningSystem<Operation> {
     this.#cluster.start();
     this.#mayHalt = this.#haltRandom() < 1 / 3;
     this.#jobs = new JobWorkers(simulation, this.#workload, (index) => this.#connect(index));
+    this.#schedules = new ScheduleWorkers(simulation, this.#workload, (index) => this.#connect(index));
     // A swap crashes its server without asking, even if it then finds no disk that it may mount.
     for (const fault of schedule.faults.filter(({ kind }) => kind === 'swapped-disk')) {
       simulation.after(fault.at, () => this.#workload.disturbances.ofServers(fault));
@@ -165,6 +175,10 @@ class Run implements RunningSystem<Operation> {
       this.#jobs.operate(operation);
       return true;
     }
+    if (operation.type === 'schedule-start' || operation.type === 'schedule-trouble') {
+      this.#schedules.operate(operation);
+      return true;
+    }
     const { client: index } = operation;
     const client = isRemote(index) ? this.#remote[index] : this.#servers.get(this.#cluster.pick(index))?.client;
     if (!client?.process.isAlive) {
@@ -192,6 +206,7 @@ class Run implements RunningSystem<Operation> {
     this.#mayHalt = false;
     for (const { process } of this.#remote) process.heal();
     this.#jobs.heal();
+    this.#schedules.heal();
     let intact: NodeId[] = [];
     // It is read in the same step, because the simulation goes on during the await.
     await this.#until('every change has ended', () => {
@@ -207,11 +222,13 @@ class Run implements RunningSystem<Operation> {
     await this.#untilNone('every run of a job ends', () => this.#jobs.unfinished, janitor);
     await this.#untilNone('a released lock is free', () => this.#keysLike(lockKey), janitor);
     await this.#callAfterHealing(intact, janitor);
+    await this.#untilNone('a schedule ticks', () => this.#schedules.unfinished, janitor);
 
     // A client that closes tries for three seconds only.
     await sleep(this.#clock, 2_000);
     const embedded = [...this.#servers.values()].flatMap(({ client }) => client ?? []);
-    const living = [...this.#remote, ...embedded, ...this.#jobs.clients].filter(({ process }) => process.isAlive);
+    const workers = [...this.#jobs.clients, ...this.#schedules.clients];
+    const living = [...this.#remote, ...embedded, ...workers].filter(({ process }) => process.isAlive);
     for (const client of living) workload.closed.add(client);
     await Promise.all(living.map(({ kv, process }) => kv.close().then(() => process.crash())));
 
@@ -226,6 +243,7 @@ class Run implements RunningSystem<Operation> {
     workload.checkLinearizable();
     workload.jobs.checkRecords();
     this.#jobs.checkRecords();
+    this.#schedules.checkTicks();
   }
 
   describe(node: NodeId): readonly string[] {

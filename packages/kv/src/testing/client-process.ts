@@ -24,9 +24,12 @@ export class ClientProcess implements Clock, ClientFaults {
   readonly onReset = new Set<() => void>();
   isAlive = true;
   repeatAfterMs: number | undefined;
+  /** Its time of day, which a test or a simulation may replace. */
+  wall = (): number => this.now();
   readonly #world: Clock;
   readonly #random: Random;
   readonly #rate: number;
+  #wallSet = new AbortController();
   #delayMs: readonly [number, number] = [0, 0];
   /** What waits for the end of a cut, and of a stall. */
   #inTransit: (() => void)[] | undefined;
@@ -43,6 +46,18 @@ export class ClientProcess implements Clock, ClientFaults {
 
   now(): Time {
     return this.#world.now() * this.#rate;
+  }
+
+  wallSet(): AbortSignal {
+    return this.#wallSet.signal;
+  }
+
+  /** Wakes its schedules, which would otherwise take up to a minute to see the new time. */
+  noticeWallSet(): void {
+    this.run(() => {
+      this.#wallSet.abort();
+      this.#wallSet = new AbortController();
+    });
   }
 
   at(time: Time, task: () => void): () => void {

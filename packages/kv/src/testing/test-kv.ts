@@ -1,8 +1,9 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+import { types } from 'node:util';
 import { TestClock } from '@synod/kernel/testing';
 import { startTestCluster } from '@synod/replica/testing';
 import type { CloseOptions, FullKv } from '../api.js';
-import { optionCheck } from '../client/requests.js';
+import { invalid, optionCheck } from '../client/requests.js';
 import { KvNode } from '../node/kv-node.js';
 import { defaults } from '../options.js';
 import { commandCodec } from '../store/commands.js';
@@ -28,6 +29,13 @@ export interface TestKv {
   advance(ms: number): Promise<void>;
   /** Lets time pass until the promise settles, and returns its result. Rejects after `withinMs`, by default a minute. */
   advanceUntil<T>(promise: PromiseLike<T>, withinMs?: number): Promise<T>;
+  /**
+   * Sets the time of day of all clients, which begins in 1970 and passes with `advance`. Schedules follow it, and no timer or
+   * TTL does. A jump ahead is like a sleep of the machine: ticks are missed, and a holder takes its lock for lost.
+   *
+   * The result of {@link startTestKv} always has this method.
+   */
+  setTime?(date: Date | string | number): void;
   /** Ends a server at once. */
   crash(server: string): void;
   /** Starts a server from its disk, after crashing it if it is running. */
@@ -57,7 +65,7 @@ export interface TestKv {
  * await store.advanceUntil(job).catch(({ code }) => console.log(code)); // lock_lost
  * ```
  */
-export async function startTestKv(options: { readonly servers?: number | undefined } = {}): Promise<TestKv> {
+export async function startTestKv(options: { readonly servers?: number | undefined } = {}): Promise<Required<TestKv>> {
   checkOptions(options);
   const clock = new TestClock();
   const machine = (id: string): KvNode => new KvNode({ ...defaults, cluster: 'test', id, clock });
@@ -70,6 +78,7 @@ export async function startTestKv(options: { readonly servers?: number | undefin
   };
   cluster.ids.forEach(open);
   await clock.advance(warmUpMs);
+  let wallOffsetMs = 0;
   const stop = (): Promise<void> => {
     processes.forEach((process) => process.crash());
     return cluster.stop();
@@ -78,6 +87,7 @@ export async function startTestKv(options: { readonly servers?: number | undefin
     servers: cluster.ids,
     client({ timeoutMs } = {}) {
       const faults = new ClientProcess(clock, Math.random);
+      faults.wall = () => clock.now() + wallOffsetMs;
       processes.add(faults);
       // A follower hears of another server's last write only when time passes.
       const leader = cluster.replicas[0]?.status().leader;
@@ -97,6 +107,13 @@ export async function startTestKv(options: { readonly servers?: number | undefin
     },
     advance: (ms) => clock.advance(ms),
     advanceUntil: (promise, withinMs) => clock.advanceUntil(promise, withinMs),
+    setTime(date) {
+      const isDate = types.isDate(date) || typeof date === 'string' || typeof date === 'number';
+      const time = isDate ? new Date(date).getTime() : NaN;
+      if (Number.isNaN(time)) throw invalid('date', 'be a valid date', date);
+      wallOffsetMs = time - clock.now();
+      for (const process of processes) process.noticeWallSet();
+    },
     crash: (id) => cluster.crash(id),
     restart: (id) => clock.advanceUntil(cluster.restart(id)).then(() => open(id)),
     partition: (...groups) => cluster.partition(...groups),

@@ -1,0 +1,196 @@
+// The clock of `scheduleJob`. It only queues runs, which the job's workers then attempt like any other.
+//
+// Every worker has one, and none of them leads. At its start and at each tick it reads the stored schedule, and makes one write
+// that demands what it has read. So of all workers, one queues the run and advances the schedule, and the others find that done.
+//
+// A tick is *live* for a worker that was running at its time, and is less than a minute late. Any other tick that nobody has
+// dealt with is *missed*, whether the cause was a deploy, a sleep of the machine or an outage of the store.
+import { randomUUID } from 'node:crypto';
+import type { CallOptions } from '@synod/replica';
+import type { Kv, Operation } from '../../api.js';
+import { sleepUnless } from '../../client/signals.js';
+import type { Definition, Schedule } from '../definition.js';
+import type { JobWorker } from '../job-worker.js';
+import type { RecordStore } from '../record-store.js';
+import { StoredSchedule, type ScheduleRecord, type TickRange } from './stored-schedule.js';
+import { idOfTick } from './ticks.js';
+
+const timing = {
+  liveMs: 60_000,
+  /** Timers stand still while the machine sleeps, and ignore a clock that is set. So it looks at the time this often. */
+  longestSleepMs: 60_000,
+  afterRefusalMs: 5_000,
+  /** Clocks that differ by less are not worth a warning. */
+  clockToleranceMs: 5_000,
+};
+
+interface SchedulerParts {
+  readonly kv: Kv;
+  readonly store: RecordStore;
+  readonly job: Pick<Definition<unknown>, 'keys' | 'keep'>;
+  readonly schedule: Schedule;
+  readonly worker: Pick<JobWorker<unknown>, 'queue' | 'warnings'>;
+}
+
+/**
+ * - `recording`: it has yet to see its own pattern in the store. Only now does it write that, or the old and the new workers
+ *   of a deploy would overwrite each other at every tick.
+ * - `catchingUp`: it has yet to deal with the ticks from before its start.
+ * - `ticking`: it asks the store only when a tick is due.
+ */
+type Phase = 'recording' | 'catchingUp' | 'ticking';
+
+export class Scheduler {
+  readonly #parts: SchedulerParts;
+  readonly #name: string;
+  #phase: Phase = 'recording';
+  /** It has dealt with its own ticks up to this time. At first, that is the time of its start. */
+  #position: number;
+  /** The last of the dropped ticks that it has warned of. */
+  #reportedTick: number | undefined;
+
+  constructor(parts: SchedulerParts) {
+    this.#parts = parts;
+    this.#name = parts.store.holder ?? randomUUID();
+    this.#position = parts.store.now;
+  }
+
+  /** Goes on through the grace period of `close`, so that the next process finds a tick of that time queued. Never rejects. */
+  async run(): Promise<void> {
+    const { store, job, schedule, worker } = this.#parts;
+    const { clock, closing } = store.context;
+    const patience = { kind: 'the schedule', key: job.keys.schedule, signal: closing };
+    while (!closing.aborted) {
+      const turnBeganAt = clock.now();
+      try {
+        const dueInMs = this.#phase === 'ticking' ? schedule.ticks.after(this.#position) - store.now : 0;
+        if (dueInMs > 0) await sleepUnless(clock, Math.min(dueInMs, timing.longestSleepMs), closing, clock.wallSet?.());
+        else await store.throughOutages(patience, (limits) => this.#step(limits));
+      } catch (error) {
+        if (closing.aborted) return;
+        worker.warnings.refused(error);
+        await sleepUnless(clock, timing.afterRefusalMs, closing);
+      }
+      // The clock was set back at some moment of this turn. The ticks since that moment are live.
+      if (this.#position > store.now) this.#position = Math.round(store.now - (clock.now() - turnBeganAt));
+    }
+  }
+
+  /** Makes at most one write. If another worker's has come first, the next step reads again. */
+  async #step(limits: CallOptions): Promise<void> {
+    const { kv, store, job, schedule, worker } = this.#parts;
+    const stored = await StoredSchedule.read(kv, job.keys, limits);
+    const { now } = store;
+    const own = this.#ownRecordIn(stored);
+    this.#reportOwnDrop(stored.record);
+    if (own && own.lastTick > now + timing.clockToleranceMs) worker.warnings.tickInFuture(own.lastTick, now);
+
+    if (this.#phase === 'recording') {
+      if (!own) return this.#record(stored, limits);
+      this.#phase = 'catchingUp';
+    }
+
+    const liveAfter = Math.max(this.#position, now - timing.liveMs);
+    const missed = await stored.unqueued(schedule.ticks, this.#settledUntil(stored, now), Math.min(liveAfter, now));
+    if (missed && own) return this.#catchUp(stored, own, missed, limits);
+    if (missed) worker.warnings.dropped(missed, 'otherSchedule');
+    this.#phase = 'ticking';
+    this.#position = liveAfter;
+
+    const tick = schedule.ticks.after(liveAfter);
+    if (tick > now) return;
+    const isDealtWith = await this.#queueLive(stored, tick, limits);
+    if (isDealtWith) this.#position = tick;
+  }
+
+  /** Undefined if a later worker has recorded another pattern, or somebody has retired the schedule. */
+  #ownRecordIn({ record }: StoredSchedule): ScheduleRecord | undefined {
+    return record && this.#parts.schedule.ticks.equals(record) ? record : undefined;
+  }
+
+  /** The time after which ticks may have been missed. */
+  #settledUntil(stored: StoredSchedule, now: number): number {
+    const reachesBeforeStart = this.#phase === 'catchingUp' && this.#ownRecordIn(stored) !== undefined;
+    const inStore = stored.settledUntil(now);
+    // A restore makes the store forget ticks, but a worker that has seen them does not.
+    return reachesBeforeStart ? inStore : Math.max(inStore, this.#position);
+  }
+
+  /** A new or changed schedule begins at this worker's start, and catches up nothing from before. */
+  async #record(stored: StoredSchedule, limits: CallOptions): Promise<void> {
+    const { store, schedule } = this.#parts;
+    const { pattern, timeZone } = schedule.ticks;
+    // Without a stored pattern, another scheduler may have called `run` on this one.
+    const formerTicks = stored.ticks() ?? schedule.ticks;
+    const missed = await stored.unqueued(formerTicks, stored.settledUntil(store.now), this.#position);
+    const record = { pattern, timeZone, lastTick: this.#position, dropped: missed && { ...missed, by: this.#name } };
+    if (await this.#write(stored, record, limits)) this.#phase = 'catchingUp';
+  }
+
+  /** Queues the latest of the missed ticks if the job wants that, and drops the others. */
+  async #catchUp(stored: StoredSchedule, own: ScheduleRecord, missed: TickRange, limits: CallOptions): Promise<void> {
+    const { ticks, missed: policy } = this.#parts.schedule;
+    const { first, last } = missed;
+    const hasRun = await stored.hasRun(last);
+    const runsLast = policy === 'once' && !hasRun && !this.#mayHaveRun(stored, last);
+    const droppedUntil = runsLast || hasRun ? last - 1 : last;
+    let { dropped } = own;
+    if (first <= droppedUntil) dropped = { first, last: ticks.lastUntil(droppedUntil, first), by: this.#name };
+    const record = { ...own, lastTick: last, dropped };
+    if (runsLast) await this.#queue(stored, last, record, limits);
+    else await this.#write(stored, record, limits);
+  }
+
+  /** Resolves to false if the store has changed since it was read. */
+  async #queueLive(stored: StoredSchedule, tick: number, limits: CallOptions): Promise<boolean> {
+    const own = this.#ownRecordIn(stored);
+    const hasRun = await stored.hasRun(tick);
+    const isNext = own !== undefined && own.lastTick < tick;
+    if (hasRun || this.#mayHaveRun(stored, tick)) {
+      return isNext ? this.#write(stored, { ...own, lastTick: tick }, limits) : true;
+    }
+    // A last tick in the future is replaced, or it would hide the ticks that are missed from now on.
+    const advances = own !== undefined && (isNext || own.lastTick > this.#parts.store.now);
+    return this.#queue(stored, tick, advances ? { ...own, lastTick: tick } : undefined, limits);
+  }
+
+  /** It takes the time after the look for the tick's run, whose record may expire at any moment. */
+  #mayHaveRun(stored: StoredSchedule, tick: number): boolean {
+    const { job, store } = this.#parts;
+    return stored.mayHaveRun(tick, job.keep * 1_000, store.now);
+  }
+
+  /** Queues the run and writes the record in one transaction. Resolves to whether that is known to have happened. */
+  async #queue(
+    stored: StoredSchedule,
+    tick: number,
+    record: ScheduleRecord | undefined,
+    limits: CallOptions,
+  ): Promise<boolean> {
+    const together = { conditions: stored.isUnchanged, writes: record ? [this.#put(record)] : [] };
+    const hasWritten = await this.#parts.worker.queue(idOfTick(tick), together, limits);
+    if (hasWritten) this.#reportOwnDrop(record);
+    return hasWritten;
+  }
+
+  async #write(stored: StoredSchedule, record: ScheduleRecord, limits: CallOptions): Promise<boolean> {
+    const writes = (): Operation[] => [this.#put(record)];
+    const commit = { conditions: stored.isUnchanged, writes, keep: Infinity, reads: [] };
+    const { hasWritten } = await this.#parts.store.tryCommit(commit, limits);
+    if (hasWritten) this.#reportOwnDrop(record);
+    return hasWritten;
+  }
+
+  #put(record: ScheduleRecord): Operation {
+    return { put: this.#parts.job.keys.schedule, value: record };
+  }
+
+  /** Only the worker whose write has dropped the ticks warns of them. */
+  #reportOwnDrop(record: ScheduleRecord | undefined): void {
+    const { schedule, worker } = this.#parts;
+    const dropped = record?.dropped;
+    if (dropped?.by !== this.#name || dropped.last === this.#reportedTick) return;
+    this.#reportedTick = dropped.last;
+    worker.warnings.dropped(dropped, this.#phase === 'recording' ? 'newSchedule' : schedule.missed);
+  }
+}

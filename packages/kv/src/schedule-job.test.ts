@@ -1,0 +1,255 @@
+import { afterEach, describe, expect, jest, test } from '@jest/globals';
+import { never, startWorkers } from '../test/workers.js';
+import { defineJob } from './define-job.js';
+import type { JobContext, ScheduleOptions } from './jobs/api.js';
+import { Ticks } from './jobs/schedule/ticks.js';
+import { scheduleJob } from './schedule-job.js';
+
+afterEach(() => void jest.restoreAllMocks());
+
+const daily = '0 6 * * *';
+const scheduleKey = 'run-once/schedule/invoices';
+/** The id of a tick in January 2027. */
+const jan = (day: number, time = '06:00:00') => `2027-01-${String(day).padStart(2, '0')}T${time}.000Z`;
+
+/** A service whose clock begins an hour before the tick of 1 January. */
+async function startService(options: ScheduleOptions = {}) {
+  const { store, observer, worker } = await startWorkers();
+  const ran: string[] = [];
+  const task = ({ id }: JobContext) => void ran.push(id);
+  const workers: ReturnType<typeof worker>[] = [];
+  async function at(time: string) {
+    store.setTime(new Date(time));
+    await store.advance(100);
+  }
+  async function start(pattern = daily, count = 1) {
+    for (let i = 0; i < count; i++) {
+      workers.push(worker());
+      scheduleJob(workers.at(-1)!.kv, 'invoices', pattern, task, { timeZone: 'UTC', ...options });
+    }
+    await store.advance(100);
+    return workers.at(-1)!;
+  }
+  async function stop() {
+    await store.advanceUntil(Promise.all(workers.map(({ kv }) => kv.close())));
+  }
+  /** A worker with a scheduler of its own, as under 0.6.0. */
+  async function runByHand(id: string) {
+    const { kv } = worker();
+    await store.advanceUntil(defineJob(kv, 'invoices', task, { keep: options.keep }).run(id));
+    await store.advanceUntil(kv.close());
+  }
+  const warnings = () => workers.flatMap((each) => each.warnings).filter((line) => !line.startsWith('job-backlog'));
+  await at(jan(1, '05:00:00'));
+  return { store, observer, worker, ran, at, start, stop, runByHand, warnings };
+}
+
+test.each([
+  ['* * * *', {}, 'five or six fields'],
+  ['0 0 6 * * * 2027', {}, 'five or six fields'],
+  ['2027 01 01 06:00 Z', {}, 'five or six fields'],
+  [6, {}, 'five or six fields'],
+  ['61 * * * *', {}, 'minute'],
+  ['0 0 30 2 *', {}, 'a date that exists'],
+  [daily, { timeZone: 'Europe/Berlim' }, 'timeZone'],
+  [daily, { timeZone: null }, 'timeZone'],
+  [daily, { missed: 'all' }, 'missed'],
+])('%j with %j fails at the call, and starts no worker', async (pattern, options, problem) => {
+  const { kv, requests } = (await startWorkers()).worker();
+  expect(() => scheduleJob(kv, 'invoices', pattern as string, never, options as object)).toThrow(problem);
+  expect(requests).toEqual([]);
+});
+
+test("a job without a zone warns only if the host's zone would change its ticks", async () => {
+  const host = { ...new Intl.DateTimeFormat().resolvedOptions(), timeZone: 'Europe/Berlin' };
+  jest.spyOn(Intl.DateTimeFormat.prototype, 'resolvedOptions').mockReturnValue(host);
+  const { kv, warnings } = (await startWorkers()).worker();
+  scheduleJob(kv, 'daily', daily, never);
+  scheduleJob(kv, 'hourly', '0 * * * *', never);
+  scheduleJob(kv, 'zoned', daily, never, { timeZone: 'UTC' });
+  expect(warnings).toEqual([expect.stringMatching(/^job-time-zone: the job daily .*Europe\/Berlin/)]);
+});
+
+test('sixteen workers run a tick once and at its time, in five revisions', async () => {
+  const { store, observer, ran, at, start, warnings } = await startService({ timeZone: 'Europe/Berlin' });
+  await start(daily, 16);
+  await at(jan(2, '04:59:59'));
+  const before = await observer.revision();
+  expect(ran).toEqual([]);
+  await store.advance(950);
+  expect(ran).toEqual([jan(2, '05:00:00')]);
+  await store.advance(3_000);
+  expect((await observer.revision()) - before).toBe(5);
+  expect([ran.length, warnings()]).toEqual([1, []]);
+});
+
+test('a yearly schedule wakes once a minute, asks the store nothing meanwhile, and ticks', async () => {
+  const { store, ran, at, start } = await startService();
+  const { requests } = await start('0 0 1 1 *');
+  requests.length = 0;
+  const looks = jest.spyOn(Ticks.prototype, 'after');
+  await store.advance(180_000);
+  expect([looks.mock.calls.length, requests]).toEqual([3, []]);
+  await at('2028-01-01');
+  expect(ran).toEqual(['2028-01-01T00:00:00.000Z']);
+});
+
+describe.each(['a stop', 'a sleep', 'an outage'])('after %s over three ticks', (gap) => {
+  test.each([
+    ['once', [jan(3)], jan(2)],
+    ['skip', [], jan(3)],
+  ] as const)('missed: %s runs %j, and warns once of the others', async (missed, caughtUp, lastDropped) => {
+    const { store, ran, at, start, stop, warnings } = await startService({ missed });
+    await start(daily, 3);
+    if (gap === 'a stop') await stop();
+    if (gap === 'an outage') {
+      store.crash('S1');
+      await at(jan(1));
+    }
+    await at(jan(3, '12:00:00'));
+    if (gap === 'a stop') await start(daily, 3);
+    if (gap === 'an outage') await store.restart('S1');
+    await store.advance(15_000);
+    await at(jan(4));
+    expect(ran).toEqual([...caughtUp, jan(4)]);
+    const dropped = warnings().filter((line) => line.startsWith('job-missed'));
+    expect(dropped).toEqual([expect.stringContaining(`from ${jan(1)} to ${lastDropped}`)]);
+  });
+});
+
+test('a single tick that falls into a deploy runs without a warning, and not again after its keep', async () => {
+  const { store, ran, at, start, stop, warnings } = await startService({ keep: 2 });
+  await start();
+  await stop();
+  await at(jan(1, '06:00:05'));
+  await start();
+  await store.advance(5_000);
+  await start();
+  expect([ran, warnings()]).toEqual([[jan(1)], []]);
+});
+
+describe('a worker that is less than a minute late', () => {
+  test('runs all those ticks in order, and no older one', async () => {
+    const { ran, at, start } = await startService({ missed: 'skip' });
+    await start('*/20 * * * * *');
+    await at(jan(1, '05:01:25'));
+    expect(ran).toEqual(['05:00:40', '05:01:00', '05:01:20'].map((time) => jan(1, time)));
+  });
+
+  test('runs a tick that a new worker has taken for missed', async () => {
+    const { store, ran, at, start } = await startService({ missed: 'skip' });
+    const { faults } = await start();
+    faults.stall();
+    await at(jan(1, '06:00:05'));
+    await start();
+    faults.heal();
+    await store.advance(100);
+    expect(ran).toEqual([jan(1)]);
+  });
+
+  test.each(['stall', 'delay'])('by a %s does not repeat a tick whose record has expired', async (fault) => {
+    const { store, ran, at, start } = await startService({ keep: 2 });
+    const { faults } = await start(daily, 2);
+    if (fault === 'stall') faults.stall();
+    else faults.delay(3_000);
+    await at(jan(1));
+    await store.advance(30_000);
+    faults.heal();
+    await store.advance(10_000);
+    expect(ran).toEqual([jan(1)]);
+  });
+});
+
+test('a late copy of the write does not queue a tick again after its keep', async () => {
+  const { store, ran, at, start } = await startService({ keep: 2 });
+  const { faults } = await start();
+  faults.repeat(6_000);
+  await at(jan(1));
+  await store.advance(20_000);
+  expect(ran).toEqual([jan(1)]);
+});
+
+describe('a second upgrade after a rollback', () => {
+  test.each([
+    ['repeats no tick after its keep', [jan(2)], jan(2, '12:00:00'), []],
+    ['repeats none that a run by hand has displaced', [jan(2), 'by hand'], jan(2, '12:00:00'), []],
+    ['catches up a tick that nobody ran', [jan(2), 'by hand'], jan(3, '12:00:00'), [jan(3)]],
+    ['is not held up by a run for a future tick', [jan(31)], jan(3, '12:00:00'), [jan(3)]],
+  ])('%s', async (_, ids, upgradedAt, caughtUp) => {
+    const { store, ran, at, start, stop, runByHand } = await startService({ keep: 2 });
+    await start();
+    await stop();
+    await at(jan(2));
+    for (const id of ids) await runByHand(id);
+    await store.advance(5_000);
+    await at(upgradedAt);
+    await start();
+    expect(ran).toEqual([...ids, ...caughtUp]);
+  });
+});
+
+describe('a new or changed schedule', () => {
+  test('catches nothing up, and reports the ticks since the last run of another scheduler', async () => {
+    const { ran, at, start, runByHand, warnings } = await startService();
+    await at(jan(1));
+    await runByHand(jan(1));
+    await at(jan(2, '12:00:00'));
+    await start(daily, 2);
+    expect([ran, warnings()]).toEqual([[jan(1)], [expect.stringContaining(`tick ${jan(2)}. A new or changed`)]]);
+  });
+
+  test('does not run a time of today that has passed, and reports the tick of the former pattern', async () => {
+    const { ran, at, start, stop, warnings } = await startService();
+    await start();
+    await stop();
+    await at(jan(1, '12:00:00'));
+    await start('0 7 * * *', 2);
+    expect([ran, warnings()]).toEqual([[], [expect.stringContaining(`tick ${jan(1)}.`)]]);
+  });
+
+  test('is not overwritten by a former worker, which queues only its live ticks', async () => {
+    const { observer, ran, at, start } = await startService();
+    await start();
+    await start('0 7 1 2 *');
+    const recorded = await observer.get(scheduleKey);
+    await at(jan(1));
+    await at(jan(2, '12:00:00'));
+    expect(ran).toEqual([jan(1)]);
+    expect((await observer.get(scheduleKey))!.modRevision).toBe(recorded!.modRevision);
+  });
+
+  test('replaces a value that is no schedule', async () => {
+    const { observer, ran, at, start } = await startService();
+    await observer.put(scheduleKey, { pattern: daily, timeZone: 'UTC', lastTick: 1e300 });
+    await start();
+    await at(jan(1, '12:00:00'));
+    expect(ran).toEqual([jan(1)]);
+  });
+});
+
+test('after a clock was a year ahead, ticks run, a warning says so, and missed ones are caught up again', async () => {
+  const { ran, at, start, stop, warnings } = await startService();
+  await start();
+  await at('2028-01-01T12:00Z');
+  await at(jan(1, '05:30:00'));
+  await at(jan(1));
+  await stop();
+  await at(jan(2, '12:00:00'));
+  await start();
+  expect(ran).toEqual(['2028-01-01T06:00:00.000Z', jan(1), jan(2)]);
+  expect(warnings()).toContainEqual(expect.stringMatching(/^job-clock: .* 2028-01-01\S+ is in the future/));
+});
+
+test("a tick in the grace period is queued for the next process, or skipped with overlap: 'skip'", async () => {
+  const { store, observer, worker, at } = await startService();
+  const { kv } = worker();
+  for (const overlap of ['wait', 'skip'] as const) {
+    scheduleJob(kv, overlap, '0,2 0 6 * * *', never, { overlap, timeZone: 'UTC' });
+  }
+  await store.advance(100);
+  await at(jan(1));
+  void kv.close({ graceMs: 5_000 });
+  await store.advance(3_000);
+  expect(await observer.get(`run-once/open/wait/${jan(1, '06:00:02')}`)).toBeDefined();
+  expect((await observer.get(`run-once/ended/skip/${jan(1, '06:00:02')}`))?.value).toContain('skipped');
+});
