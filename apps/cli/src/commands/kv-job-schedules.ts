@@ -14,10 +14,9 @@ export function scheduleLine({ job, pattern, timeZone, nextTick, overdueTick, dr
 }
 
 export function overdueProblem({ job, key, overdueTick }: ScheduleStatus, choices: StoreChoices): string {
-  const flags = (['connect', 'data', 'user'] as const).flatMap((flag) => {
-    const value = choices[flag];
-    return value === undefined ? [] : [`--${flag}`, value];
-  });
+  const { connect, data, user } = choices;
+  const flags = data === undefined ? ['--connect', connect] : ['--data', data];
+  if (user !== undefined) flags.push('--user', user);
   const command = commandLine(['synod', 'kv', 'delete'], [key], flags);
   const problem = `no worker has queued the tick ${timeOf(overdueTick!)} of the job ${shownName(job)}`;
   return `${problem}. Start or restart a worker that schedules it. To retire the schedule instead, run \`${command}\``;
