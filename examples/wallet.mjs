@@ -161,7 +161,8 @@ async function serveFeed(input, response) {
   const after = Number(whole(input, 'after', 0n));
   const readerLeft = new AbortController();
   response.on('close', () => readerLeft.abort());
-  await mustExist(account);
+  // If the home is down, the reader gets an error, and not a feed that looks empty.
+  await ledger.balance(account);
   response.flushHeaders();
   async function* lines() {
     for await (const payment of feed(account, after, readerLeft.signal)) yield lineOf(payment);

@@ -68,10 +68,11 @@ export async function recover(
   confirm: (report: Report) => Promise<void>,
 ): Promise<Restored> {
   await requireEmpty(out);
-  return readSurvivors(survivors, async (disks) => {
-    const found = await checkImages(disks, false);
+  return readSurvivors(survivors, async ({ images: disks, servers, backups }) => {
+    const found = { ...(await checkImages(disks, false)), servers };
     await planOf(disks, choices);
-    const omissions = [systemOf(disks).risk, ...found.omissions];
+    const exceptions = backups.map(({ path, time }) => `, except for what ${path} has from before ${time}`);
+    const omissions = [systemOf(disks).risk + exceptions.join(''), ...found.omissions];
     await confirm({ ...found, omissions });
     return undoOnFailure((undo) => {
       makeDirectory(out, undo);

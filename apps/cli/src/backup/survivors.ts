@@ -1,7 +1,7 @@
 // What `synod recover` is given: data directories, and for registers also backups. Timestamps and ballots can only be
 // compared within one cluster, so all must be shown to belong to the same.
-import { statSync } from 'node:fs';
-import { historyRecord, RollbackDetector, rollbackDetectorKey, SynodError } from '@synod/kernel';
+import { existsSync, statSync } from 'node:fs';
+import { historyRecord, RollbackDetector, rollbackDetectorKey, SynodError, type NodeId } from '@synod/kernel';
 import { generationKey } from '@synod/server';
 import type { Image } from '@synod/server/internal/backup';
 import { readBackup, type Backup } from './backup-file.js';
@@ -9,9 +9,22 @@ import { adviseOnDamage, readDisks, systemOf, type Disk } from './verify.js';
 
 type NamedBackup = Backup & { readonly path: string };
 
+export interface Survivors {
+  /** The stores of all directories and backups. */
+  readonly images: readonly Image[];
+  /** The servers whose directories have survived. */
+  readonly servers: readonly NodeId[];
+  readonly backups: readonly Pick<NamedBackup, 'path' | 'time'>[];
+}
+
 /** Opens the stores at these paths, and passes them to `use`. Rejects with `SynodError` `config` or `corrupt`. */
-export function readSurvivors<T>(paths: readonly string[], use: (images: readonly Image[]) => Promise<T>): Promise<T> {
-  const files = paths.filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile());
+export async function readSurvivors<T>(
+  paths: readonly string[],
+  use: (survivors: Survivors) => Promise<T>,
+): Promise<T> {
+  const missing = paths.find((path) => !existsSync(path));
+  if (missing !== undefined) throw wrong(`there is no store or backup at ${missing}`);
+  const files = paths.filter((path) => statSync(path).isFile());
   const directories = paths.filter((path) => !files.includes(path));
   return readBackups(files, async (backups) => {
     if (directories.length === 0) {
@@ -22,7 +35,8 @@ export function readSurvivors<T>(paths: readonly string[], use: (images: readonl
     return readDisks(directories, async (disks) => {
       requireOneCluster(disks);
       for (const backup of backups) await requireBackupOf(disks, backup);
-      return use([...disks, ...backups.flatMap(({ images }) => images)]);
+      const images = [...disks, ...backups.flatMap((backup) => backup.images)];
+      return use({ images, servers: disks.map(({ server }) => server), backups });
     }).catch(adviseOnDamage);
   });
 }

@@ -122,11 +122,10 @@ export function addBackup(program: Command, end: (code: ExitCode) => void): void
   });
 }
 
-function describeAge({ counterSum }: Report): string[] {
+function describeAge({ counterSum, time }: Report & { readonly time?: string }): string[] {
   if (counterSum === undefined) return [];
-  return [
-    `the counters of its writes add up to ${counterSum}; a disk or backup with a higher sum has writes that it lacks`,
-  ];
+  const sum = `the counters of its writes add up to ${counterSum}; a disk or backup with a higher sum has writes that it lacks`;
+  return time === undefined ? [sum] : [`it was taken at ${time}`, sum];
 }
 
 function describeDoubts({ doubts = [] }: Pick<Report, 'doubts'>): string[] {

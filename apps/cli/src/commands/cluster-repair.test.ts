@@ -157,7 +157,10 @@ describe('after the loss of most disks', () => {
     expect((await runMain('verify', path('night.backup'))).stdout).toContain('add up to 5;');
 
     expect(await recover('new', 'night.backup')).toMatchObject(refusal('use `synod restore`'));
-    expect(await recover('new', 'night.backup', 'S3')).toMatchObject({ code: exitCodes.done });
+    expect(await recover('new', 'night.backup', 'S3')).toMatchObject({
+      code: exitCodes.done,
+      stderr: expect.stringMatching(/from S3\n.*night.backup has from before \d{4}-/),
+    });
     await start(ids, 'new');
     const found = await Promise.all(keys.map((key) => client.register(key).read()));
     expect(found.map(({ value }) => value && Buffer.from(value).toString())).toEqual(['new', undefined, 'new']);

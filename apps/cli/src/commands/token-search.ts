@@ -131,7 +131,7 @@ class Search<T> {
     const wasSearching = this.#seen !== undefined && now - this.#seen.at < 3 * lookMs;
     if (code !== 'deadline' || !wasSearching) return new SynodError(code, message, options);
     const seconds = Math.round((now - this.#startedAt) / 100) / 10;
-    const problem = `the search of ${shown(this.#seen!.numbers)} numbers did not end within ${seconds} s, and was cancelled`;
+    const problem = `the search of ${shown(this.#seen!.numbers)} numbers did not end within ${seconds} s`;
     return searchErrors.with(new SynodError(code, `${problem}: give \`synod token\` a longer --timeout`, options), {
       isSearchTimeout: true,
     });

@@ -121,7 +121,7 @@ class Follower {
         return await this.#fetchOnce(request);
       } catch (error) {
         if (!this.#isTemporary(error)) throw error;
-        this.#warnOfDelay(error.message);
+        this.#warnOfDelay(error.code === 'deadline' ? 'its home does not answer' : error.message);
         this.#unconfirmedRequestsLeft = 0;
       }
       await this.#source.wait(pollMs);

@@ -10,7 +10,7 @@ export function explanation(model: Model): readonly string[] {
   if (servesLedger(model)) {
     lines.push(
       `This is a bank on ${ledgerServers(model).length} servers. Each is the home of some accounts and pays from them locally. ` +
-        'When funds run short, it leads a Paxos round that commits all transfers in one block.',
+        'When funds run short, it leads a Paxos round that commits all earlier transfers in one block.',
     );
   }
   if (servesRegisters(model)) {
