@@ -361,7 +361,7 @@ describe('a slow attempt', () => {
 });
 
 describe('runs of one job', () => {
-  test('wait in the order of their arrival, and a backlog causes one warning', async () => {
+  test('wait in the order of their arrival, and only a lasting backlog causes one warning', async () => {
     const { store, worker } = await startWorkers();
     const events: string[] = [];
     const first = gate();
@@ -378,6 +378,8 @@ describe('runs of one job', () => {
       await store.advance(1_000);
     }
     expect(await summary(jobs[0]!)).toEqual(['b waiting: ', 'd waiting: ', 'a waiting: ', 'c running: running']);
+    expect(workers[0]!.warnings).toEqual([]);
+    await store.advance(10_000);
     first.open();
     await store.advanceUntil(Promise.all(calls));
     expect(events.join('')).toBe('+c-c+a-a+d-d+b-b');

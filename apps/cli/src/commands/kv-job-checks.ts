@@ -1,7 +1,8 @@
 // What `synod kv jobs --check` holds against a job, or against the names of `runOnce`.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { escapeLine } from '@synod/kernel';
 import type { JobRun, Kv } from '@synod/kv';
-import { hasActiveWorker, keptAttempts, openRunsOf } from '@synod/kv/internal/job-history';
+import { keptAttempts, openRunsOf, turnOf, type Turn } from '@synod/kv/internal/job-history';
 import { shownName } from '@synod/lab/internal/text';
 
 /** A run may wait so long without a worker, as during a restart. */
@@ -37,10 +38,14 @@ export async function problemsOf(
   if (repeating) problems.push(`${named(repeating)} was interrupted at least ${keptAttempts} times in a row`);
 
   const [oldest] = open;
-  if (job !== null && oldest && (await isUnattended(look, job, oldest)))
-    problems.push(`${named(oldest)} has waited since ${timeOf(lastActivityOf(oldest))}, and no worker takes it up`);
-
   const last = runs.find(({ state }) => state === 'done' || state === 'failed');
+  const isLate = job !== null && oldest !== undefined && hasWaitedLong(oldest, last);
+  const blocked = isLate ? await blockedTurnOf(look, job) : undefined;
+  if (blocked) {
+    const since = timeOf(lastActivityOf(blocked.run));
+    problems.push(`${named(blocked.run)} has waited since ${since}, and no worker takes it up${lockOf(blocked)}`);
+  }
+
   if (last?.state === 'failed') problems.push(`the last run of ${subject}, ${shownName(last.id)}, has failed`);
 
   if (maxAgeMs === undefined) return problems;
@@ -57,15 +62,34 @@ function isAlwaysInterrupted({ state, attempts }: JobRun): boolean {
   return endedCount >= keptAttempts && ended.every(({ outcome }) => outcome === 'interrupted');
 }
 
-/** `run` is the oldest open one, whose turn it is. A worker also holds the job's lock while it pauses between two attempts. */
-async function isUnattended(look: () => Promise<Kv>, job: string, run: JobRun): Promise<boolean> {
-  const hasWaitedLong = run.state === 'waiting' && Date.now() - lastActivityOf(run) > unattendedMs;
-  if (!hasWaitedLong || (await hasActiveWorker(await look(), job))) return false;
-  await sleep(secondLookMs);
-  const kv = await look();
-  if (await hasActiveWorker(kv, job)) return false;
-  const [oldest] = await openRunsOf(kv, job);
-  return oldest?.id === run.id && lastActivityOf(oldest) === lastActivityOf(run);
+/** The turn of a run begins when the run before it ends. A time far in the future is from a wrong clock, and excuses nothing. */
+function hasWaitedLong(run: JobRun, before: JobRun | undefined): boolean {
+  const times = [lastActivityOf(run), before?.endedAt ?? 0];
+  return run.state === 'waiting' && times.every((time) => Math.abs(Date.now() - time) > unattendedMs);
+}
+
+/**
+ * Resolves to undefined if the job moves on, or a worker pauses between two attempts. A held lock alone proves neither: the task
+ * of a cancelled run may hang under it, and a worker whose writes are refused takes it again and again.
+ */
+async function blockedTurnOf(look: () => Promise<Kv>, job: string): Promise<Turn | undefined> {
+  let turn = await turnOf(await look(), job);
+  if (turn?.run.state !== 'waiting') return undefined;
+  // A worker that has only just taken the lock gets one further look.
+  for (let looksLeft = 2; looksLeft > 0; looksLeft--) {
+    const before: Turn = turn;
+    await sleep(secondLookMs);
+    turn = await turnOf(await look(), job);
+    if (turn?.revision !== before.revision) return undefined;
+    if (!turn.holder) return turn;
+    const isSameHolder = turn.holder.createRevision === before.holder?.createRevision;
+    if (isSameHolder) return turn.isPauseDue ? undefined : turn;
+  }
+  return turn;
+}
+
+function lockOf({ holder }: Turn): string {
+  return holder ? `; the job's lock is held by ${escapeLine(holder.value)}` : '';
 }
 
 function lastActivityOf({ queuedAt, attempts }: JobRun): number {

@@ -4,7 +4,7 @@ import type { Kv } from '@synod/kv';
 import { isKeyValueStore } from '@synod/kv/internal/restored-store';
 import { clientOfCopy } from '@synod/kv/internal/store-copy';
 import { storeIn } from '@synod/server';
-import { isInUse } from '@synod/server/internal/shared-directory';
+import { isInUse, SharedDirectory } from '@synod/server/internal/shared-directory';
 import { adviseOnDamage, readCopies } from '../backup/verify.js';
 
 /** Where `synod kv jobs` reads runs. */
@@ -12,7 +12,7 @@ export interface JobSource {
   readonly kv: Kv;
   /** The store as it is now. A copy is made again, unless nothing can have changed it. */
   readonly look: () => Promise<Kv>;
-  /** Says that no process runs the store, if that is so. */
+  /** Says that no process runs the store, or that its owner does not answer, if that is so. */
   readonly outage: string | undefined;
 }
 
@@ -21,13 +21,17 @@ export async function copyOf(directory: string): Promise<JobSource | undefined> 
   if (!existsSync(storeIn(directory))) return undefined;
   // A process may have opened the store without `shared: true`, and run its jobs.
   const isAbandoned = !(await isInUse(directory));
+  const hasOwner = await SharedDirectory.hasOwner(directory);
   const copy = (): Promise<Kv> =>
     readCopies([directory], async (disks) => {
       if (!(await isKeyValueStore(disks))) throw new SynodError('config', `${directory} holds no key-value store`);
       return clientOfCopy(disks, isAbandoned);
     }).catch(adviseOnDamage);
   const kv = await copy();
-  if (!isAbandoned) return { kv, look: copy, outage: undefined };
-  const outage = `no process runs the store in ${directory}, so no job runs there; the list is from a copy of its files`;
+  if (!isAbandoned && !hasOwner) return { kv, look: copy, outage: undefined };
+  const problem = hasOwner
+    ? `the shared store in ${directory} does not answer: restart the process that runs it, which its server.log names`
+    : `no process runs the store in ${directory}, so no job runs there`;
+  const outage = `${problem}; the list is from a copy of its files`;
   return { kv, look: async () => kv, outage };
 }

@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { cp, mkdtemp, rm } from 'node:fs/promises';
+import { createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
@@ -124,6 +126,49 @@ describe('--check', () => {
     expect(await problems()).toEqual([expect.stringMatching(/run monday .* has waited since .* no worker/)]);
   });
 
+  test('fails for a run behind the hanging task of a cancelled one, names the holder, and writes nothing', async () => {
+    let finish: (() => void) | undefined;
+    const job = defineJob(kv, 'invoices', ({ id }) => id === 'sunday' && new Promise<void>((end) => (finish = end)));
+    void job.run('sunday').catch(() => {});
+    await until(() => finish !== undefined, 'the task has begun');
+    await kv.delete('run-once/open/invoices/sunday');
+    const revision = await queue({});
+    expect(await problems()).toEqual([expect.stringMatching(`run monday .* lock is held by .*${process.pid}`)]);
+    expect(await kv.revision()).toBe(revision);
+    finish!();
+  });
+
+  test('fails while workers take the lock again and again and record nothing, as in a full store', async () => {
+    await queue({ attempts: [attempt(1, 'failed', longAgo)], failures: 1 });
+    const checked = new AbortController();
+    const contend = async () => {
+      const hold = () => new Promise((release) => setTimeout(release, 100));
+      while (!checked.signal.aborted) await kv.lock('run-once/job-lock/invoices', hold);
+    };
+    const [found] = await Promise.all([problems().finally(() => checked.abort()), contend(), contend()]);
+    expect(found).toEqual([expect.stringContaining('no worker takes it up')]);
+  });
+
+  test('fails for a run without a worker that a wrong clock has queued in the future', async () => {
+    await queue({ queuedAt: Date.now() + 3_600_000 });
+    expect(await problems()).toEqual([expect.stringContaining('no worker takes it up')]);
+  });
+
+  test('fails for a stuck run', async () => {
+    await kv.lock('run-once/job-lock/invoices', async ({ token }) => {
+      await queue({ attempts: [{ ...attempt(1, 'stuck'), token }] });
+      expect(await problems()).toEqual(['the run monday of the job invoices is stuck']);
+    });
+  });
+
+  test('passes for an old run whose turn has just come', async () => {
+    const worker = await openKv({ endpoints: address });
+    await defineJob(worker, 'invoices', () => {}).run('sunday');
+    await worker.close();
+    await queue({});
+    expect(await problems()).toEqual([]);
+  });
+
   test('passes for an old run while a worker pauses before its next attempt', async () => {
     await queue({ attempts: [attempt(1, 'failed', longAgo)], failures: 1 });
     defineJob(kv, 'invoices', () => {}, { pauseMs: 7_200_000 });
@@ -154,6 +199,36 @@ describe('--check', () => {
     expect(await jobs('retry', 'invoices', 'bad')).toMatchObject({ code: exitCodes.done });
     await until(async () => (await job.runs())[0]!.state === 'done', 'the retry is done');
     expect(await problems()).toEqual([]);
+  });
+});
+
+describe('--check of a shared store', () => {
+  const open = () => openKv({ dataDirectory: join(folder, 'data'), shared: true, logger: quiet });
+  const check = (...flags: string[]) => runMain('kv', 'jobs', '--check', '--data', join(folder, 'data'), ...flags);
+  const silent = { code: exitCodes.failed, stderr: expect.stringContaining('does not answer') };
+
+  test('fails if its socket is gone, and if that accepts calls without an answer', async () => {
+    await using owner = await open();
+    await defineJob(owner, 'invoices', () => {}).run('good');
+    const path = join(folder, 'data/shared/socket');
+    await rm(path);
+    expect(await check('--timeout', '1')).toMatchObject(silent);
+
+    const sockets: Socket[] = [];
+    const hanging = createServer((socket) => sockets.push(socket)).listen(path);
+    await once(hanging, 'listening');
+    const result = await check('--timeout', '1');
+    for (const socket of sockets) socket.destroy();
+    hanging.close();
+    expect(result).toMatchObject(silent);
+  });
+
+  test('passes during a takeover', async () => {
+    const owner = await open();
+    await using successor = await open();
+    await defineJob(successor, 'invoices', () => {}).run('good');
+    const [, result] = await Promise.all([owner.close(), check()]);
+    expect(result).toMatchObject({ code: exitCodes.done, stderr: '' });
   });
 });
 
@@ -188,6 +263,13 @@ describe('with --data and no shared store', () => {
     await kv.put('later', 'write');
     const stdout = expect.stringMatching(/good +done/);
     expect(await jobsIn(folder, '--check')).toEqual({ code: exitCodes.done, stdout, stderr: '' });
+  });
+
+  test('it shows and checks the schedules in the copy', async () => {
+    await kv.put('run-once/schedule/invoices', { pattern: '0 6 * * *', timeZone: 'UTC', lastTick: 0 });
+    await kv.put('later', 'write');
+    const stdout = expect.stringMatching(/schedule of invoices: .* overdue since 1970-01-01T06:00:00Z/);
+    expect(await jobsIn(folder, '--check')).toMatchObject({ code: exitCodes.failed, stdout });
   });
 
   test('a directory without a store is an error', async () => {

@@ -20,6 +20,8 @@ interface JobsChoices extends StoreChoices {
   readonly maxAge?: number;
 }
 
+/** The owner of a shared store may exit just as it is asked, and the next one may be slow to step in. */
+const takeoverTries = 3;
 const unitsMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
 /** `synod kv jobs`. `retry` is an argument and no subcommand, so that the flags of the store may stand anywhere. */
@@ -51,18 +53,22 @@ export function addJobCommands(group: Command, end: (code: ExitCode) => void): v
 
 /** Somebody asks about jobs above all when no worker runs. So with `--data`, the store's files stand in for its socket. */
 async function withSource(choices: StoreChoices, use: (source: JobSource) => Promise<void>): Promise<void> {
-  let kv: FullKv;
-  try {
-    kv = await clientOf(storeIn(choices));
-  } catch (error) {
-    const isUnserved = error instanceof SynodError && error.code === 'unavailable';
-    if (choices.data === undefined || !isUnserved) throw error;
-    const { copyOf } = await import('./kv-job-copy.js'); // slow to load
-    const copy = await copyOf(choices.data);
-    if (!copy) throw error;
-    return use(copy);
+  const deadline = performance.now() + choices.timeout;
+  let kv: FullKv | undefined;
+  for (let tries = 1; !kv; tries++) {
+    try {
+      kv = await clientOf(storeIn(choices));
+    } catch (error) {
+      const isUnserved = error instanceof SynodError && error.code === 'unavailable';
+      if (choices.data === undefined || !isUnserved) throw error;
+      const { copyOf } = await import('./kv-job-copy.js'); // slow to load
+      const copy = await copyOf(choices.data);
+      if (!copy) throw error;
+      const mayBeTakeover = copy.outage !== undefined && tries < takeoverTries && performance.now() < deadline;
+      if (!mayBeTakeover) return use(copy);
+    }
   }
-  await useAndClose(kv, () => use({ kv, look: async () => kv, outage: undefined }));
+  await useAndClose(kv, (client) => use({ kv: client, look: async () => client, outage: undefined }));
 }
 
 async function retry(kv: Kv, job: string, id: string, { json }: JobsChoices): Promise<void> {

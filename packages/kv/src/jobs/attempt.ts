@@ -78,6 +78,8 @@ export type Result<T> =
 export interface TaskEnd<T> {
   readonly outcome: Ending['outcome'];
   readonly result: Result<T>;
+  /** If not, the result is the reason for that. */
+  readonly wasCalled: boolean;
   /** The lock was lost or in doubt by then. That has been reported, together with what the task has thrown. */
   readonly wasLockLost: boolean;
   /** Why it was told to stop, or had a call refused. Undefined if neither has happened. */
@@ -122,6 +124,7 @@ export class Attempt<T> {
   readonly #run: Run<T>;
   readonly #options: AttemptOptions;
   #state: AttemptState = 'queued';
+  #wasCalled = false;
   #isBlind = true;
   /** The first call that the closing client has refused while the task ran. */
   #refusal: { readonly reason: unknown } | undefined;
@@ -229,6 +232,7 @@ export class Attempt<T> {
       // Either may have happened while the start was being recorded.
       this.#options.closed.throwIfAborted();
       held.signal.throwIfAborted();
+      this.#wasCalled = true;
       const value = await contender.supervise(this.#run.subject, start, observer);
       return { hasReturned: true, value };
     } catch (error) {
@@ -247,10 +251,11 @@ export class Attempt<T> {
       isCancelledByCaller: this.#options.callerSignal?.aborted === true,
     };
     this.#enter('ending');
-    const outcome = outcomeOf(facts, this.#options);
-    if (facts.isLockLost) this.#warnOfLoss(contender, outcome, result);
+    const wasCalled = this.#wasCalled;
+    const outcome = wasCalled ? outcomeOf(facts, this.#options) : 'interrupted';
+    if (wasCalled && facts.isLockLost) this.#warnOfLoss(contender, outcome, result);
     const stop = facts.wasSignalled ? { reason: held.signal.reason as unknown } : this.#refusal;
-    return { outcome, result, wasLockLost: facts.isLockLost, stop };
+    return { outcome, result, wasCalled, wasLockLost: facts.isLockLost, stop };
   }
 
   #warnOfLoss(contender: Contender, outcome: Ending['outcome'], result: Result<T>): void {

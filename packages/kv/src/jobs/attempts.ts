@@ -5,6 +5,7 @@ import type { JobAttempt, JobRun } from './api.js';
 /** A record keeps so many of the latest attempts, and the start of each error. */
 export const keptAttempts = 10;
 const keptErrorLength = 300;
+const neverCalled = 'its task was never called';
 
 /** The process that makes an attempt. */
 export type Runner = Pick<JobAttempt, 'host' | 'pid'>;
@@ -49,6 +50,15 @@ export interface Ending {
 export function endingOf(token: number, outcome: Ending['outcome'], endedAt: number, error?: unknown): Ending {
   const ending = { token, outcome, endedAt };
   return outcome === 'done' ? ending : { ...ending, error: firstLineOf(error) };
+}
+
+/** The end of an attempt that was stopped, or has lost its lock, while its start was being recorded. */
+export function uncalledEnding(token: number, endedAt: number): Ending {
+  return { token, outcome: 'interrupted', endedAt, error: neverCalled };
+}
+
+export function isUncalled({ outcome, error }: Ending | JobAttempt): boolean {
+  return outcome === 'interrupted' && error === neverCalled;
 }
 
 export function newRecord(queuedAt: number): RunRecord {
@@ -98,12 +108,36 @@ export function withNote(record: RunRecord, token: number, note: Note): RunRecor
 export function withEnding(record: RunRecord, ending: Ending): RunRecord {
   const attempt = attemptOf(record, ending.token);
   if (!attempt) return record;
+  if (isUncalled(ending)) return withUncalled(record, attempt, ending);
   const isOpen = attempt === openAttemptOf(record);
   const provesDone = ending.outcome === 'done' && attempt.outcome !== 'done';
   if (!isOpen && !provesDone) return record;
-  const isFailure = ending.outcome === 'failed' || ending.outcome === 'lost';
   const ended = withAttempt(record, { ...attempt, ...ending });
-  return isFailure ? { ...ended, failures: record.failures + 1 } : ended;
+  return isFailure(ending) ? { ...ended, failures: record.failures + 1 } : ended;
+}
+
+/** Takes the attempt out of the counts, even if the next holder has given it up as lost. */
+function withUncalled(record: RunRecord, attempt: StoredAttempt, ending: Ending): RunRecord {
+  if (attempt.outcome !== 'running' && attempt.outcome !== 'lost') return record;
+  const { failures, round = 0 } = record;
+  // A retry and a new round begin their counts afresh, so each count covers only the latest attempts.
+  const later = record.attempts.filter(({ number }) => number > attempt.number);
+  const isAmongFailures = attempt.outcome === 'lost' && later.filter(isFailure).length < failures;
+  const isInRound = later.filter((each) => !isUncalled(each)).length < round;
+  return {
+    ...withAttempt(record, { ...attempt, ...ending }),
+    ...(isAmongFailures && { failures: failures - 1 }),
+    ...(isInRound && { round: round - 1 }),
+  };
+}
+
+function isFailure({ outcome }: Ending | JobAttempt): boolean {
+  return outcome === 'failed' || outcome === 'lost';
+}
+
+/** Whether the holder of a job's lock pauses before it starts the next attempt. */
+export function needsPause({ failures, attempts }: RunRecord): boolean {
+  return failures > 0 && attempts.at(-1)?.outcome !== 'interrupted';
 }
 
 /** Returns the record itself if it has a completion, or does not know the attempt. */

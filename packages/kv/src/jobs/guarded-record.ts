@@ -4,8 +4,8 @@ import { isTtlLease, type KeyValue } from '../protocol.js';
 import { newRecord, parseRecord, withCompletion, type Ending, type RunRecord } from './attempts.js';
 import type { RecordStore } from './record-store.js';
 
-/** The note of a completion is tried once. Without it, the task may only start more often. */
-const completionMs = 2_000;
+/** A note is tried once. Without it, the attempt only reads as lost. */
+const noteMs = 2_000;
 
 /** The record of one run, written only while some conditions hold, such as the guard of its lock. */
 export class GuardedRecord {
@@ -70,13 +70,18 @@ export class GuardedRecord {
    * Notes that an attempt is complete although it has lost its lock. Its process queues again to record the run, and each worker
    * that is ahead of it would otherwise start the task once more. It never rejects.
    */
-  async noteCompletion(ending: Ending): Promise<void> {
-    const limits = { timeoutMs: completionMs };
+  noteCompletion(ending: Ending): Promise<void> {
+    return this.tryToNote((record) => withCompletion(record, ending));
+  }
+
+  /** Reads the record and changes it. It never rejects. */
+  async tryToNote(change: (record: RunRecord) => RunRecord): Promise<void> {
+    const limits = { timeoutMs: noteMs };
     try {
       await this.read(limits);
-      await this.update((record) => withCompletion(record, ending), limits);
+      await this.update(change, limits);
     } catch {
-      // See `completionMs`.
+      // See `noteMs`.
     }
   }
 

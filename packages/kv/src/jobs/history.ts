@@ -3,7 +3,14 @@ import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Entry, Kv } from '../api.js';
 import type { JobAttempt, JobRun } from './api.js';
-import { openAttemptOf, outcomeWithoutRunner, parseRecord, type RunRecord, type StoredAttempt } from './attempts.js';
+import {
+  needsPause,
+  openAttemptOf,
+  outcomeWithoutRunner,
+  parseRecord,
+  type RunRecord,
+  type StoredAttempt,
+} from './attempts.js';
 import { subjectOf } from './definition.js';
 import { jobInKey, jobPrefixes, keysOfJob, oncePrefixes } from './keys.js';
 
@@ -33,13 +40,20 @@ export async function openRunsOf(kv: Kv, job: string): Promise<JobRun[]> {
 }
 
 async function openRunsInOrder(kv: Kv, job: string, options: CallOptions): Promise<Ordered[]> {
+  const { queue, contenders } = await queueOf(kv, job, options);
+  return queue.map((entry) => orderedOf(entry, keysOfJob(job).open, contenders));
+}
+
+/** The keys of a job's open runs and those of its lock, each oldest first. */
+async function queueOf(kv: Kv, job: string, options: CallOptions): Promise<Record<'queue' | 'contenders', Entry[]>> {
   const keys = keysOfJob(job);
   // The lock is read at the same revision, because it tells a running attempt from a lost one.
   const gets = [keys.open, `${keys.lock}/`].map((get) => ({ get, prefix: true }));
   const { results } = await kv.transaction({ then: gets }, options);
-  const [entries = [], contenders = []] = results;
-  const queue = entries.toSorted((a, b) => a.createRevision - b.createRevision);
-  return queue.map((entry) => orderedOf(entry, keys.open, contenders));
+  const [queue = [], contenders = []] = results.map((entries) =>
+    entries.toSorted((a, b) => a.createRevision - b.createRevision),
+  );
+  return { queue, contenders };
 }
 
 /** The newest run of a job that is done or has failed. It outlasts `keep`. Workers of 0.5.0 do not record it. */
@@ -49,10 +63,25 @@ export async function lastOutcomeOf(kv: Kv, job: string): Promise<JobRun | undef
   return record?.end && record.id !== undefined ? runOf(record.id, record, []) : undefined;
 }
 
-/** Whether some worker holds the lock of a job, as it also does between two attempts, or waits for it. */
-export async function hasActiveWorker(kv: Kv, job: string): Promise<boolean> {
-  const contenders = await kv.list(`${keysOfJob(job).lock}/`, { keysOnly: true, limit: 1 });
-  return contenders.length > 0;
+/** The open run of a job whose turn it is. */
+export interface Turn {
+  readonly run: JobRun;
+  /** It changes whenever a worker records a step. */
+  readonly revision: number;
+  /** Whoever holds the job's lock. */
+  readonly holder: Entry | undefined;
+  /** A worker would now hold the lock without a task, for a time that only it knows. */
+  readonly isPauseDue: boolean;
+}
+
+export async function turnOf(kv: Kv, job: string): Promise<Turn | undefined> {
+  const { queue, contenders } = await queueOf(kv, job, {});
+  const [entry] = queue;
+  if (!entry) return undefined;
+  const record = parseRecord(entry.value);
+  const { run } = orderedOf(entry, keysOfJob(job).open, contenders);
+  const isPauseDue = needsPause(record) && !openAttemptOf(record);
+  return { run, revision: entry.modRevision, holder: contenders[0], isPauseDue };
 }
 
 /** The names of all jobs that have a run, a last outcome or a schedule in the store, in order. */

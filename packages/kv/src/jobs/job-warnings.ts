@@ -1,7 +1,7 @@
 // What the worker of a job tells its user. Each warning names the run and the next step.
 import type { Thrown } from '../client/reporter.js';
 import { WarningThrottle } from '../warning-throttle.js';
-import { describeAttempt, firstLineOf, type RunRecord } from './attempts.js';
+import { describeAttempt, firstLineOf, isUncalled, type RunRecord } from './attempts.js';
 import { subjectOf, type Definition } from './definition.js';
 import type { RecordStore } from './record-store.js';
 import type { TickRange } from './schedule/stored-schedule.js';
@@ -94,7 +94,7 @@ export class JobWarnings {
   }
 
   #interrupted(id: string, { attempts }: RunRecord): void {
-    const count = attempts.filter(({ outcome }) => outcome === 'interrupted').length;
+    const count = attempts.filter((attempt) => attempt.outcome === 'interrupted' && !isUncalled(attempt)).length;
     if (count < suspiciousInterruptions) return;
     const problem = `${this.#subjectOf(id)} was interrupted in ${count} of its last ${attempts.length} attempts`;
     const effect = 'That uses up no attempt, so the next worker starts it again';

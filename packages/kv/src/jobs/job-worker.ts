@@ -1,6 +1,7 @@
 import type { CallOptions } from '@synod/replica';
 import type { RunOnceResult } from '../api.js';
 import { follow, sleepUnless } from '../client/signals.js';
+import { after } from '../clock.js';
 import { hasCode, isTransient } from '../errors.js';
 import type { RunRecord } from './attempts.js';
 import { isAttended } from './attendance.js';
@@ -19,6 +20,8 @@ const timing = {
    * only one worker queues for the lock at a tick.
    */
   deferMs: 1_000,
+  /** A shorter wait behind another run is no backlog. A frequent job has one at each deploy. */
+  backlogMs: 10_000,
   afterOutageMs: 200,
   /** A full store gets room whenever a run expires, and new runs take it unless the workers do. */
   afterFullStoreMs: 1_000,
@@ -42,6 +45,7 @@ export class JobWorker<T> {
   #hasEndedAttempt = false;
   /** Fires when there may be something new to do. */
   #news = new AbortController();
+  #cancelBacklogWarning = (): void => {};
 
   constructor(store: RecordStore, job: Definition<T>, order: TickOrder) {
     store.context.closing.throwIfAborted();
@@ -110,6 +114,7 @@ export class JobWorker<T> {
       if (deferMs >= 1) await sleepUnless(clock, deferMs, this.#news.signal, draining);
       else await this.#attempt(run);
     }
+    this.#cancelBacklogWarning();
   }
 
   async #attempt(open: OpenRun): Promise<void> {
@@ -145,13 +150,26 @@ export class JobWorker<T> {
 
   #changed(ended: readonly string[] | undefined): void {
     for (const id of ended ?? this.#calls.keys()) this.#calls.get(id)?.forEach((call) => call.lookAgain());
-    const { oldest, size } = this.#open;
+    const { oldest } = this.#open;
     const current = this.#current;
     if (current && current.open !== oldest) current.giveUp();
     // A restore may have brought the run back.
     else if (current && ended === undefined) current.isOver = false;
-    if (size > 1) this.warnings.backlog(oldest!.id, size - 1);
+    this.#watchBacklog();
     this.#announce();
+  }
+
+  #watchBacklog(): void {
+    const { clock, draining } = this.#store.context;
+    const { oldest, next, size } = this.#open;
+    this.#cancelBacklogWarning();
+    if (!next) return;
+    const warn = (): void => {
+      // A worker that closes no longer follows the runs.
+      if (!draining.aborted) this.warnings.backlog(oldest!.id, size - 1);
+    };
+    const leftMs = Math.max(0, next.seenAt + timing.backlogMs - clock.now());
+    this.#cancelBacklogWarning = after(clock, leftMs, warn, { background: true });
   }
 
   #announce(): void {

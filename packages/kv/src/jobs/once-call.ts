@@ -15,7 +15,7 @@ import { every } from '../clock.js';
 import type { KeyValue } from '../protocol.js';
 import { Attempt, type Hold, type Run, type TaskEnd } from './attempt.js';
 import { attemptOf, describeAttempt, endingOf, openAttemptOf, withEnding, withoutRunner } from './attempts.js';
-import { withStart, type Ending, type RunRecord } from './attempts.js';
+import { uncalledEnding, withStart, type Ending, type RunRecord } from './attempts.js';
 import { checkIsObject, checkName, checkRunOptions, defaultKeep, maxKeep } from './checks.js';
 import { GuardedRecord } from './guarded-record.js';
 import { oncePrefixes } from './keys.js';
@@ -49,6 +49,8 @@ export class OnceCall<T> implements Run<T> {
   /** The revision at which the call began. */
   #arrivedAt: number | undefined;
   #starts = 0;
+  /** The end of this call's latest attempt whose task was never called. */
+  #uncalled: Ending | undefined;
   #completion: Completion<T> | undefined;
   /** The record of completion, whoever has written it. */
   #done: KeyValue | undefined;
@@ -148,6 +150,9 @@ export class OnceCall<T> implements Run<T> {
     const { runner } = this.#store;
     this.#throwIfCancelled();
     held.signal.throwIfAborted();
+    // The note of it may have failed.
+    const uncalled = this.#uncalled;
+    if (uncalled) await this.#beforeTask((limits) => record.update((before) => withEnding(before, uncalled), limits));
     const round = this.#startsOfRound(hold);
     const isExhausted = round >= (this.#options.attempts ?? Infinity);
     const change = (before: RunRecord): RunRecord => {
@@ -157,14 +162,14 @@ export class OnceCall<T> implements Run<T> {
       return settled === before ? before : { ...settled, round };
     };
     const isRecorded = await this.#beforeTask((limits) => record.update(change, limits)).catch((error: unknown) => {
-      // Whatever has become of the write, the task has not started.
+      // Whatever has become of the write, the task has not started. The caller's time may be up, so it does not wait.
+      void this.#noteUncalled(held.token);
       throw error instanceof SynodError ? restate(error, error.code, { definite: true, cause: error }) : error;
     });
     // A late runner may have noted its completion just now.
     const isNeeded = await this.settle(hold);
     if (!isNeeded) return false;
     if (isRecorded && isExhausted) throw this.#exhausted(round, record.record);
-    if (isRecorded) this.#starts++;
     return isRecorded;
   }
 
@@ -178,6 +183,7 @@ export class OnceCall<T> implements Run<T> {
   }
 
   async callTask({ record }: Hold, observed: Holding): Promise<T> {
+    this.#starts++;
     const stopRenewals = this.#renewWhileRunning(record);
     // The task is no method of this call.
     const task = this.#task;
@@ -201,7 +207,7 @@ export class OnceCall<T> implements Run<T> {
   }
 
   /** Rejects with the caller's error unless the attempt is done. */
-  async recordEnd(hold: Hold, { outcome, result, wasLockLost, stop }: TaskEnd<T>): Promise<void> {
+  async recordEnd(hold: Hold, { outcome, result, wasCalled, wasLockLost, stop }: TaskEnd<T>): Promise<void> {
     const { contender, held } = hold;
     if (outcome === 'done' && result.hasReturned) {
       this.#completion = { value: result.value, ending: endingOf(held.token, outcome, this.#store.now) };
@@ -209,6 +215,10 @@ export class OnceCall<T> implements Run<T> {
       return this.#writeDone(hold, held.token);
     }
     const error = result.hasReturned ? this.#stoppedEarly(stop?.reason) : result.error;
+    if (!wasCalled) {
+      await this.#noteUncalled(held.token);
+      throw error;
+    }
     // Without the lock it may be unable to write, and the next holder records the loss.
     if (contender.isKept) await this.#recordFailure(hold, endingOf(held.token, outcome, this.#store.now, error));
     // After the loss of the lock the call starts the task again, so its caller may never get this error.
@@ -226,6 +236,13 @@ export class OnceCall<T> implements Run<T> {
     }
     // If this fails, the attempt reads as lost.
     await record.update((before) => withEnding(before, ending), { timeoutMs: failureMs }).catch(() => {});
+  }
+
+  /** Takes the attempt out of its round. That needs no lock, and never rejects. */
+  #noteUncalled(token: number): Promise<void> {
+    const ending = uncalledEnding(token, this.#store.now);
+    this.#uncalled = ending;
+    return this.recordUnder({ key: this.#key, createRevision: 0 }).tryToNote((record) => withEnding(record, ending));
   }
 
   noteCompletion(ending: Ending): Promise<void> {

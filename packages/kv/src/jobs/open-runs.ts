@@ -45,6 +45,12 @@ export class OpenRuns {
     return oldest;
   }
 
+  /** The run that has waited longest for another. */
+  get next(): OpenRun | undefined {
+    const [, next] = this.#runs.values();
+    return next;
+  }
+
   get size(): number {
     return this.#runs.size;
   }

@@ -10,6 +10,7 @@ import { acquire } from '../client/locks/lock.js';
 import { sleepUnless } from '../client/signals.js';
 import { Attempt, type AttemptOptions, type Hold, type Result, type Run, type TaskEnd } from './attempt.js';
 import { attemptOf, endingOf, openAttemptOf, parseRecord, withEnding, withoutRunner, withStart } from './attempts.js';
+import { isUncalled, needsPause, uncalledEnding } from './attempts.js';
 import type { Ending, EndState, RunRecord } from './attempts.js';
 import { subjectOf, type Definition } from './definition.js';
 import { GuardedRecord } from './guarded-record.js';
@@ -78,6 +79,30 @@ export class QueuedRun<T> implements Run<T> {
     } finally {
       this.isAttempting = false;
     }
+    if (this.unrecorded && isUncalled(this.unrecorded)) await this.#noteUncalled(this.unrecorded);
+  }
+
+  /** Tells the store without the lock that the task was never called. The next holder would count the attempt as lost. */
+  async #noteUncalled(ending: Ending): Promise<void> {
+    const record = new GuardedRecord(this.#store, this.#key, [this.#hasPlace], () => Infinity);
+    await this.#store.throughOutages({ kind: 'the record', key: record.key }, async (limits) => {
+      await record.read(limits);
+      await record.update((before) => withEnding(before, ending), limits);
+      if (!record.stored) await this.#requeueIfFailedBy(ending, limits);
+    });
+  }
+
+  /** The others may have given the run up, although it has an attempt left. It then goes back into the queue, as by a retry. */
+  async #requeueIfFailedBy(uncalled: Ending, limits: CallOptions): Promise<void> {
+    const key = this.#job.keys.ended + this.open.id;
+    const { kv: ended } = await this.#store.read(key, limits);
+    if (!ended) return;
+    const failed = parseRecord(ended.value.toString());
+    const corrected = withEnding(failed, uncalled);
+    if (failed.end?.state !== 'failed' || corrected.failures === failed.failures) return;
+    const conditions = [{ key, modRevision: Number(ended.modRevision) }];
+    const writes = (): Operation[] => [{ delete: key }, { put: this.#key, value: { ...corrected, end: undefined } }];
+    await this.#store.commit({ conditions, writes, keep: Infinity, reads: [] }, limits);
   }
 
   /** Another worker has ended the run, or somebody has deleted it. */
@@ -202,7 +227,7 @@ export class QueuedRun<T> implements Run<T> {
       return isNeeded ? withStart(before, held.token, runner, this.#store.now) : before;
     };
     // Unless the task starts, the attempt that this may record is no fault of the task.
-    this.unrecorded = { token: held.token, outcome: 'interrupted', endedAt: this.#store.now };
+    this.unrecorded = uncalledEnding(held.token, this.#store.now);
     await this.#request(hold, (limits) => record.update(change, limits));
     const isRecorded = openAttemptOf(record.record)?.token === held.token;
     if (!isRecorded || contender.isLost) return false;
@@ -215,8 +240,8 @@ export class QueuedRun<T> implements Run<T> {
   async #pause({ held, record }: Hold): Promise<void> {
     const { clock, draining } = this.#store.context;
     const { failures, attempts } = record.record;
-    const { outcome, endedAt = 0 } = attempts.at(-1) ?? {};
-    if (failures === 0 || outcome === 'interrupted') return;
+    const { endedAt = 0 } = attempts.at(-1) ?? {};
+    if (!needsPause(record.record)) return;
     const { pauseMs } = this.#job;
     const grownMs = pauseMs * 2 ** Math.min(failures - 1, 30);
     const wholeMs = Math.min(grownMs, Math.max(pauseMs, longestPauseMs));
@@ -236,13 +261,15 @@ export class QueuedRun<T> implements Run<T> {
     const { draining } = this.#store.context;
     const result = resultForCaller(end);
     const error = result.hasReturned ? undefined : result.error;
-    const ending = endingOf(hold.held.token, end.outcome, this.#store.now, error);
+    const { token } = hold.held;
+    const { now } = this.#store;
+    const ending = end.wasCalled ? endingOf(token, end.outcome, now, error) : uncalledEnding(token, now);
     this.unrecorded = ending;
     this.#listener.attempted(id, { ending, result });
     // The error is reported before it is recorded, because the store may be out of reach for as long as this process lives.
     const thrown = end.result.hasReturned ? undefined : end.result;
-    const hasNotStarted = draining.aborted && thrown?.error === draining.reason;
-    const isOwnError = thrown !== undefined && !hasNotStarted && !hasObeyed(end);
+    const isByClose = draining.aborted && thrown?.error === draining.reason;
+    const isOwnError = thrown !== undefined && !isByClose && !hasObeyed(end);
     if (end.outcome === 'failed' && !this.isOver) {
       this.#warnings.attemptEnded(id, withEnding(hold.record.record, ending), thrown);
     } else if (isOwnError && !end.wasLockLost) {

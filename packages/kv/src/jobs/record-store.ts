@@ -4,7 +4,6 @@ import { restate } from '@synod/kernel/internal/error-fields';
 import type { CallOptions } from '@synod/replica';
 import type { Condition, Operation } from '../api.js';
 import type { ClientContext } from '../client/context.js';
-import { immediateAnswerMs } from '../client/locks/lock.js';
 import { keysOf, keyValuesOf, rangeOf, revisionOf, txnOf } from '../client/requests.js';
 import { sleepUnless } from '../client/signals.js';
 import type { TtlLeases } from '../client/leases/ttl-leases.js';
@@ -30,7 +29,7 @@ export interface Patience {
   readonly signal?: AbortSignal | undefined;
   /** The time that is left. Default: no limit. */
   readonly leftMs?: () => number;
-  /** There is one try, which gets a few seconds. */
+  /** There is one try, under the client's own time limit. */
   readonly isImmediate?: boolean;
 }
 
@@ -106,9 +105,7 @@ export class RecordStore {
     const endWait = waits.begin(kind, key);
     try {
       for (;;) {
-        const timeoutMs = isImmediate
-          ? immediateAnswerMs
-          : Math.min(Math.max(leftMs(), requestMs.least), requestMs.most);
+        const timeoutMs = isImmediate ? undefined : Math.min(Math.max(leftMs(), requestMs.least), requestMs.most);
         try {
           return await request({ signal, timeoutMs });
         } catch (error) {

@@ -17,7 +17,7 @@ export class TimeLimit {
     return Math.max(0, Math.ceil(this.#deadline - this.#clock.now()));
   }
 
-  /** With a limit of 0, each request is tried once, and gets a few seconds. */
+  /** With a limit of 0, each request is tried once, under the client's own time limit. */
   get isImmediate(): boolean {
     return this.#timeoutMs === 0;
   }

@@ -86,6 +86,17 @@ export class SharedDirectory {
     return directory;
   }
 
+  /** Whether a process has taken on to serve the store to others, whether or not it answers. */
+  static async hasOwner(path: string): Promise<boolean> {
+    if (!existsSync(join(path, folderName))) return false;
+    const directory = await SharedDirectory.#existing(path);
+    try {
+      return (await directory.isServed()) || (await isLocked(directory.#folder));
+    } finally {
+      await directory.close();
+    }
+  }
+
   static async #existing(path: string): Promise<SharedDirectory> {
     try {
       const dataDirectory = await realpath(path);

@@ -16,8 +16,6 @@ import { nextStepAfter, refusalFor, type Refusal } from './wait-verdicts.js';
 
 const retryMs = 200;
 const maxRetryMs = 5_000;
-/** How long a call with `timeoutMs: 0` waits for the store to answer. That is enough for the election of another leader. */
-export const immediateAnswerMs = 3_000;
 
 let defaultValue: Buffer | undefined;
 
@@ -108,7 +106,8 @@ class Acquisition {
       this.#over.abort(() => 'the wait is over');
       this.#contender?.stopWaiting();
     };
-    const cancelTimer = this.#limitMs < Infinity ? after(clock, this.#limitMs, abort) : undefined;
+    const hasTimer = this.#timeoutMs > 0 && this.#timeoutMs < Infinity;
+    const cancelTimer = hasTimer ? after(clock, this.#timeoutMs, abort) : undefined;
     const unfollow = follow({ abort }, this.#closed, this.#options.signal);
     try {
       for (;;) {
@@ -123,11 +122,6 @@ class Acquisition {
       unfollow();
       endWait();
     }
-  }
-
-  /** A caller who does not wait for others must still wait for the store. */
-  get #limitMs(): number {
-    return this.#timeoutMs === 0 ? immediateAnswerMs : this.#timeoutMs;
   }
 
   async #queue(contender: Contender): Promise<Outcome> {
@@ -188,7 +182,7 @@ class Acquisition {
       case 'outage':
         return this.#outage;
       case 'unanswered':
-        return unanswered(this.#name, this.#limitMs);
+        return unanswered(this.#name, this.#timeoutMs);
       case 'failure':
         return failure;
     }
