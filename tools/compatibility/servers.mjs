@@ -112,12 +112,12 @@ function startKv(options, { checkout }) {
  * @param {string} checkout
  */
 export async function startKvWith(options, checkout) {
-  const { defineJob, openKv, runOnce } = await load(checkout, 'kv');
+  const { defineJob, openKv, runOnce, scheduleJob } = await load(checkout, 'kv');
   /** @type {import('@synod/kv').EmbeddedKv} */
   const kv = await openKv({ ...options, client: '127.0.0.1:0', snapshotEvery: 40 });
   const version = async (/** @type {string} */ key) => (await kv.get(key))?.version;
   return {
-    ...workerMethods(kv, defineJob),
+    ...workerMethods(kv, defineJob, scheduleJob),
     stop: () => kv.close(),
     hasEnabledLevel: () => readFileSync(join(options.dataDirectory, 'server.log'), 'utf8').includes('level-enabled'),
     clientAddress: async () => kv.clientAddress,

@@ -20,8 +20,9 @@ function task({ id, attempt }) {
 /**
  * @param {import('@synod/kv').EmbeddedKv} kv
  * @param {typeof import('@synod/kv').defineJob} defineJob of the same build as `kv`
+ * @param {typeof import('@synod/kv').scheduleJob} scheduleJob likewise; 0.6.0 has none
  */
-export function workerMethods(kv, defineJob) {
+export function workerMethods(kv, defineJob, scheduleJob) {
   /** @type {Map<string, import('@synod/kv').Job<void>>} */
   const jobs = new Map();
 
@@ -44,6 +45,10 @@ export function workerMethods(kv, defineJob) {
     },
     /** @param {string} job */
     runsOf: (job) => jobOf(job).runs(),
+    /** @param {{ job: string, pattern: string }} schedule */
+    schedule({ job, pattern }) {
+      jobs.set(job, scheduleJob(kv, job, pattern, task, { ...jobOptions, timeZone: 'UTC' }));
+    },
     /** Begins a run that lasts until the server ends. @param {{ job: string, id: string }} run */
     beginRun: ({ job, id }) => untilBegun((endless) => defineJob(kv, job, endless, jobOptions).run(id)),
     /** Takes a lock, and holds it until the server ends. @param {string} name */

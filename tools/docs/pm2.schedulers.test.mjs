@@ -1,4 +1,4 @@
-// Runs the tutorial "Run a job once" on real schedulers: with late workers, through changes of the clocks, and with node-cron's coordinator.
+// Runs the guide "Keeping your scheduler" on real schedulers: with late workers, through changes of the clocks, and with node-cron's coordinator.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -11,7 +11,9 @@ import { repository } from '../build/shipped.mjs';
 
 jest.setTimeout(installTimeoutMs);
 
-const page = readFileSync(join(repository, 'docs/start/run-a-job-once.md'), 'utf8');
+// The guide builds on the tutorial's files.
+const paths = ['docs/start/run-a-job-once.md', 'docs/guides/other-schedulers.md'];
+const page = paths.map((path) => readFileSync(join(repository, path), 'utf8')).join('');
 const blocks = [...page.matchAll(/^```\w+\n(.*?)^```/gms)].map(([, code]) => code);
 const blockWith = (text) => blocks.find((code) => code.includes(text));
 
@@ -289,7 +291,7 @@ function busyAtEachTick({ periodMs, lateMs }) {
  * A trial's timers fire `lateMs` late. The host is in a time zone that no trial uses.
  */
 async function simulate(scheduler, trials) {
-  const [nodeCronOfPage] = /^const schedule = .*?^\);/ms.exec(blockWith('// jobs.mjs'));
+  const [nodeCronOfPage] = /^function report.*?^\);/ms.exec(blockWith('const schedule ='));
   const nodeCronWithPattern = replaced(nodeCronOfPage, "'* * * * * *'", 'pattern');
   const nodeCron = replaced(nodeCronWithPattern, '{ missed', '{ timezone: zone, missed');
   const cronerWithPattern = replaced(blockWith('new Cron('), "'0 6 * * *'", 'pattern');

@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeAll, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
@@ -14,11 +15,15 @@ import { buildRelease } from '../releases/build.mjs';
 
 jest.setTimeout(installTimeoutMs);
 
-const page = readFileSync(join(repository, 'docs/start/run-a-job-once.md'), 'utf8');
-const blocks = (language) =>
-  [...page.matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, 'gms'))].map(([, code]) => code);
+const tutorial = 'docs/start/run-a-job-once.md';
+const blocks = (language, file = join(repository, tutorial)) =>
+  [...readFileSync(file, 'utf8').matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, 'gms'))].map(
+    ([, code]) => code,
+  );
 const [storeOfOneHost, jobs, storeOfHosts] = blocks('js');
 const [startWorkers, reload, killOwner, check] = blocks('sh');
+
+const [scheduleCall] = /^scheduleJob.*/m.exec(jobs);
 
 const printVersion = `
   import { createRequire } from 'node:module';
@@ -36,7 +41,7 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0)) await cleanup();
 });
 
-test('four workers record every tick once through a reload and a kill of the owner, and none crashes', async () => {
+test('four workers record every tick once through a silent reload and a kill of the owner, and none crashes', async () => {
   const { shell, logs, home, folder } = await underPm2('workers', jobs);
   const output = () => logs('-out');
   const owners = () => ownersOf(folder);
@@ -45,6 +50,7 @@ test('four workers record every tick once through a reload and a kill of the own
   const [first] = owners();
   await shell(reload);
   await moreTicks(output);
+  expect(logs('-error')).toBe('');
   const killed = owners().at(-1);
   await shell(killOwner);
   await moreTicks(output);
@@ -61,9 +67,16 @@ test('four workers record every tick once through a reload and a kill of the own
   expect(logs('-error')).not.toMatch(/has failed|Error/);
 });
 
-test('four workers go from 0.5.0 to today and back, and every tick runs once', async () => {
+test('four workers that keep node-cron go from 0.5.0 to today and back, and every tick runs once', async () => {
   const released = await npmInstall([await packRelease(buildRelease('08a39da3'))]);
-  const reportsVersion = replaced(jobs, ['const kv =', `${printVersion}\nconst kv =`]);
+  const [nodeCron] = blocks('js', join(repository, 'docs/guides/other-schedulers.md'));
+  const reportsVersion = replaced(
+    jobs,
+    ["import { scheduleJob } from 'synod/kv';", ''],
+    [scheduleCall, nodeCron],
+    ['await kv.close(', 'await schedule.stop();\nawait kv.close('],
+    ['const kv =', `${printVersion}\nconst kv =`],
+  );
   useSynodOf(released, deploy('rollback', storeOfOneHost));
   const { shell, logs, home, folder } = await underPm2('rollback', reportsVersion);
   const output = () => logs('-out');
@@ -94,15 +107,75 @@ test('four workers go from 0.5.0 to today and back, and every tick runs once', a
   expect(logs('-error')).not.toMatch(/has failed|Error/);
 });
 
+test('the tutorial of 0.6.0 is reloaded to scheduleJob, stopped over some ticks, and rolled back', async () => {
+  const checkout = buildRelease('732965d9');
+  const released = await npmInstall([await packRelease(checkout)]);
+  const [, releasedJobs] = blocks('js', join(checkout, tutorial));
+  useSynodOf(released, deploy('schedule', storeOfOneHost));
+  const { shell, logs, home, folder } = await underPm2('schedule', releasedJobs);
+  const output = () => logs('-out');
+
+  async function untilNewTick() {
+    const now = new Date().toISOString();
+    await until(() => doneIn(output()).at(-1) > now, 'a new tick is done');
+  }
+
+  async function reloadTo(installation, program) {
+    useSynodOf(installation, folder);
+    writeFileSync(join(folder, 'jobs.mjs'), program);
+    await shell(reload);
+    await untilNewTick();
+  }
+
+  await untilNewTick();
+  // A worker starts just after a tick, so that none falls between its line and its schedule.
+  const printStart = `
+    while (Date.now() % 1_000 > 200) await sleep(10);
+    console.log('scheduled at', new Date().toISOString());`;
+  await reloadTo(project, replaced(jobs, [scheduleCall, `${printStart}\n${scheduleCall}`]));
+  expect(droppedIn(logs('-error'))).toEqual([]);
+
+  await shell('npx pm2 stop jobs');
+  const stoppedAt = Date.now();
+  await sleep(4_000); // the ticks to miss
+  // One worker starts first, so that it is clear which tick is the latest missed one.
+  const [first, ...others] = JSON.parse(await shell('npx pm2 jlist')).map((worker) => worker.pm_id);
+  await shell(`npx pm2 restart ${first}`);
+  await untilNewTick();
+  await shell(`npx pm2 restart ${others.join(' ')}`);
+  await untilNewTick();
+  await reloadTo(released, releasedJobs);
+
+  // One warning names the ticks of the stop, except for the latest, which no worker was there to see either.
+  const [dropped, ...further] = droppedIn(logs('-error'));
+  expect(further).toEqual([]);
+  const caughtUp = dropped.last + 1_000;
+  const starts = output()
+    .match(/(?<=scheduled at )\S+/g)
+    .map(Date.parse);
+  const sent = doneIn(output());
+  const firstStart = Math.min(...starts.filter((time) => time > stoppedAt));
+  const sentOfStop = sent.map(Date.parse).filter((time) => time > stoppedAt && time <= firstStart);
+  expect(sentOfStop).toEqual([caughtUp]);
+
+  const ticks = ticksUpToNow(output(), logs('-error'));
+  await expectDoneOnce(await share(folder), ticks, output);
+  expect(doneIn(output()).slice(0, ticks.length)).toEqual(ticks);
+  const exits = readFileSync(join(home, 'pm2.log'), 'utf8').match(/exited with code .*/g);
+  expect(exits).toEqual(Array(12).fill('exited with code [0] via signal [SIGINT]'));
+  expect(logs('-error')).not.toMatch(/has failed|Error/);
+});
+
 test('a run that outlasts the grace period of every old worker is finished by a new one', async () => {
-  const endless = replaced(jobs, ['sleep(500,', 'sleep(600_000,'], ['graceMs: 10_000', 'graceMs: 1_000']);
-  const oneTick = replaced(endless, ['date.toISOString()', "'monday'"]);
+  const withoutTicks = replaced(jobs, ["'* * * * * *'", "'0 0 29 2 *'"]);
+  const endless = replaced(withoutTicks, ['sleep(500,', 'sleep(600_000,'], ['graceMs: 10_000', 'graceMs: 1_000']);
+  const oneTick = replaced(endless, ['3600 });', "3600 }).run('monday').catch(() => {});"]);
   const { shell, logs, folder } = await underPm2('deploy', oneTick);
   await until(() => logs('-out').includes('begins'), 'the run has begun');
   const old = JSON.parse(await shell('npx pm2 jlist')).map(({ pid }) => pid);
 
-  // The new release has a quick task, and its scheduler fires no tick.
-  writeFileSync(join(folder, 'jobs.mjs'), replaced(jobs, ["'* * * * * *'", "'0 0 29 2 *'"]));
+  // The new release has a quick task, and asks for no run.
+  writeFileSync(join(folder, 'jobs.mjs'), withoutTicks);
   await shell(reload);
   const { state, attempts } = await endOf(await share(folder), 'monday');
   const last = attempts.at(-1);
@@ -115,7 +188,7 @@ test('a tick that ends its process costs three of four workers at most, and late
   const program = replaced(
     jobs,
     ['  await sleep(500,', crash],
-    ['{ keep: 3600 });', "{ keep: 3600, ttl: 3 });\ninvoices.run('bad').catch(() => {});"],
+    ['3600 });', "3600, ttl: 3 }).run('bad').catch(() => {});"],
   );
   const { shell, logs, folder } = await underPm2('crash', program);
   const { state, attempts } = await endOf(await share(folder), 'bad');
@@ -237,16 +310,26 @@ async function moreTicks(output) {
   await until(() => doneIn(output()).length >= before + 3, 'three more jobs are done');
 }
 
-/** The job of every second from the first to the last that is done, unless the scheduler says that it has not fired. */
+/** The job of every second from the first to the last that is done, unless the scheduler says that it has dropped it. */
 function ticksUpToNow(output, errors) {
   const done = doneIn(output);
+  const dropped = droppedIn(errors);
   const ticks = [];
   for (let time = Date.parse(done[0]); time <= Date.parse(done.at(-1)); time += 1000) {
     const date = new Date(time);
     const name = date.toISOString();
-    if (output.includes(name) || !errors.includes(`missed execution at ${date}`)) ticks.push(name);
+    const isDropped =
+      errors.includes(`missed execution at ${date}`) ||
+      dropped.some(({ first, last }) => first <= time && time <= last);
+    if (output.includes(name) || !isDropped) ticks.push(name);
   }
   return ticks;
+}
+
+/** The ranges of ticks that `scheduleJob` has warned of. */
+function droppedIn(errors) {
+  const warnings = [...errors.matchAll(/dropped its missed (?:tick|ticks from) (\S+Z)(?: to (\S+Z))?/g)];
+  return warnings.map(([, first, last = first]) => ({ first: Date.parse(first), last: Date.parse(last) }));
 }
 
 /** Only a run that the killed process has begun may begin again. */

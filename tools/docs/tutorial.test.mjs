@@ -40,7 +40,7 @@ test('the tests of the page on testing pass, and report a state machine that rea
   linkSynod();
   for (const code of blocks(page, 'js')) writeFileSync(join(folder, /^\/\/ (\S+)/.exec(code)[1]), code);
   const node = (file) => spawnSync(process.execPath, [file], { cwd: folder, encoding: 'utf8', timeout: 60_000 });
-  for (const file of ['cluster.test.mjs', 'simulation.test.mjs', 'lost-lock.test.mjs']) {
+  for (const file of ['cluster.test.mjs', 'simulation.test.mjs', 'lost-lock.test.mjs', 'schedule.test.mjs']) {
     expect(node(file)).toMatchObject({ status: 0, stdout: expect.stringContaining('pass 1') });
   }
 

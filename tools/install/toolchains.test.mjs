@@ -58,9 +58,9 @@ beforeEach(async () => {
 });
 
 describe('a NestJS project', () => {
-  test.each(['tsc', 'webpack'])('builds with %s and takes a lock', async (builder) => {
+  test.each(['tsc', 'webpack'])('builds with %s, takes a lock and runs a schedule', async (builder) => {
     await tool('nest', 'build', '--builder', builder);
-    expect(await node('dist/main.js')).toBe('reported with the token 2\n');
+    expect(await node('dist/main.js')).toMatch(/^reported with the token 2\n\S+\.000Z\n$/);
   });
 
   test('passes its tests in CommonJS Jest, with all files in one process', async () => {

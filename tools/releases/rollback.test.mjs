@@ -3,6 +3,8 @@ import { mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
+import { openKv } from '@synod/kv';
 import { repository } from '../build/shipped.mjs';
 import { synod } from '../compatibility/cluster.mjs';
 import { expectOpensWhole } from '../compatibility/open-fixture.mjs';
@@ -82,6 +84,40 @@ describe('0.6.0 opens a single-node store of today with its keys, leases, locks 
     await run(released, 'restore', 'night.backup', '--data', 'data');
     await expectHolds(await open(released, { system: 'kv' }), contents);
   });
+});
+
+test('0.6.0 shares the ticks of a schedule, and a second upgrade repeats no tick that it has run and forgotten', async () => {
+  const yearly = { job: 'yearly', pattern: '0 0 1 1 *' };
+  const often = { job: 'often', pattern: '* * * * * *' };
+  const doneRunOf = async (store, { job }) => (await store.call('runsOf', job)).find(({ state }) => state === 'done');
+  const upgraded = await open(repository, { system: 'kv' });
+  await upgraded.call('schedule', yearly);
+  await upgraded.call('schedule', often);
+  const { id } = await until(() => doneRunOf(upgraded, often), 'a tick is done');
+  await upgraded.kill();
+
+  const rolledBack = await open(released, { system: 'kv' });
+  expect(await rolledBack.call('runJob', { job: often.job, id })).toBe(false);
+  const newYear = `${new Date().getUTCFullYear()}-01-01T00:00:00.000Z`;
+  expect(await rolledBack.call('runJob', { job: yearly.job, id: newYear })).toBe(true);
+  // As if the rollback had been before that tick, and its `keep` had passed. Nobody has run the job `missed`.
+  const kv = await openKv({ endpoints: await rolledBack.call('clientAddress') });
+  try {
+    const { value } = await kv.get('run-once/schedule/yearly');
+    const schedule = { ...JSON.parse(value), lastTick: Date.parse(newYear) - 1 };
+    for (const job of ['yearly', 'missed']) await kv.put(`run-once/schedule/${job}`, schedule);
+    await kv.delete('run-once/ended/', { prefix: true });
+  } finally {
+    await kv.close();
+  }
+  await rolledBack.stop();
+
+  const again = await open(repository, { system: 'kv' });
+  const missed = { ...yearly, job: 'missed' };
+  await again.call('schedule', yearly);
+  await again.call('schedule', missed);
+  expect(await until(() => doneRunOf(again, missed), 'the missed tick is done')).toMatchObject({ id: newYear });
+  expect(await again.call('runsOf', yearly.job)).toEqual([]);
 });
 
 test('0.6.0 reads the structured commands of a replica of today, and repeats their results from snapshot and log', async () => {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
-import { defineJob, openKv, runOnce, type Entry, type FullKv, type WatchEvent } from '@synod/kv';
+import { defineJob, openKv, runOnce, scheduleJob, type Entry, type FullKv, type WatchEvent } from '@synod/kv';
 import { freeAddresses } from '@synod/server/testing';
 import { ForeignClient } from '../test/foreign-client.js';
 import { places, type Place } from '../test/places.js';
@@ -179,6 +179,26 @@ for (const { name, start, isAvailable } of places) {
         { id: 'a', state: 'done', attempts },
       ]);
       expect(await kv.timeToLive((await kv.get('run-once/ended/ticks/a'))!.lease!)).toMatchObject({ ttl: 3_600 });
+    });
+
+    test('catches up one missed tick of a schedule, and runs each later one once on two workers', async () => {
+      const warnings: string[] = [];
+      const logger = { debug() {}, info() {}, warn: (message: string) => void warnings.push(message), error() {} };
+      const yearly = { pattern: '0 0 1 1 *', timeZone: 'UTC', lastTick: 0 };
+      await kv.put('run-once/schedule/yearly', yearly);
+      await using first = await openKv({ endpoints: place.endpoints, logger });
+      await using second = await openKv({ endpoints: place.endpoints, logger });
+      const years: string[] = [];
+      const seconds: number[] = [];
+      const options = { ...long, timeZone: 'UTC' };
+      for (const worker of [first, second]) {
+        scheduleJob(worker, 'yearly', yearly.pattern, ({ id }) => years.push(id), options);
+        scheduleJob(worker, 'often', '* * * * * *', ({ id }) => seconds.push(Date.parse(id)), options);
+      }
+      await until(() => years.length > 0 && seconds.length >= 2, 'both jobs have run');
+      expect(years).toEqual([`${new Date().getUTCFullYear()}-01-01T00:00:00.000Z`]);
+      expect(seconds).toEqual(seconds.map((_, at) => seconds[0]! + at * 1_000));
+      expect(warnings).toEqual([expect.stringContaining('dropped its missed ticks from 1971-01-01')]);
     });
 
     test('puts an update of a registered key under its lease, and deletes the last one at the end', async () => {

@@ -1,5 +1,5 @@
 import { Inject, Injectable, Module, type OnApplicationShutdown } from '@nestjs/common';
-import { openKv, type Kv } from 'synod/kv';
+import { openKv, scheduleJob, type Kv } from 'synod/kv';
 
 @Injectable()
 export class ReportService implements OnApplicationShutdown {
@@ -7,6 +7,10 @@ export class ReportService implements OnApplicationShutdown {
 
   report(): Promise<string> {
     return this.kv.lock('report', ({ token }) => `reported with the token ${token}`, { ttl: 600 });
+  }
+
+  firstTick(): Promise<string> {
+    return new Promise((resolve) => scheduleJob(this.kv, 'report', '* * * * * *', ({ id }) => resolve(id)));
   }
 
   onApplicationShutdown(): Promise<void> {

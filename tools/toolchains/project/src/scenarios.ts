@@ -4,7 +4,7 @@ import { mkdtempSync } from 'node:fs';
 import { connect as connectHttp2 } from 'node:http2';
 import { buffer } from 'node:stream/consumers';
 import { connect, SynodError as ClientError } from 'synod/client';
-import { openKv, runOnce, SynodError, type Kv } from 'synod/kv';
+import { openKv, runOnce, scheduleJob, SynodError, type Kv } from 'synod/kv';
 import { startTestKv } from 'synod/kv/testing';
 import { startReplica, structuredCodec, SynodError as ReplicaError } from 'synod/replica';
 import { simulateStateMachine, startTestCluster } from 'synod/replica/testing';
@@ -52,6 +52,15 @@ export const scenarios = {
     await owner.close();
     assert.equal((await runOnce(other, 'job', () => 2)).ran, false);
     await other.close();
+  },
+
+  async 'a schedule ticks in a time zone'() {
+    const kv = await openKv({ dataDirectory: mkdtempSync('data-'), shared: true });
+    const tick = await new Promise<string>((resolve) => {
+      scheduleJob(kv, 'job', '* * * * * *', ({ id }) => resolve(id), { timeZone: 'Europe/Berlin' });
+    });
+    assert.match(tick, /:\d\d\.000Z$/);
+    await kv.close({ graceMs: 60_000 });
   },
 
   async 'a server answers a remote client, HTTP and reflection'() {
