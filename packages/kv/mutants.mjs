@@ -1672,7 +1672,7 @@ export const mutants = [
     name: 'a crash that uses up no attempt',
     rule: 'a run gets a bounded number of attempts',
     file: 'src/jobs/attempts.ts',
-    find: " || ending.outcome === 'lost';",
+    find: " || outcome === 'lost';",
     replace: ';',
     killedBy: job('by ending its process costs at most its attempts'),
   },
