@@ -128,7 +128,11 @@ describe('--check', () => {
 
   test('fails for a run behind the hanging task of a cancelled one, names the holder, and writes nothing', async () => {
     let finish: (() => void) | undefined;
-    const job = defineJob(kv, 'invoices', ({ id }) => id === 'sunday' && new Promise<void>((end) => (finish = end)));
+    const job = defineJob(
+      kv,
+      'invoices',
+      ({ id }) => new Promise<void>((end) => (id === 'sunday' ? (finish = end) : end())),
+    );
     void job.run('sunday').catch(() => {});
     await until(() => finish !== undefined, 'the task has begun');
     await kv.delete('run-once/open/invoices/sunday');

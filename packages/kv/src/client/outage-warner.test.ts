@@ -3,6 +3,7 @@ import { nothingDone } from '@synod/kernel/internal/error-fields';
 import type { Logger } from '@synod/replica';
 import { startCluster } from '../../test/cluster.js';
 import { contend } from '../../test/store.js';
+import { startWorkers } from '../../test/workers.js';
 import type { FullKv } from '../api.js';
 import { runOnce } from '../run-once.js';
 import { callFailed } from './remote/call-failed.js';
@@ -45,6 +46,19 @@ test('waits are silent on a healthy store, and share one warning a minute in a l
   loseMajority();
   await clock.advance(60_000);
   expect(warnings).toEqual([expect.stringContaining('one of 3 waits')]);
+});
+
+test('a long wait is silent through an outage of seven seconds that begins just before a probe', async () => {
+  const { store, worker } = await startWorkers();
+  const { kv, warnings } = worker();
+  const event = kv.watch('cron').next();
+  event.catch(() => {});
+  await store.advance(9_900);
+  store.crash('S1');
+  await store.advance(7_000);
+  await store.restart('S1');
+  await store.advance(20_000);
+  expect(warnings).toEqual([]);
 });
 
 test("a warning names a remote client's endpoints, and an instance's problem", () => {

@@ -8,10 +8,15 @@ import { keysOf, rangeOf } from './requests.js';
 
 const timing = {
   probeEveryMs: 5_000,
-  /** Two probes in a row must fail, because a stall of this process can fail one. */
   probeMs: 2_500,
   warnEveryMs: 60_000,
 };
+
+/**
+ * How many probes in a row must fail. A stall of this process can fail one. If the store has just answered, the outage may
+ * have begun with the first probe, and gets ten seconds too: the takeover of a shared store on a busy host needs several.
+ */
+const probesToFail = { usually: 2, afterAnswer: 4 };
 
 interface Wait {
   /** The words before the key in a warning. */
@@ -42,7 +47,7 @@ export class OutageWarner {
   /** Returns the function that ends the wait. A probe reads `key`, so that it needs no further access right. */
   begin(kind: string, key: Key): () => void {
     const wait = { kind, key };
-    if (this.#open.size === 0 && this.#reporter) this.#probeLater(this.#reporter);
+    if (this.#open.size === 0 && this.#reporter) this.#probeLater(this.#reporter, probesToFail.usually);
     this.#open.add(wait);
     return () => {
       this.#open.delete(wait);
@@ -55,19 +60,20 @@ export class OutageWarner {
     if (this.#throttle.tryPass('outage')) this.#reporter?.warn(message);
   }
 
-  #probeLater(reporter: Reporter): void {
-    this.#stopProbes = after(this.#clock, timing.probeEveryMs, () => void this.#check(reporter), { background: true });
+  #probeLater(reporter: Reporter, probes: number): void {
+    const check = (): void => void this.#check(reporter, probes);
+    this.#stopProbes = after(this.#clock, timing.probeEveryMs, check, { background: true });
   }
 
-  async #check(reporter: Reporter): Promise<void> {
+  async #check(reporter: Reporter, probes: number): Promise<void> {
     const stopped = new AbortController();
     this.#stopProbes = () => stopped.abort();
     const [oldest] = this.#open;
     const { kind, key } = oldest!;
     let failure = await this.#probe(key, stopped.signal);
-    if (failure) failure = await this.#probe(key, stopped.signal);
+    for (let failed = 1; failure && failed < probes; failed++) failure = await this.#probe(key, stopped.signal);
     if (stopped.signal.aborted) return;
-    this.#probeLater(reporter);
+    this.#probeLater(reporter, failure ? probesToFail.usually : probesToFail.afterAnswer);
     if (!failure) return;
     const others = this.#open.size > 1 ? ` (one of ${this.#open.size} waits)` : '';
     const subject = `${kind} ${JSON.stringify(Buffer.from(key).toString())}${others}`;
