@@ -7,7 +7,8 @@ import { invariant, SynodError } from '@synod/kernel';
 import type { Batch, Block, Head } from '@synod/paxos/multi';
 import type { Submission } from '../calls/submissions.js';
 import { unpackBatch, type Decoded } from '../encoding/commands.js';
-import type { HaltError } from '../halt-error.js';
+import { messageOf } from '../encoding/message-of.js';
+import { HaltError } from '../halt-error.js';
 import type { FullPosition } from '../options.js';
 import type { Ports } from '../ports/ports.js';
 import type { Outcome, Reader, StateMachine } from '../ports/state-machine.js';
@@ -149,6 +150,7 @@ export class ApplicationState<Command> {
     let place = 0;
     for (const [i, { batch, ids, command }] of batches.entries()) {
       const submissions = this.#parts.submissionsOf(batch, height);
+      const decode = this.#reportingFailures(command, height, block.index + place + 1);
       for (let at = 0; at < batch.count; at++, place++) {
         const id = ids[at];
         const call = submissions?.[at]!.call;
@@ -157,12 +159,36 @@ export class ApplicationState<Command> {
           continue;
         }
         const position = { height, last: place === last, index: block.index + place + 1, origin: batch.origin, time };
-        const outcome = this.#applyCommand(readers[i]!, command, at, position);
+        const outcome = this.#applyCommand(readers[i]!, decode, at, position);
         this.#check.check(place, outcome);
         if (id !== undefined) this.results.set(id, outcome);
         if (call) answers.add(call, outcome);
       }
     }
+  }
+
+  /**
+   * A command that cannot be decoded counts as one that threw, because one odd command must not stop every server. Its caller
+   * may be on a server that can decode it, so only the log can tell of it.
+   */
+  #reportingFailures(
+    decode: Decoded<Command>['command'],
+    height: number,
+    firstIndex: number,
+  ): Decoded<Command>['command'] {
+    return (at, codec) => {
+      try {
+        return decode(at, codec);
+      } catch (error) {
+        if (error instanceof HaltError) throw error;
+        const index = firstIndex + at;
+        const problem = `command ${index} in block ${height} cannot be decoded, so this server skips it (${messageOf(error)})`;
+        const advice = 'Check that all servers have the same codec and runtime';
+        const fields = { height: String(height), index: String(index) };
+        this.#ports.report('error', 'decode-failed', `${problem}. ${advice}`, fields);
+        throw error;
+      }
+    };
   }
 
   /** Whatever `apply` throws is an outcome, except a `HaltError`. That is logged, and ends the server. */

@@ -1,11 +1,10 @@
 // The outcomes of commands. One with an id is remembered, so that a repeat gets the same answer and is not applied again.
 import { isNativeError } from 'node:util/types';
-import { deserialize } from 'node:v8';
 import { Fifo, SynodError } from '@synod/kernel';
 import type { Decoded } from '../encoding/commands.js';
 import { readPrelude, writePrelude, type Prelude, type Primitive } from '../encoding/prelude.js';
 import type { SavedLibraryState } from '../encoding/saved-library-state.js';
-import { isPortable, serializePortably } from '../encoding/serializer.js';
+import { deserializePortably, isPortable, serializePortably } from '../encoding/serializer.js';
 import type { VersionTag } from '../encoding/version-tag.js';
 import { HaltError } from '../halt-error.js';
 import type { ExactOptions, FullPosition } from '../options.js';
@@ -67,7 +66,7 @@ export class Results {
     if (kind === '?') return unknownOutcome();
     let value: unknown;
     try {
-      value = deserialize(Buffer.from(rest, 'latin1'));
+      value = deserializePortably(Buffer.from(rest, 'latin1'));
     } catch {
       return unknownOutcome(); // a snapshot has brought it from another runtime
     }

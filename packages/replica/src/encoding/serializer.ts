@@ -5,6 +5,7 @@
 import { isUint8Array } from 'node:util/types';
 import { deserialize, serialize } from 'node:v8';
 import { HaltError } from '../halt-error.js';
+import { withStacksBeforeCauses } from './error-order.js';
 
 /** Version 15 of V8's format, which every supported Node and Deno reads. */
 export const portableHeader: Uint8Array = Uint8Array.of(0xff, 15);
@@ -32,10 +33,21 @@ export function isPortable(bytes: Uint8Array): boolean {
   return headerOf(bytes)?.engine === 'V8';
 }
 
-/** Like `v8.deserialize`, but throws a `HaltError` for the bytes of a runtime that this one cannot follow. */
-export function deserializeOrHalt(bytes: Uint8Array): unknown {
+/** Like `v8.deserialize`, but it reads the errors of Node 20 on every version. */
+export function deserializePortably(bytes: Uint8Array): unknown {
   try {
     return deserialize(bytes);
+  } catch (error) {
+    const reordered = isPortable(bytes) ? withStacksBeforeCauses(bytes) : undefined;
+    if (!reordered) throw error;
+    return deserialize(reordered);
+  }
+}
+
+/** Like `deserializePortably`, but throws a `HaltError` for the bytes of a runtime that this one cannot follow. */
+export function deserializeOrHalt(bytes: Uint8Array): unknown {
+  try {
+    return deserializePortably(bytes);
   } catch (error) {
     throw haltIfForeign(bytes, error) ?? error;
   }

@@ -60,6 +60,48 @@ test('what a newer Node has written is read on an older one', () => {
   expect(loaded(saved)).toEqual([{ n: 1 }, 'ä', 2]);
 });
 
+describe('an error with a cause, as Node 20 writes it', () => {
+  const serialized = (text: string) => Buffer.from(`\xff\x0f${text}`, 'latin1');
+  const causeFirst = 'rTm"\x05outercrm"\x05innercI\x02s"\x02s2.s"\x02s1.';
+  const expected = { name: 'TypeError', stack: 's1', cause: { message: 'inner', stack: 's2', cause: 1 } };
+  beforeEach(() => {
+    runtime = {
+      ...node,
+      deserialize(bytes: Uint8Array) {
+        if (/(outer|inner)c/.test(Buffer.from(bytes).toString('latin1')))
+          throw new Error('Unable to deserialize cloned data.');
+        return v8.deserialize(bytes);
+      },
+    };
+  });
+
+  test('is read by a newer Node beside every other kind of value, and its bytes stay as they are', () => {
+    const shared = { n: -1.5 };
+    const primitives = [undefined, null, true, false, -7, 2 ** 31, -(2n ** 70n), 'rm.', '€', 'a€', 'x'.repeat(300)];
+    const arrays = [Object.assign([], { 900: 1 }), Buffer.from('r.'), Float64Array.of(1), new ArrayBuffer(3)];
+    const others = [
+      new Map([[shared, new Set([shared])]]),
+      new Date(5),
+      /r/g,
+      ...[true, false, 1, 1n, 's'].map(Object),
+    ];
+    const template = node.serialize({ before: [primitives, arrays, others], error: 'HERE', after: shared });
+    const bytes = Buffer.from(template.toString('latin1').replace('"\x04HERE', causeFirst), 'latin1');
+    const copy = Buffer.from(bytes);
+    const { before, error, after } = structuredCodec.decode<Record<string, unknown>>(bytes);
+    expect(error).toMatchObject(expected);
+    expect([before, after]).toEqual([v8.deserialize(template).before, shared]);
+    expect(bytes).toEqual(copy);
+  });
+
+  test.each([
+    ['is its own cause', 'rm"\x05outerc^\x00s"\x02s1.'],
+    ['is cut short', causeFirst.slice(0, -1)],
+  ])('fails on a newer Node as on Node 20 if it %s', (_, text) => {
+    expect(() => structuredCodec.decode(serialized(text))).toThrow('Unable to deserialize');
+  });
+});
+
 describe('on Bun', () => {
   test('a result that is an object enters a snapshot as not known, and the others stay', () => {
     runtime = bun;
@@ -124,9 +166,11 @@ describe('a command that cannot be decoded', () => {
     ['without a header', Buffer.from('word'), structuredCodec.decode],
     ['of a picture', Buffer.of(0xff, 0xd8, 0xff), structuredCodec.decode],
     ['that only look like a header', futureWord, refuse],
-  ])('fails alone for bytes %s', async (_, bytes, decode) => {
-    const replica = await cluster.start('S1', { codec: { encode: () => bytes, decode } });
+  ])('fails alone, and is logged, for bytes %s', async (_, bytes, decode) => {
+    const logger = { debug() {}, info() {}, warn() {}, error: jest.fn() };
+    const replica = await cluster.start('S1', { codec: { encode: () => bytes, decode }, logger });
     await expect(replica.submit('word')).rejects.toThrow(/deserialize|not a word/);
+    expect(logger.error.mock.calls).toMatchObject([[expect.stringContaining('command 1 '), { kind: 'decode-failed' }]]);
     await replica.sync();
     expect(replica.status().index).toBe(1);
   });
