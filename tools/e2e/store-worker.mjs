@@ -1,4 +1,6 @@
 // A worker of `StoreWorkers`, as a process or as a thread. It does what its parent asks, with the store of one checkout.
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -60,6 +62,18 @@ const requests = {
     return new Promise((resolve) => {
       thread.on('message', (message) => (message.event ? send(message) : resolve(message.error)));
     });
+  },
+  /** Forks while it holds the locks, closes its stores, and lets the child open one. Resolves to the child's error, if any. */
+  async handOverToChild(options) {
+    const child = fork(new URL(import.meta.url), [checkout]);
+    await requests['close']?.(undefined);
+    child.send({ id: 0, name: 'open', argument: options });
+    const error = await new Promise((resolve) => {
+      child.on('message', (/** @type {any} */ message) => (message.event ? send(message) : resolve(message.error)));
+    });
+    child.kill('SIGKILL');
+    await once(child, 'exit');
+    return error;
   },
   async terminateThreads() {
     await Promise.all(threads.splice(0).map((thread) => thread.terminate()));

@@ -79,6 +79,21 @@ describeOnLinux('a process without the addon', () => {
     expect(other.takeovers).toBe(0);
   });
 
+  test('knows that it has the store although it has dropped its locks by copying the directory', async () => {
+    const { dataDirectory } = place;
+    const owner = await place.start(withoutAddon);
+    await owner.ask('open', { dataDirectory });
+    await owner.ask('copy', { from: dataDirectory, to: join(place.root, 'copy') });
+    expect(await owner.ask('isLocked', join(dataDirectory, 'store'))).toBe(true);
+  });
+
+  test.each([true, false])('takes a lock whose descriptor it has inherited (shared: %s)', async (shared) => {
+    const options = { dataDirectory: place.dataDirectory, shared };
+    const parent = await place.start(withoutAddon);
+    await parent.ask('open', options);
+    expect(await parent.ask('handOverToChild', options)).toBeUndefined();
+  });
+
   test('does not try the lock while it stands by', async () => {
     const owner = await place.open(withoutAddon);
     const changedAt = () => statSync(join(place.dataDirectory, 'shared'), { bigint: true }).mtimeNs;

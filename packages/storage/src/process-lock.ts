@@ -8,7 +8,9 @@
 // It is a POSIX lock, which belongs to the process. The system grants it to a second thread too, and drops it when the
 // process closes any descriptor of the file. So an attempt must not open the file while this process has it open. Worker
 // threads and other copies of this module share no variable with it, but all can see the descriptors of the process.
-import { closeSync, existsSync, openSync, readdirSync, readlinkSync, statSync } from 'node:fs';
+//
+// A child process inherits LevelDB's descriptor, but not the lock. Nothing ever closes such a descriptor, so it is ignored.
+import { closeSync, constants, existsSync, openSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { lstat, mkdtemp, readdir, rm, symlink } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { realTime } from '@synod/kernel/internal/real-time';
@@ -65,7 +67,7 @@ async function attempt(directory: string, options: AttemptOptions): Promise<Unlo
     const endTurn = await takeTurn(folder);
     try {
       if (isOpenInThisProcess(join(directory, LOCK_FILE))) return undefined;
-      return await lockThroughLevel(folder, options);
+      return await lockAndMark(directory, folder, options);
     } finally {
       endTurn();
     }
@@ -103,7 +105,21 @@ function isOpenInThisProcess(path: string): boolean {
   const wanted = identityOf(path);
   if (wanted === undefined) return false;
   const lockFiles = openFiles().filter(({ name }) => name.startsWith(LOCK_FILE));
-  return lockFiles.some(({ descriptor }) => identityOf(`${descriptorsFolder}/${descriptor}`) === wanted);
+  const sameFile = lockFiles.filter(({ descriptor }) => identityOf(`${descriptorsFolder}/${descriptor}`) === wanted);
+  return sameFile.some(({ descriptor }) => !isInherited(descriptor));
+}
+
+/** Whether this is a descriptor of LevelDB, which opens the file for writing, through which this process holds no lock. */
+function isInherited(descriptor: number): boolean {
+  let details: string;
+  try {
+    details = readFileSync(`/proc/self/fdinfo/${descriptor}`, 'latin1');
+  } catch {
+    return false; // in doubt, the file is left alone
+  }
+  const flags = Number.parseInt(/^flags:\s*(\d+)/m.exec(details)?.[1] ?? '0', 8);
+  const isWritable = (flags & constants.O_RDWR) !== 0;
+  return isWritable && !/^lock:/m.test(details);
 }
 
 interface OpenFile {
@@ -123,6 +139,23 @@ function openFiles(): OpenFile[] {
     }
   }
   return files;
+}
+
+/**
+ * A holder's descriptor looks inherited if the process has dropped the lock by copying the file, or if a sandbox does not list
+ * locks. So the holder also keeps the file open for reading. Node opens that descriptor, and no child inherits it.
+ */
+async function lockAndMark(directory: string, folder: string, options: AttemptOptions): Promise<Unlock | undefined> {
+  const unlock = await lockThroughLevel(folder, options);
+  if (!unlock) return undefined;
+  try {
+    const mark = openSync(join(directory, LOCK_FILE), 'r');
+    let released: Promise<void> | undefined;
+    return () => (released ??= unlock().finally(() => closeSync(mark)));
+  } catch (error) {
+    await unlock();
+    throw error;
+  }
 }
 
 async function lockThroughLevel(folder: string, options: AttemptOptions): Promise<Unlock | undefined> {
