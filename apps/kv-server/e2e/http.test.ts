@@ -50,6 +50,10 @@ const post = async (path: string, request?: object) => (await curl(path, request
     expect(await post('election/leader', { name })).toMatchObject({ message: 'election: no leader' });
   });
 
+  test('gets an empty list of roles', async () => {
+    expect(await post('auth/role/list', {})).toEqual({ header: expect.any(Object) });
+  });
+
   test('learns that authentication is off', async () => {
     expect(await post('auth/authenticate', { name: 'app', password: 'example' })).toMatchObject({
       code: 9,

@@ -67,7 +67,7 @@ export class EtcdServices {
     };
     const unaries = (...methods: Method[]): GrpcService['implementation'] =>
       Object.fromEntries(methods.map((method) => [method, unary(this.#port, method)]));
-    const { authenticate, memberRemove, ...maintenance } = operatorCalls(this.#port, scheme);
+    const { authenticate, roleList, memberRemove, ...maintenance } = operatorCalls(this.#port, scheme);
     this.#elections = new Elections(this.#port);
     this.services = [
       service(definitions.kv, unaries('range', 'put', 'deleteRange', 'txn', 'compact')),
@@ -78,7 +78,7 @@ export class EtcdServices {
       }),
       service(pb.ImportService, unaries('import')),
       service(pb.ClusterService, { memberList, memberRemove }),
-      service(pb.AuthService, { authenticate }),
+      service(pb.AuthService, { authenticate, roleList }),
       service(pb.LockService, this.#elections.lock),
       service(pb.ElectionService, this.#elections.election),
       service(pb.MaintenanceService, {

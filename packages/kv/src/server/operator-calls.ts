@@ -13,7 +13,7 @@ import { callOptions, type Port } from './serve-request.js';
 const sliceBytes = 512 << 10;
 const leaderPollMs = 20;
 
-type Name = 'authenticate' | 'defragment' | 'hashKv' | 'moveLeader' | 'memberRemove';
+type Name = 'authenticate' | 'roleList' | 'defragment' | 'hashKv' | 'moveLeader' | 'memberRemove';
 
 /** `scheme`: that of the links between the servers. */
 export function operatorCalls(port: Port, scheme: string): Record<Name, UntypedHandleCall> {
@@ -31,6 +31,8 @@ export function operatorCalls(port: Port, scheme: string): Record<Name, UntypedH
   return {
     // On this text, clients go on without a token.
     authenticate: handler(() => Promise.reject(refusal('authentication is not enabled'))),
+    // Some clients test their connection with it.
+    roleList: handler(async () => ({ roles: [] })),
     defragment: handler(async () => ({})),
     hashKv: handler(({ revision }: { revision: bigint }) => hashOf(node, Number(revision))),
     moveLeader: handler(async ({ targetID }: { targetID: bigint }) => {

@@ -46,7 +46,7 @@ const services: Readonly<Record<string, Partial<Record<MethodRule, readonly stri
   'etcdserverpb.KV': { client: ['Range', 'Put', 'DeleteRange', 'Txn'] },
   'v3lockpb.Lock': { client: ['Lock', 'Unlock'] },
   'v3electionpb.Election': { client: ['Campaign', 'Proclaim', 'Leader', 'Observe', 'Resign'] },
-  'etcdserverpb.Auth': { known: ['Authenticate'] },
+  'etcdserverpb.Auth': { known: ['Authenticate', 'RoleList'] },
   'etcdserverpb.Watch': { client: ['Watch'] },
   'etcdserverpb.Lease': {
     client: ['LeaseGrant', 'LeaseRevoke', 'LeaseKeepAlive', 'LeaseTimeToLive'],

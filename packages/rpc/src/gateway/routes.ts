@@ -6,6 +6,7 @@ import { readinessPaths } from './probes.js';
 
 /** The methods whose paths are not `service/method` in lower case. */
 const irregular: Readonly<Record<string, readonly string[]>> = {
+  'auth/rolelist': ['auth/role/list'],
   'kv/compact': ['kv/compaction'],
   'watch/watch': ['watch'],
   'lease/leasegrant': ['lease/grant'],
