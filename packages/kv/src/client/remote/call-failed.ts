@@ -3,9 +3,14 @@ import { outcomeError, outcomes, withoutOutcome } from '@synod/kernel/internal/e
 import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import type { Method } from '../../protocol.js';
 
-/** The error of a call that is given up. It states the outcome of all attempts, in place of that of the one in `cause`. */
-export function callFailed(method: Method, cause: SynodError, definite: boolean): SynodError {
-  const problem = withoutOutcome(cause);
+/**
+ * The error of a call that is given up. It states the outcome of all attempts, in place of that of the one in `cause`.
+ *
+ * @param stated - What a server has answered to an earlier attempt. That says more than a dead endpoint or the deadline does.
+ */
+export function callFailed(method: Method, cause: SynodError, definite: boolean, stated?: SynodError): SynodError {
+  const last = withoutOutcome(cause);
+  const problem = stated ? `${withoutOutcome(stated)} (last attempt: ${last})` : last;
   const outcome = definite ? outcomes.nothingDone : outcomes.unknown;
   const error = outcomeError(cause.code, `${method} failed: ${problem}`, outcome, { cause });
   const { unservedService } = connectionErrors.of(cause);

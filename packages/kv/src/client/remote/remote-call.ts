@@ -44,6 +44,8 @@ export class RemoteCall<M extends Method> {
   #stopTicks = (): void => {};
   #refusals: Refusals | undefined;
   #failure: SynodError | undefined;
+  /** The last failure that a server has stated itself, such as the lack of a majority. */
+  #stated: SynodError | undefined;
   #latest: Link | undefined;
   #attempts = 0;
   #failures = 0;
@@ -135,6 +137,7 @@ export class RemoteCall<M extends Method> {
     if (error instanceof SynodError) this.#definite &&= error.definite || this.#readOnly;
     if (hasCode(error, 'cancelled')) return this.#giveUp(error as SynodError);
     if (!mayRetry) return this.#refused(error);
+    if (isFromServer(error)) this.#stated = error as SynodError;
     // The deadline cuts the last attempt short, which must not hide that a server has diverged.
     const hasDiverged = this.#failure instanceof EtcdError && this.#failure.refusal === 'diverged';
     if (!hasDiverged || !hasCode(error, 'deadline')) this.#failure = error as SynodError;
@@ -174,7 +177,8 @@ export class RemoteCall<M extends Method> {
     const error = (last.code !== 'cancelled' && this.#definite && this.#refusals?.last) || last;
     const definite = this.#hadNoEffect;
     const isAsGiven = error.code === 'cancelled' && error.definite === definite;
-    this.#fail(isAsGiven ? error : callFailed(this.#call.method, error, definite));
+    const stated = isFromServer(error) ? undefined : this.#stated;
+    this.#fail(isAsGiven ? error : callFailed(this.#call.method, error, definite, stated));
   }
 
   #fail(error: unknown): void {

@@ -44,6 +44,18 @@ test.each([
   expect([arrived, ended]).toEqual([attempts, outcome]);
 });
 
+test('an error names what a server has answered, although the last attempt has lost its connection', async () => {
+  const noMajority = statusOf(new SynodError('no_quorum', 'no majority', { definite: true }));
+  const failures = [noMajority, { code: status.CANCELLED, details: 'reset' }];
+  const backend = await clientOf(pb.KVService, {
+    put: (_: unknown, respond: sendUnaryData<pb.PutResponse>) => respond(failures.shift()!),
+  });
+  await expect(backend.call('put', putOf('k', '', undefined), { timeoutMs: Infinity })).rejects.toMatchObject({
+    message: expect.stringMatching(/^put failed: .*no (leader|majority).*last attempt: .*reset/),
+    definite: false,
+  });
+});
+
 /** Watches from revision 2. Each stream gets its list of responses, and then fails. The watch ends with the last list. */
 async function watchOver(...streams: object[][]) {
   const [starts, batches] = [[] as bigint[], [] as bigint[][]];
