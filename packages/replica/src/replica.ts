@@ -14,6 +14,7 @@ import { realTime } from '@synod/kernel/internal/real-time';
 import type { Change } from '@synod/paxos/multi';
 import type { BackupPage } from '@synod/server/internal/backup';
 import type { Gauge } from '@synod/server/internal/gauges';
+import { afterSpending } from './calls/calls.js';
 import type { ReplicaDriver } from './node/driver.js';
 import type { ReplicaNode } from './node/replica-node.js';
 import { sleep } from './node/sleep.js';
@@ -196,15 +197,18 @@ export class Replica<Command, Result> {
 
   /**
    * Removes this server from the cluster, and stops it. An instance first hands its vote to a learner. Without one, the
-   * cluster has a voter less until another instance joins.
+   * cluster has a voter less until another instance joins. It waits for a learner for 20 seconds, or half of `timeoutMs`.
    *
    * @throws {@link SynodError} as `removeServer` does. The server then keeps running.
    */
   async leave(options?: CallOptions): Promise<void> {
     warnOfUnknownOptions('leave', options, callOptions);
+    const { clock } = this.#node;
+    const startedAt = clock.now();
     // A removed instance joins afresh during the sync. It could not leave before that.
     await this.sync(options);
-    await new Promise<void>((resolve, reject) => this.#driver.leave(optionsOf(options), { resolve, reject }));
+    const remaining = afterSpending(optionsOf(options), clock.now() - startedAt);
+    await new Promise<void>((resolve, reject) => this.#driver.leave(remaining, { resolve, reject }));
     await this.stop();
   }
 

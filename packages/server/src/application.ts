@@ -76,6 +76,8 @@ export interface Application<P extends ServedProtocol> {
   };
   /** @internal It logs by itself why it cannot serve, and when it can again. */
   readonly logsReadiness?: boolean;
+  /** @internal Whether what has ended the server is a removal on which nobody has to act. */
+  isRoutineEnd?(cause: Error): boolean;
   /** Whether the server is ready, for `GET /health`. A rejection counts as not ready. */
   ready(): Promise<boolean>;
   /**

@@ -62,6 +62,7 @@ function portsOf(instances: Instances, parts: ServerParts, signal: AbortSignal):
     lookUp: (done) => void lookUp().then(done),
     ask: (address, done) => void askAt(address, tls, signal, askForProfile).then(done),
     linked: () => links.connected.map((id) => ({ id, address: links.addressOf(id)! })),
+    notListening: () => links.missing.filter(({ reason }) => reason === 'connection refused').map(({ peer }) => peer),
     refusalOf: (peer) => links.refusalOf(peer),
     linkTo: (servers) => members.discover('instances', servers),
     found: (result, findings) => instances.found(result, findings),

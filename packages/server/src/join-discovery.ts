@@ -9,6 +9,15 @@ import type { Instruments } from './observation/instruments.js';
 
 const retryMs = { first: 100, longest: 1_000 };
 const askTimeoutMs = 3_000;
+/** Servers that start together need a moment to answer, so a joiner warns only after this time. */
+const quietMs = 5_000;
+
+/** The server that joins. */
+interface Joiner {
+  readonly address: string;
+  /** Whether its operator sees its log. If not, a join that is stuck gives a process warning. */
+  readonly showsLog: boolean;
+}
 
 export interface DiscoveryOptions extends Pick<Instruments, 'server' | 'members' | 'events'> {
   readonly cluster: string;
@@ -23,9 +32,14 @@ export interface DiscoveryOptions extends Pick<Instruments, 'server' | 'members'
 export class Discovery {
   readonly #options: DiscoveryOptions;
   readonly #closed = new AbortController();
+  readonly #joiner: Joiner;
+  /** Why each address was of no use when it was last asked. */
+  readonly #problems = new Map<string, string>();
 
-  constructor(addresses: readonly string[], options: DiscoveryOptions) {
+  constructor(addresses: readonly string[], options: DiscoveryOptions, joiner: Joiner) {
     this.#options = options;
+    this.#joiner = joiner;
+    if (addresses.length > 0 && !joiner.showsLog) void this.#warnIfStuck();
     for (const address of new Set(addresses)) void this.#follow(address);
     void this.#findMissing();
   }
@@ -40,6 +54,17 @@ export class Discovery {
 
   get #isNeeded(): boolean {
     return !this.#closed.signal.aborted && (!this.#hasJoined || this.#options.links.connected.length === 0);
+  }
+
+  async #warnIfStuck(): Promise<void> {
+    do {
+      await realTime.sleep(quietMs, { ref: false });
+      if (this.#closed.signal.aborted || this.#hasJoined) return;
+    } while (this.#problems.size === 0);
+    const { server, cluster } = this.#options;
+    const problems = [...this.#problems].map(([address, reason]) => `Through ${address}: ${reason}`);
+    const message = [`${server} has not joined the cluster '${cluster}' yet`, ...problems].join('. ');
+    process.emitWarning(message, { code: 'SYNOD_CANNOT_JOIN' });
   }
 
   async #findMissing(): Promise<void> {
@@ -57,7 +82,6 @@ export class Discovery {
 
   async #follow(address: string): Promise<void> {
     const { members, events } = this.#options;
-    let reported: string | undefined;
     // A member that restarts first gives its links time to come up: its join addresses may be long gone.
     let waitMs = this.#hasJoined ? retryMs.longest : 0;
     for (;;) {
@@ -69,14 +93,15 @@ export class Discovery {
         continue;
       }
       const reason = await this.#ask(address);
-      if (reason !== undefined && reason !== reported && this.#isNeeded) {
+      if (reason !== undefined && reason !== this.#problems.get(address) && this.#isNeeded) {
         events.add('warn', 'link-refused', `cannot join through ${address}: ${reason}`, {
           peer: address,
           address,
           reason,
         });
       }
-      reported = reason;
+      if (reason === undefined) this.#problems.delete(address);
+      else this.#problems.set(address, reason);
     }
   }
 
@@ -94,7 +119,9 @@ export class Discovery {
     const found = [...servers];
     if (found.some(({ id }) => id === server)) found.push({ id: server, address });
     if (this.#isNeeded) members.discover(address, found);
-    return undefined;
+    const owner = servers.find((member) => member.address === this.#joiner.address && member.id !== self);
+    if (!owner || this.#hasJoined) return undefined;
+    return `${owner.address} still belongs to the member ${owner.id}. If that is gone, remove it: \`synod cluster remove ${owner.id}\`, or \`removeServer\``;
   }
 }
 

@@ -30,6 +30,8 @@ export interface ServerParts extends Instruments {
   readonly backups?: { pages(fromKey: string): AsyncIterable<BackupPage> };
   /** @internal Adds advice to an error about damage. */
   readonly explain?: (error: Error) => Error;
+  /** @internal See `Application.isRoutineEnd`. */
+  readonly isRoutineEnd?: ((cause: Error) => boolean) | undefined;
 }
 
 /** A server that runs. It ends in one of two ways: `stop`, or `fail`. */
@@ -78,7 +80,9 @@ export class RunningServer {
     this.#resolveEnded(error);
     const { events } = this.#parts;
     try {
-      events.add('error', 'fatal', error.message, { code: error instanceof SynodError ? error.code : error.name });
+      const code = error instanceof SynodError ? error.code : error.name;
+      if (this.#parts.isRoutineEnd?.(cause)) events.add('info', 'server-removed', `${this.id} is no longer a member`);
+      else events.add('error', 'fatal', error.message, { code });
       events.end();
     } catch {
       // The log may be what failed. `ended` still reports the error.

@@ -103,14 +103,27 @@ async function open<P extends ServedProtocol>(
   const loop = await recover(options, assembly, slowdowns.watched(storage), (error) => server.fail(error));
   const { join, instances } = application.dynamic ?? {};
   const parts = { ...assembly, cluster: cluster.id, tls: assembly.security.tls };
+  const joiner = { address: cluster.servers.find(({ id }) => id === options.id)!.address, showsLog: showsLog(options) };
   const discovery =
-    join && opened.keep(instances ? assembly.instanceDiscovery.start(instances, parts) : new Discovery(join, parts));
+    join &&
+    opened.keep(instances ? assembly.instanceDiscovery.start(instances, parts) : new Discovery(join, parts, joiner));
   const troubleLogs: { close(): void }[] = [slowdowns];
   if (!application.logsReadiness)
     troubleLogs.push(opened.keep(new ReadinessLog(() => assembly.monitor.observe(), report)));
   slowdowns.start();
   const explain = (error: Error): Error => explainDamage(error, dataDirectory, application.store);
-  const server = new RunningServer({ ...assembly, host, page, storage, loop, discovery, troubleLogs, explain });
+  const isRoutineEnd = application.isRoutineEnd?.bind(application);
+  const server = new RunningServer({
+    ...assembly,
+    host,
+    page,
+    storage,
+    loop,
+    discovery,
+    troubleLogs,
+    explain,
+    isRoutineEnd,
+  });
   void server.ended.then(() => assembly.security.tls?.close());
   events.writeTo(log, options.logger);
   if (isAlone(options)) await failWhenDisplaced(server, dataDirectory, diskIo === 'auto');
@@ -160,15 +173,20 @@ function isSingleNode<P extends ServedProtocol>(options: ServerOptions, { applic
  * is there already was written beside an earlier store. Other files prove nothing: workers that race for a new directory make
  * the folder `shared` first, and a program may keep its own files there.
  */
-function warnIfStoreWasDeleted({ dataDirectory, logger, console }: ServerOptions, events: EventLog): void {
+function warnIfStoreWasDeleted(options: ServerOptions, events: EventLog): void {
+  const { dataDirectory } = options;
   if (!existsSync(logIn(dataDirectory))) return;
   const message =
     `the store in ${storeIn(dataDirectory)} starts empty, although server.log shows that there was one before. Its data is ` +
     'gone, so finished jobs can run again and tokens can repeat. If that is not intended, stop all its processes, and put ' +
     'the old folder back or restore a backup';
   events.add('warn', 'store-starts-empty', message);
-  const showsLog = Boolean(logger) || Boolean(console);
-  if (!showsLog) process.emitWarning(message, { code: 'SYNOD_STORE_STARTS_EMPTY' });
+  if (!showsLog(options)) process.emitWarning(message, { code: 'SYNOD_STORE_STARTS_EMPTY' });
+}
+
+/** Whether the log goes anywhere but to its file. */
+function showsLog({ logger, console }: ServerOptions): boolean {
+  return Boolean(logger) || Boolean(console);
 }
 
 /** Warns once, because the server may have acted on the old values before they were mended. */

@@ -25,7 +25,10 @@ export function membersAfter(config: Config, change: Change | Join, since: numbe
   const { address } = change;
   const disk = change.type === 'add' ? undefined : change.disk;
   const rival = others.find((other) => other.address === address || other.disk === disk);
-  if (rival) return invalid(`${rival.address === address ? address : `disk ${disk}`} already belongs to ${rival.id}`);
+  if (rival?.address === address) {
+    return invalid(`${address} already belongs to ${rival.id}: remove that member first, or use another address`);
+  }
+  if (rival) return invalid(`disk ${disk} already belongs to ${rival.id}`);
   if (change.type === 'replace' && !member) return unknownServer(config, id);
   const set = (changed: Partial<Member>): Member[] | SynodError =>
     withVoter(

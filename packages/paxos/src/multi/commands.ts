@@ -110,12 +110,13 @@ export class Commands {
   }
 
   #discovered(findings: Command<'discovered'>): void {
-    const { log, identity } = this.#context;
+    const { log, identity, roles } = this.#context;
     const { founding } = this.#parts;
-    const { ids, hasMetMember, mostVoters = 0, whySuperseded } = findings;
+    const { ids, hasMetMember, mostVoters = 0, notListening = [], whySuperseded } = findings;
     founding.discovered(ids);
     if (hasMetMember) founding.sawMember();
     log.mostVoters.raiseTo(mostVoters);
+    roles.notListening = notListening;
     if (whySuperseded !== undefined) identity.endWith({ code: 'replaced', reason: whySuperseded });
   }
 }

@@ -128,6 +128,8 @@ export interface MultiProtocol {
         readonly hasMetMember?: boolean | undefined;
         /** @internal The most voters that one of them has known this server's cluster to have. */
         readonly mostVoters?: number | undefined;
+        /** @internal The members at whose address no process listens. */
+        readonly notListening?: readonly NodeId[] | undefined;
         /** @internal Another copy of this disk has taken its place, which ends this server for good. */
         readonly whySuperseded?: string | undefined;
       }

@@ -221,6 +221,12 @@ export class Calls {
   }
 }
 
+/** The options for the next step of a call whose earlier steps have used some of its time. */
+export function afterSpending({ timeoutMs, signal }: CallOptions, spentMs: number): CallOptions {
+  if (timeoutMs === undefined) return { signal };
+  return { signal, timeoutMs: Math.max(1, Math.round(timeoutMs - spentMs)) };
+}
+
 /** The calls that wait on each signal. They share one listener, because Node warns of more than ten. */
 const waiting = new WeakMap<AbortSignal, Set<() => void>>();
 

@@ -15,6 +15,7 @@
 import { SynodError, type Input, type MachineDefinition, type Output } from '@synod/kernel';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import type { MultiProtocol } from '@synod/paxos/multi';
+import { afterSpending } from '../calls/calls.js';
 import { doubtAtRejoin } from '../comparison/findings.js';
 import type { CallOptions } from '../options.js';
 import type { Settle } from '../ports/ports.js';
@@ -120,12 +121,14 @@ export class ReplicaDriver<Command, Result> {
       if (stepsLeft === 0) this.#waitAtMost(handOverMs, (end) => node.retire(end), done);
     };
     this.#waitAtMost(callsMs, (end) => node.whenIdle(end), stepDone);
-    this.#resign(stepDone);
+    this.#resign(resignMs, undefined, stepDone);
   }
 
   /** Hands over the vote, and removes this server from the cluster. If that fails, it stays a member like before. */
   leave(options: CallOptions, settle: Settle<void>): void {
     const { node } = this;
+    const { timeoutMs = Infinity, signal } = options;
+    const startedAt = node.clock.now();
     const resolve = (): void => settle.resolve();
     const failed = (error: unknown): void => {
       // Somebody else may have removed it first.
@@ -138,9 +141,11 @@ export class ReplicaDriver<Command, Result> {
       settle.reject(error);
     };
     this.#isLeaving = true;
-    this.#resign(() => {
+    // Half of the caller's time is kept for the removal, which does not need a successor.
+    this.#resign(Math.min(resignMs, timeoutMs / 2), signal, () => {
       try {
-        node.change({ type: 'remove', id: node.id }, options, { resolve, reject: failed });
+        const remaining = afterSpending(options, node.clock.now() - startedAt);
+        node.change({ type: 'remove', id: node.id }, remaining, { resolve, reject: failed });
       } catch (error) {
         failed(error);
       }
@@ -164,6 +169,11 @@ export class ReplicaDriver<Command, Result> {
     // The node of a removed server may still be keeping calls for this one.
     this.#node?.end(cause);
     this.#host.onEnded?.(this.#errorFor(cause));
+  }
+
+  /** Whether a server ends only because of a removal that it has asked for, or after which it joins again. */
+  isRoutineEnd(cause: Error): boolean {
+    return this.#rejoinsAfter(cause) || this.#errorFor(cause) === undefined;
   }
 
   #recovered(node: ReplicaNode<Command, Result>): void {
@@ -195,28 +205,30 @@ export class ReplicaDriver<Command, Result> {
     return new SynodError('removed', `${cause.message}. ${doubtAtRejoin(this.node.id)}`, { cause });
   }
 
-  #resign(done: () => void): void {
+  #resign(limitMs: number, signal: AbortSignal | undefined, done: () => void): void {
     const { node } = this;
-    const message = `${node.id} waits up to ${resignMs / 1000} s for another instance to take its vote`;
+    const message = `${node.id} waits up to ${Math.round(limitMs / 1000)} s for another instance to take its vote`;
     const warnAt = node.clock.now() + quietResignMs;
     const cancelWarning = node.clock.at(warnAt, () => node.report('warn', 'stop-waiting', message));
     const resigned = (): void => {
       cancelWarning();
       done();
     };
-    this.#waitAtMost(resignMs, (end) => node.resign(end), resigned);
+    this.#waitAtMost(limitMs, (end) => node.resign(end), resigned, signal);
   }
 
-  /** Calls `done` once: when what `begin` has begun is done, the time is up, or the loop has ended. */
-  #waitAtMost(ms: number, begin: (end: () => void) => void, done: () => void): void {
+  /** Calls `done` once: when what `begin` has begun is done, the time is up, the signal fires, or the loop has ended. */
+  #waitAtMost(ms: number, begin: (end: () => void) => void, done: () => void, signal?: AbortSignal): void {
     const { clock, hasEnded } = this.node;
-    if (hasEnded) return done();
+    if (hasEnded || signal?.aborted) return done();
     const end = (): void => {
       if (!this.#waits.delete(end)) return;
       cancelLimit();
+      signal?.removeEventListener('abort', end);
       done();
     };
     const cancelLimit = clock.at(clock.now() + ms, end);
+    signal?.addEventListener('abort', end);
     this.#waits.add(end);
     begin(end);
   }

@@ -302,6 +302,48 @@ describe('a stop', () => {
     });
   });
 
+  test('after a rollout does not wait for a learner that had stopped before this instance started', () => {
+    const { fleet, simulation, ready, stop, until } = soleVoterWithLearner();
+    stop('S1');
+    fleet.start('S3');
+    ready(['S3']);
+    stop('S2');
+    fleet.stop('S3');
+    until(() => !simulation.isUp('S3'), 2_000);
+    expect(fleet.voters).toEqual(['S3']);
+  });
+
+  test('waits for a learner that has been silent since this instance started', () => {
+    const { fleet, simulation, ready, run, until } = soleVoterWithLearner();
+    simulation.partition([['S1'], ['S2']]);
+    simulation.crash('S1');
+    fleet.start('S1');
+    ready(['S1']);
+    fleet.stop('S1');
+    run(8_000);
+    simulation.heal();
+    until(() => !simulation.isUp('S1'));
+    expect(fleet.voters).toEqual(['S2']);
+  });
+
+  test.each([
+    ['time limit', () => ({ timeoutMs: 3_000 }), 'left'],
+    ['signal', (signal: AbortSignal) => ({ signal }), 'cancelled'],
+  ])('by `leave` keeps to its %s while the learner is silent', (_, optionsWith, expected) => {
+    const { fleet, simulation, ready, run } = setUp(4);
+    ready();
+    simulation.partition([nodesUpTo(3), ['S4']]);
+    run(3_000);
+    const controller = new AbortController();
+    const outcomes: string[] = [];
+    fleet.leave('S2', optionsWith(controller.signal), (outcome) => outcomes.push(outcome));
+    run(1_000);
+    expect(outcomes).toEqual([]);
+    controller.abort();
+    run(2_000);
+    expect(outcomes).toEqual([expected]);
+  });
+
   test('of one of three voters warns only if the other two are no majority', () => {
     const { ready, stop, logged } = setUp(3);
     ready();

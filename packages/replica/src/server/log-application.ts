@@ -137,6 +137,7 @@ export function logApplication<Command, Result>(
       isEmpty: async () => !door.refusal && !driver.node.isAdmitted && driver.node.status().height === 0,
     },
     logsReadiness: true,
+    isRoutineEnd: (cause) => driver.isRoutineEnd(cause),
     ready: async () => !door.refusal && driver.node.isAdmitted && driver.node.isReady,
     progress(responds) {
       started();

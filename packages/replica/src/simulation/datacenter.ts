@@ -133,6 +133,7 @@ export class Datacenter implements Topology {
       lookUp: (done) => clock.soon(() => done(this.#options.discover(node))),
       ask: (address, done) => this.#ask(host(), address, done),
       linked: () => this.#linkedTo(node),
+      notListening: () => this.#notListening(host()),
       refusalOf: (peer) => host().refusals.get(peer),
       linkTo: (servers) => this.#linkTo(host(), servers),
       found: (result, findings) => driver.node.discovered(result, findings),
@@ -160,6 +161,14 @@ export class Datacenter implements Topology {
     return this.#network.linkedTo(node).map((peer) => this.#hosts.get(peer)!);
   }
 
+  #listenerAt(address: string): Host | undefined {
+    return [...this.#hosts.values()].find((host) => host.address === address && this.#simulation().isUp(host.node));
+  }
+
+  #notListening({ members }: Host): NodeId[] {
+    return members.filter(({ address }) => !this.#listenerAt(address)).map(({ id }) => id);
+  }
+
   #linkTo(host: Host, servers: readonly Server[]): void {
     const isSame =
       servers.length === host.discovered.length && servers.every((each) => includes(host.discovered, each));
@@ -170,9 +179,7 @@ export class Datacenter implements Topology {
   /** The question and its answer each cross the network, and wait for a process that is paused. */
   #ask(host: Host, address: string, done: (reply: Reply) => void): void {
     const { clock } = host;
-    const asked = [...this.#hosts.values()].find(
-      (other) => other.address === address && this.#simulation().isUp(other.node),
-    );
+    const asked = this.#listenerAt(address);
     let hasEnded = false;
     const end = (reply: Reply): void => {
       if (hasEnded) return;

@@ -1,6 +1,7 @@
-import { historyRecord, invariant, type NodeId } from '@synod/kernel';
+import { historyRecord, invariant, type NodeId, type SynodError } from '@synod/kernel';
 import type { Head, Member, MultiOptions } from '@synod/paxos/multi';
 import { rejoinRecord } from '../node/rejoin.js';
+import type { CallOptions } from '../options.js';
 import { Datacenter, type DatacenterOptions } from './datacenter.js';
 import { SimulatedCluster, type SimulatedClusterOptions } from './simulated-cluster.js';
 
@@ -114,9 +115,15 @@ export class Fleet<Command, Result> {
   }
 
   /** Its platform starts it again afterwards, on an empty disk. */
-  leave(node: NodeId): void {
+  leave(node: NodeId, options: CallOptions = {}, onEnd?: (outcome: string) => void): void {
     this.#leaving.add(this.cluster.stored(node, 'identity')!.disk);
-    this.cluster.driver(node).leave({}, { resolve: () => this.#options.count('left'), reject() {} });
+    this.cluster.driver(node).leave(options, {
+      resolve: () => {
+        this.#options.count('left');
+        onEnd?.('left');
+      },
+      reject: (error) => onEnd?.((error as SynodError).code),
+    });
   }
 
   /** The operator removes an instance while it runs, by a call to another one. */

@@ -139,6 +139,7 @@ describe('instances (large)', () => {
     expect(await all[2].submit('four')).toBe(4);
     await settled(all, ['one', 'two', 'three', 'four']);
     expect(await s.aside(3)).toHaveLength(1);
+    expect(await readFile(join(s.data(3), 'server.log'), 'utf8')).not.toContain('fatal');
   });
 
   test('take back a learner that was away while every member that it knew was replaced', async () => {

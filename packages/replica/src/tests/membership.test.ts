@@ -81,7 +81,10 @@ test('a change that would lose the majority is refused, and so are invalid ones'
   ]).toMatchObject([
     { code: 'no_quorum', definite: true, message: expect.stringContaining(`cannot reach ${down}`) },
     { code: 'unknown_server' },
-    { code: 'invalid_argument', message: `${down} already belongs to ${down}` },
+    {
+      code: 'invalid_argument',
+      message: `${down} already belongs to ${down}: remove that member first, or use another address`,
+    },
     { code: 'invalid_argument', message: `${down} is already a member, at ${down}` },
     undefined,
   ]);

@@ -332,7 +332,10 @@ export class PeerLinks<M> implements Transport<M> {
   }
 
   #refused({ peer, address }: PeerLink, reason: string, code: ErrorCode | undefined): void {
-    this.#log.refused(peer, address, reason);
+    // A refusal crosses the link only as text.
+    const isAnotherServer = reason.startsWith('this is ') && reason.endsWith(`, not '${peer}'`);
+    if (isAnotherServer && this.#dynamic) this.#log.addressTaken(peer, address, reason);
+    else this.#log.refused(peer, address, reason);
     this.#histories.noteRefusal(peer, reason);
     this.#own.generation?.refused(reason);
     if (code === 'disk_cut') this.#events?.refused(reason);

@@ -18,6 +18,8 @@ interface Contact {
   readonly at: Time;
   /** The member had said that it stops. */
   readonly wasStopping: boolean;
+  /** There has been no link yet, and `at` is when this server started or learned of the member. */
+  readonly isAssumed: boolean;
 }
 
 /** What an instance last said about itself. */
@@ -41,6 +43,8 @@ export class Roster {
   #tickedAt: Time;
   readonly #reports = new Map<NodeId, Report>();
   readonly #joins = new Map<NodeId, Join>();
+  /** @internal The members at whose address no process listens, as the discovery last found. */
+  notListening: readonly NodeId[] = [];
 
   constructor(context: Step & { readonly log: Log }) {
     this.#context = context;
@@ -131,7 +135,8 @@ export class Roster {
   }
 
   #contactWith(member: Member): Contact {
-    return { at: this.#context.now, wasStopping: this.#reportOf(member)?.phase === 'stopping' };
+    const { now, linked } = this.#context;
+    return { at: now, wasStopping: this.#reportOf(member)?.phase === 'stopping', isAssumed: !linked.has(member.id) };
   }
 
   #hasSaidThatItStops(member: Member): boolean {
@@ -143,6 +148,8 @@ export class Roster {
     if (linked.has(member.id)) return true;
     const contact = this.#contacts.get(keyOf(member));
     if (!contact) return true; // it was admitted since the last tick
+    // It ended before this server could hear it say so, as the first instances of a rollout do.
+    if (contact.isAssumed && this.notListening.includes(member.id)) return false;
     return !contact.wasStopping && now - contact.at < expectedBackMs;
   }
 

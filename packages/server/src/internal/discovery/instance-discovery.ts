@@ -104,6 +104,7 @@ export class InstanceDiscovery {
       hasMetMember: this.#choice.hasMetMember,
       // An empty instance may still end up in another cluster than the one that it has chosen.
       mostVoters: own.isEmpty ? 0 : Math.max(0, ...members.map(({ mostVoters }) => mostVoters)),
+      notListening: ports.notListening(),
     });
   }
 

@@ -37,6 +37,8 @@ export interface Findings {
   readonly hasMetMember: boolean;
   /** The most voters that a member of its cluster has reported. */
   readonly mostVoters: number;
+  /** See `DiscoveryPorts.notListening`. */
+  readonly notListening: readonly NodeId[];
 }
 
 export interface DiscoveryPorts {
@@ -52,6 +54,8 @@ export interface DiscoveryPorts {
   ask(address: string, done: (reply: Reply) => void): void;
   /** The peers whose links are up. */
   linked(): readonly ServerAddress[];
+  /** The members whose host answers that no process listens at their address. A silent one is not among them. */
+  notListening(): readonly NodeId[];
   /** Why a peer refuses the link, if it does. */
   refusalOf(peer: NodeId): string | undefined;
   /** Sets the servers to link to, beside the members. */
