@@ -141,8 +141,9 @@ export class JobChecks {
     for (const attempt of before.attempts.filter(({ endedAt }) => endedAt !== undefined)) {
       const { outcome = attempt.outcome } = attemptOf(record, attempt.token) ?? {};
       const provesDone = outcome === 'done' && this.#starts.get(attempt.token)?.isComplete;
+      const provesUncalled = outcome === 'interrupted' && !this.#starts.has(attempt.token);
       invariant(
-        outcome === attempt.outcome || provesDone,
+        outcome === attempt.outcome || provesDone || provesUncalled,
         () => `the end of attempt ${attempt.number} of ${id} stays recorded`,
       );
     }

@@ -1,6 +1,6 @@
 import { invariant } from '@synod/kernel';
 import type { Holding, RunOnceResult } from '../api.js';
-import { attemptOf, parseRecord, type RunRecord } from '../jobs/attempts.js';
+import { attemptOf, isUncalled, parseRecord, type RunRecord } from '../jobs/attempts.js';
 import { oncePrefixes } from '../jobs/keys.js';
 import type { Change } from '../store/revisions.js';
 import type { Truth } from './truth.js';
@@ -29,8 +29,12 @@ export class OnceJobs {
     const tokens = versions
       .slice(0, own)
       .flatMap(({ mod, record }) => (mod > token ? record.attempts.at(-1)!.token : []));
+    const counted = new Set(tokens);
+    for (const { record } of versions.slice(0, own)) {
+      for (const attempt of record.attempts.filter(isUncalled)) counted.delete(attempt.token);
+    }
     invariant(
-      new Set(tokens).size < limit,
+      counted.size < limit,
       () => `callers that wait together start the job ${name} at most ${limit} times`,
     );
   }
