@@ -337,3 +337,73 @@ test("a founder's new address is recorded, unless its disk is of another history
   await first!.sync();
   expect(first!.status().members[2]!.address).toBe(spare);
 });
+
+test.each(['ledger', 'registers'] as const)(
+  '%s: restored servers ignore `replacement`, even without data and after a restart',
+  async (system) => {
+    await configure({ registers: [{ key: '*', writer: 'any', readers: ids }] });
+    const cluster = await loadCluster(at('cluster.yaml'));
+    const config = await loadRegisterConfig(at('cluster.yaml'));
+    const start = async (id: string, replacement: boolean) => {
+      const options = { id, dataDirectory: at('data', id), replacement };
+      return keep(
+        await (system === 'ledger'
+          ? startPaxosServer({ cluster, ...options })
+          : startRegisterServer({ config, ...options })),
+      );
+    };
+    await Promise.all(ids.map((id) => start(id, false)));
+    await untilReady(system);
+    expect(await backUp()).toMatchObject({ code: 0 });
+    await loseAllAndRestore();
+    await start('S3', true);
+    await stopAll();
+    await Promise.all(ids.map((id) => start(id, true)));
+    await untilReady(system);
+
+    // An empty disk in the restored cluster is still a replacement, also once it has met its peers.
+    await stopAll();
+    await rm(at('data', 'S3'), { recursive: true });
+    await Promise.all(ids.map((id) => start(id, true)));
+    await until(async () => (await log('data', 'S3')).includes('is not accepted yet'));
+    await stopAll();
+    await Promise.all(ids.map((id) => start(id, true)));
+    expect(await runMain('cluster', 'replace', 'S3', servers[2]!.address)).toMatchObject({ code: 0 });
+  },
+  180_000,
+);
+
+test.each([
+  { joins: ['S3'], replaces: [] },
+  { joins: [], replaces: ['S3'] },
+  { joins: ids, replaces: ['S1'] },
+])(
+  'restored replicas ignore `join` on $joins and `replacement` on $replaces, even after a restart',
+  async ({ joins, replaces }) => {
+    servers.reverse();
+    await configure();
+    const start = async ({ id, address }: (typeof servers)[number], hasOldOptions: boolean) => {
+      const isJoiner = hasOldOptions && joins.some((joiner) => joiner === id);
+      const replacement = hasOldOptions && replaces.some((replaced) => replaced === id);
+      const where = isJoiner ? { address, join: [spare] } : { servers };
+      let total = 0;
+      const apply = (amount: number) => (total += amount);
+      const common = { cluster: 'c', id, dataDirectory: at('data', id), quorumTimeoutMs: timeoutMs };
+      return keep(await startReplica({ ...common, ...where, replacement, apply }));
+    };
+    const [old] = await Promise.all(servers.map((server) => start(server, false)));
+    await old!.submit(5);
+    expect(await backUp()).toMatchObject({ code: 0 });
+    await loseAllAndRestore();
+    await start(servers[0]!, true);
+    for (const totals of [
+      [6, 7, 8],
+      [9, 10, 11],
+    ]) {
+      await stopAll();
+      const replicas = await Promise.all(servers.map((server) => start(server, true)));
+      for (const [i, replica] of replicas.entries()) expect(await replica.submit(1)).toBe(totals[i]);
+    }
+  },
+  180_000,
+);

@@ -4,6 +4,7 @@ import { failpointTypes } from '@synod/ledger/internal/failpoint-types';
 import { defaultLimits, showBallot } from '@synod/paxos';
 import { PaxosNarrator } from '@synod/paxos/internal/narrator';
 import { systemRandom, type Application, type Instruments, type Recovered } from '@synod/server';
+import { isNewlyRestored } from '@synod/server/internal/backup';
 import { ledgerService, paxosMessageCodec } from '@synod/transport/server/ledger';
 import { LedgerHandler } from './ledger-handler.js';
 import { LedgerObserver } from './observation/ledger-observer.js';
@@ -32,9 +33,13 @@ export function ledgerApplication(
   const { accounts, genesis } = cluster.ledger;
   const gate = new LedgerHandler(instruments);
   const observer = new LedgerObserver(events, gate);
+  let isRestored = false;
   return {
     fingerprint: fingerprint(cluster),
     store: storeConfiguration(cluster),
+    async beforeRecovery({ storage }) {
+      isRestored = isNewlyRestored(storage);
+    },
     definition: ledgerMachine({
       self: id,
       members: names,
@@ -44,7 +49,10 @@ export function ledgerApplication(
       queueRounds,
       commitIntervalMs: usableInterval(commitIntervalMs),
       limits: { snapshotEntries },
-      replacement,
+      // This is a getter because the store is opened only later, before the machine recovers.
+      get replacement() {
+        return replacement && !isRestored;
+      },
       allUpgraded: () => members.allSpeak(openingsVersion),
       wallClock: () => Date.now(),
       allReadTimes: () => members.allSpeak(timesVersion),

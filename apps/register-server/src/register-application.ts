@@ -5,6 +5,7 @@ import { numberOf } from '@synod/register/internal/layouts';
 import { RegisterNarrator } from '@synod/register/internal/narrator';
 import { systemRandom, type Application, type Instruments, type Recovered } from '@synod/server';
 import type { Progress } from '@synod/server/embed';
+import { isNewlyRestored } from '@synod/server/internal/backup';
 import {
   LoopRegisters,
   registerFingerprint,
@@ -61,15 +62,17 @@ export function registerApplication(options: RegisterServerOptions, instruments:
   const parts = createParts(options, instruments);
   const { fingerprint, narrator, pool, follower, gate, tokenHandler, current } = parts;
   const { metrics, silence, backlog } = instruments;
+  let isRestored = false;
   return {
     fingerprint,
     onOtherFingerprint: () => current.fetchIfMissing(),
     store: storeConfiguration(options.config),
     async beforeRecovery(access) {
+      isRestored = isNewlyRestored(access.storage);
       follower.open(access);
       if (options.links !== 'none') await follower.fetch();
     },
-    definition: defineMachine(parts),
+    definition: defineMachine(parts, () => isRestored),
     codec: registerMessageCodec,
     subjectOf,
     narrator,
@@ -119,7 +122,7 @@ function createParts(options: RegisterServerOptions, instruments: Instruments): 
   return { options, instruments, fingerprint, adoptions, sizes, narrator, pool, ...layoutParts, current };
 }
 
-function defineMachine(parts: NodeParts): RegisterApplication['definition'] {
+function defineMachine(parts: NodeParts, isRestored: () => boolean): RegisterApplication['definition'] {
   const { fingerprint, sizes, narrator, follower, addresses, tokens, current } = parts;
   const { config: file, replacement } = parts.options;
   const { server: self, members } = parts.instruments;
@@ -128,7 +131,10 @@ function defineMachine(parts: NodeParts): RegisterApplication['definition'] {
     members: peersOf(self, file),
     replicaSetOf: replicationIn(file),
     replicaSets: [...file.registers, ...file.tokens],
-    replacement,
+    // This is a getter because the store is opened only later, before the machine recovers.
+    get replacement() {
+      return replacement && !isRestored();
+    },
     layouts: {
       first: { ...placementOf(file), fingerprints: [fingerprint] },
       // These are getters because the follower asks the peers only later, before the machine recovers.

@@ -19,11 +19,7 @@ export function multiPaxos(
     codec: multiRecordCodec,
     live: multiKeys.live,
     recover(reader, now) {
-      const context = new Context(
-        options.instance ? { ...options, founders: restoredFounders(reader) } : options,
-        reader,
-        now,
-      );
+      const context = new Context(optionsAtStart(options, reader), reader, now);
       return {
         add(_key, record) {
           if (record.type === 'log') context.log.recover(record);
@@ -41,7 +37,17 @@ export function multiPaxos(
   };
 }
 
-/** An instance has no list of founders, unless a restore has written one for a disk that is not admitted yet. */
+/** The options, with the founders that a restore has written in place of a wish to join or to replace a server. */
+function optionsAtStart(options: MultiOptions, reader: RecordReader<MultiRecord>): MultiOptions {
+  if (options.instance) return { ...options, founders: restoredFounders(reader) };
+  const wouldApply = options.join !== undefined || options.replacement === true;
+  if (!wouldApply || !options.isRestored?.()) return options;
+  // No leader could admit this disk, because the other restored servers wait for it before they elect one.
+  const founders = restoredFounders(reader);
+  return founders.length > 0 ? { ...options, founders, replacement: false } : options;
+}
+
+/** The list of founders that a restore has written for a disk that is not admitted yet. Empty if there is none. */
 function restoredFounders(reader: RecordReader<MultiRecord>): MultiOptions['founders'] {
   const identity = reader.get(multiKeys.identity) as MultiRecord<'identity'> | undefined;
   const config = (reader.get(multiKeys.log) as MultiRecord<'log'> | undefined)?.head.config;

@@ -177,6 +177,8 @@ export interface MultiOptions {
   readonly mayStop?: (() => boolean) | undefined;
   /** A new disk waits until a `replace` change names it. */
   readonly replacement?: boolean | undefined;
+  /** @internal Whether a restore has written this disk, which then bootstraps in spite of `join` and `replacement`. */
+  readonly isRestored?: () => boolean;
   readonly random: Random;
   /** Unix time in milliseconds. It is only stamped on blocks; no decision depends on it. */
   readonly wallClock: () => number;

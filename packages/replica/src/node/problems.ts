@@ -25,7 +25,7 @@ export function whyNotReady(log: MultiPaxos, hasMajority: boolean, discoveryProb
 /** Why the disk of a server with `servers` or `join` is not admitted yet, and what its peers have said about that. */
 export function whyNotAdmitted({ self, options, identity }: Context): string[] {
   const refusals = [...identity.refusals.values()];
-  if (options.join) {
+  if (options.join && !identity.isNew) {
     const needs = 'it must reach the leader, and its id and address must be free';
     return [`${self} has not joined the cluster yet: ${needs}`, ...refusals];
   }

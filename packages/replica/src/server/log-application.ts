@@ -5,6 +5,7 @@ import { multiMessageCodec, multiMessageTypes, type Config, type MultiProtocol }
 import { DataDirectoryError, replicaService, systemRandom } from '@synod/server/embed';
 import type { Application, Instruments } from '@synod/server/embed';
 import { isAlone, whenDamagedAlone } from '@synod/server/internal/alone';
+import { isNewlyRestored } from '@synod/server/internal/backup';
 import { restoreFrom } from '../apply/restore-from.js';
 import type { CheckedOptions } from '../check-options.js';
 import { format } from '../encoding/format.js';
@@ -32,12 +33,14 @@ export function logApplication<Command, Result>(
   const { members, events, metrics } = instruments;
   const founders = join ? [] : cluster.servers;
   const door = new ReplicaGate(instruments, driver);
+  let isRestored = false;
   const definition = driver.define({
     log: {
       self,
       founders,
       join: join && !replacement ? { address: cluster.servers[0]!.address, learner } : undefined,
       replacement,
+      isRestored: () => isRestored,
       instance,
       random: systemRandom,
       wallClock: Date.now,
@@ -59,7 +62,8 @@ export function logApplication<Command, Result>(
     report: (level, kind, message, fields) => events.add(level, kind, message, fields),
     startError: ({ code, message }) => new DataDirectoryError(code, message),
     onMembership(config, { identity, since }) {
-      members.setDisk({ identity, since: since ?? 0, waits: replacement === true && since === undefined });
+      const waits = replacement === true && !isRestored && since === undefined;
+      members.setDisk({ identity, since: since ?? 0, waits });
       link(config, members, instance !== undefined);
     },
     onSubmitted: (threw, ms) => metrics.decided('', threw ? 'failed' : 'applied', ms),
@@ -105,6 +109,9 @@ export function logApplication<Command, Result>(
         events.add('info', 'store-upgraded', message, { format, height: String(height) });
       }),
       whenDamaged: isAlone({ cluster }) ? whenDamagedAlone : whenDamagedInCluster(instance !== undefined),
+    },
+    async beforeRecovery({ storage }) {
+      isRestored = isNewlyRestored(storage);
     },
     definition,
     observer: { released: driver.released },

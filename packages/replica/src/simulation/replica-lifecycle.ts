@@ -1,4 +1,4 @@
-import { ByteWriter, SynodError, type Clock, type NodeId, type Random } from '@synod/kernel';
+import { ByteWriter, historyRecord, SynodError, type Clock, type NodeId, type Random } from '@synod/kernel';
 import { firstHead, isMajority, multiKeys, multiRecordCodec } from '@synod/paxos/multi';
 import type { Change, Head, Member, MultiProtocol, MultiRecord } from '@synod/paxos/multi';
 import { lifecycleSystem, type LifecycleSubject, type System } from '@synod/simulator';
@@ -52,6 +52,7 @@ export const replicaLifecycle: System = lifecycleSystem<MultiProtocol>({
             ...{ self, random, tuning, wallClock: () => clock.now(), replacement: role === 'replacement' },
             founders: isFounder ? founders.map((id) => ({ id, address: id })) : [],
             join: isFounder || role === 'replacement' ? undefined : { address, learner: false },
+            isRestored: () => isNewlyRestored(simulation.durable(self)),
           },
           machine: releaseOf(wordList(world, self, clock, random), simulation.now < deployAt ? 1 : 2),
           quorumTimeoutMs: 5_000,
@@ -84,6 +85,11 @@ export const replicaLifecycle: System = lifecycleSystem<MultiProtocol>({
     };
   },
 });
+
+/** As the server decides it: the disk has a generation, but no cluster id yet. */
+function isNewlyRestored(records: Records): boolean {
+  return records.has(historyRecord.generationKey) && !records.has(historyRecord.key);
+}
 
 function wordList({ simulation, holds }: World, node: NodeId, clock: Clock, random: Random): StateMachine<string> {
   let words: string[] = [];

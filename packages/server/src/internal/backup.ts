@@ -1,4 +1,4 @@
-import { historyRecord, SynodError, type KeyRange, type NodeId, type RecordCodec } from '@synod/kernel';
+import { historyRecord, SynodError, type KeyRange, type NodeId, type RecordCodec, type Storage } from '@synod/kernel';
 import type { BackupPage } from '@synod/rpc/server';
 
 export type { BackupPage };
@@ -11,6 +11,8 @@ export interface Image {
   readonly server: NodeId;
   /** Names the records and their version, such as `ledger-2`. */
   readonly format: string;
+  /** When the backup that holds it was begun, in ms since 1970. A data directory has none. */
+  readonly time?: number;
   /** In key order. */
   scan(range: KeyRange): AsyncIterable<readonly [key: string, value: Uint8Array]>;
 }
@@ -29,6 +31,8 @@ export interface NewCluster<R> {
   readonly servers: readonly NodeId[];
   /** What its stores record as their configuration. */
   readonly configuration: string;
+  /** Set if an earlier release makes other records from the same images. It becomes part of the generation. */
+  readonly variant?: string | undefined;
   /** Turns the images into the records of one of its servers. They include no disk identity and no peer. */
   fill(server: NodeId, store: NewStore<R>): Promise<void>;
 }
@@ -100,6 +104,15 @@ export async function* recordsIn<R>(image: Image, prefix: string, codec: RecordC
   for await (const [key, bytes] of image.scan({ from: prefix, to: `${prefix}\x7f` })) {
     yield [key, codec.decode(key, bytes)];
   }
+}
+
+/**
+ * Whether a restore or a recovery has written this store, and it has yet to bootstrap the new cluster with its peers. They wait
+ * for it, so it must ignore `join` and `replacement`, which are left over from the old cluster. A disk that joins a restored
+ * cluster later differs from it, because it stores the generation together with the cluster id.
+ */
+export function isNewlyRestored(storage: Pick<Storage, 'get'>): boolean {
+  return storage.get(historyRecord.generationKey) !== undefined && storage.get(historyRecord.key) === undefined;
 }
 
 /** The error for records that contradict each other. */
