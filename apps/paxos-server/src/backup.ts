@@ -64,7 +64,10 @@ export const ledger: System<LedgerRecord> = {
     }
     const servers = cluster.servers.map(({ id }) => id);
     const { configuration } = store;
-    return { id: cluster.id, servers, configuration, fill: (server, target) => fill(images, server, target) };
+    const homes = await Promise.all(images.map(readHome));
+    // Releases up to 0.6.0 give the local logs another time, and so their blocks another hash.
+    const variant = homes.some(({ log }) => log.length > 0) ? 'dated' : undefined;
+    return { id: cluster.id, servers, configuration, variant, fill: (server, target) => fill(images, server, target) };
   },
 };
 
@@ -145,8 +148,8 @@ class BackedUpChain {
   }
 
   /**
-   * The chain, then the local logs in blocks that have no place in it yet. Those get the last block's time, because
-   * every server that is restored must make the same blocks.
+   * The chain, then the local logs in blocks that have no place in it yet. Those get the time of the backup, unless the
+   * last block is later. No clock is read, because every server that is restored must make the same blocks.
    */
   async *blocks(mayLackHistory: boolean): AsyncGenerator<Pick<LedgerBlock, 'ballot' | 'entries' | 'time'>> {
     this.sequences.clear();
@@ -159,6 +162,8 @@ class BackedUpChain {
       ({ ballot, time } = block);
       yield this.#follow(block, gap !== undefined);
     }
+    const backedUpAt = this.#homes[0]!.image.time;
+    if (backedUpAt !== undefined && backedUpAt > (time ?? 0)) time = backedUpAt;
     for (const { id } of this.cluster.servers) {
       const committed = this.sequences.get(id) ?? 0;
       const log = this.homeOf(id)?.log.filter(({ sequence }) => sequence > committed) ?? [];

@@ -107,7 +107,7 @@ async function readFrames(file: FileHandle, end: number): Promise<Omit<Backup, '
     else if (head[0] === frameTypes.store) {
       const own: Frame[] = (frames = []);
       const [cluster, server, format] = [reader.text(), reader.text(), reader.text()];
-      images.push({ cluster, server, format, scan: (range) => scan(file, own, range) });
+      images.push({ cluster, server, format, time: Date.parse(time), scan: (range) => scan(file, own, range) });
     } else throw corrupt(`the backup has a frame of the unknown type ${head[0]}`);
   }
   return { time, images };

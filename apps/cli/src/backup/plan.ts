@@ -51,10 +51,15 @@ export async function planOf(images: readonly Image[], choices: PlanChoices): Pr
   };
 }
 
-/** Servers of different generations refuse each other, and those with different bumps have different states. */
-export function generationOf(backupId: string, { bumpRevision = 0 }: PlanChoices): string {
-  if (bumpRevision === 0) return backupId;
-  return createHash('sha256').update(`${backupId}+${bumpRevision}`).digest('hex').slice(0, backupId.length);
+/** Servers of different generations refuse each other, and those with different bumps or variants have different states. */
+export function generationOf(
+  backupId: string,
+  { bumpRevision = 0 }: PlanChoices,
+  { variant }: Plan['cluster'],
+): string {
+  const difference = bumpRevision > 0 ? bumpRevision : variant;
+  if (difference === undefined) return backupId;
+  return createHash('sha256').update(`${backupId}+${difference}`).digest('hex').slice(0, backupId.length);
 }
 
 /** For a ledger, registers, and the replica of any other application. */

@@ -13,6 +13,7 @@ import { registers } from '@synod/register-server/internal/backup';
 import { replica } from '@synod/replica/internal/backup';
 import type { Image, System } from '@synod/server/internal/backup';
 import { runMain } from '../../test/run-main.js';
+import { generationOf } from './plan.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-restore-'));
 const file = join(folder, 'cluster.yaml');
@@ -72,6 +73,37 @@ test('a ledger keeps the accepted block with the highest ballot, then the rest o
   expect(blocks.map(({ entries }) => entries.map(({ value }) => value.id))).toEqual([['S1-1', 'S3-1'], ['S1-2']]);
   expect(records).toContainEqual({ kind: 'account', account: 'S2', balance: 103n });
 });
+
+test.each([
+  { lastBlock: 1_000, backup: 5_000, dated: 5_000 },
+  { lastBlock: 9_000, backup: 5_000, dated: 9_000 },
+  { lastBlock: undefined, backup: 5_000, dated: 5_000 },
+])(
+  'a local log is dated $dated after a block at $lastBlock and a backup at $backup',
+  async ({ lastBlock, backup, dated }) => {
+    const { genesis } = readCluster(configuration, { file }).ledger;
+    const entry = (sequence: number) => ({
+      owner: 'S1',
+      sequence,
+      value: { id: `t${sequence}`, from: 'S1', to: 'S2', amount: 1n },
+    });
+    const ballot = { round: 1, server: 'S1' };
+    const block = makeBlock(
+      { height: 1, previous: genesis, ballot, entries: [entry(1)], time: lastBlock },
+      transferCodec,
+    );
+    const image = imageOf(ledger, 'S1', {
+      [paxosKeys.identity]: { kind: 'identity', identity: '1', standing: 'established' },
+      [paxosKeys.accepted]: { kind: 'accepted', ballot, block },
+      [paxosKeys.entry(2)]: { kind: 'entry', entry: entry(2) },
+    });
+    const records = await restored(ledger, [{ ...image, time: backup }]);
+    const times = [...records.values()].flatMap((record) => (record.kind === 'block' ? [record.block.time] : []));
+    expect(times).toEqual([lastBlock, dated]);
+    // An earlier release makes other blocks, under the backup's id.
+    expect(generationOf('0123', {}, await ledger.plan([image], file))).not.toBe('0123');
+  },
+);
 
 test('a replica commits the accepted block with the highest ballot', async () => {
   const voter = (round: number) => {

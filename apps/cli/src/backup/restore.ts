@@ -49,7 +49,7 @@ export async function restore(file: string, directory: string, choices: PlanChoi
     if (!cluster.servers.includes(server)) {
       throw new SynodError('config', `--id: ${config} has no server "${server}", only ${cluster.servers.join(', ')}`);
     }
-    const generation = generationOf(backup.id, choices);
+    const generation = generationOf(backup.id, choices, cluster);
     await undoOnFailure((undo) => createStore({ images: backup.images, cluster, generation }, server, directory, undo));
     return { ...report, directories: { [server]: directory }, restoredAs: cluster.id, generation, revision, warnings };
   });
@@ -83,7 +83,7 @@ export async function recover(
         async (backup) => {
           const { images } = backup;
           const { cluster, revision, warnings } = await planOf(images, choices);
-          const generation = generationOf(backup.id, choices);
+          const generation = generationOf(backup.id, choices, cluster);
           const directories = cluster.servers.map(
             (id) => [id, join(out, id.replace(/[^\p{L}\p{N}.-]|^\./gu, '_'))] as const,
           );
