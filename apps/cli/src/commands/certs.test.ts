@@ -59,6 +59,20 @@ describe('synod certs', () => {
     expect(Date.parse(renewed.validTo)).toBeGreaterThan(Date.parse(old.validTo));
   });
 
+  test("a new CA beside certs keeps each server's own hosts, and none of the keys", async () => {
+    await runMain('init', at('moved'), '--server', 'S1=db1.test:7001', '--server', 'S2=[fd00::2]:7001');
+    await certs('moved/certs', '--renew', 'S1', '--host', 'kv.test');
+    writeFileSync(at('moved/certs/S3.pem'), 'no certificate');
+    const ran = await certs('moved/new', 'S1', 'S2', 'S3', '--client', 'admin');
+    expect(ran).toMatchObject({ code: 0, stdout: expect.stringContaining('S1.pem: keeps db1.test, kv.test from') });
+    for (const name of ['S1', 'S2', 'admin']) {
+      expect(parsed('moved/new', `${name}.pem`).subjectAltName).toBe(
+        parsed('moved/certs', `${name}.pem`).subjectAltName,
+      );
+      expect(read('moved/new', `${name}.key`)).not.toBe(read('moved/certs', `${name}.key`));
+    }
+  });
+
   test("renews another issuer's certificate without an extended key usage, with its Ed25519 CA", async () => {
     await import('reflect-metadata');
     const x509 = await import('@peculiar/x509');
@@ -112,6 +126,13 @@ describe('synod certs', () => {
       await Promise.all([founder.stop(), joiner.stop()]);
     }
   }, 120_000);
+});
+
+test('init --kv configures neither a ledger nor registers, and names the server of the store', async () => {
+  expect(await runMain('init', at('kv'), '--kv', '--registers')).toMatchObject({ code: 2 });
+  const { stdout } = await runMain('init', at('kv'), '--kv');
+  expect(stdout).toMatch(/synod-kv-server --config .* --client HOST:PORT\n$/);
+  expect(read('kv/cluster.yaml').match(/^\w+/gm)).toEqual(['cluster', 'servers', 'tls']);
 });
 
 describe('registers from synod init', () => {

@@ -22,6 +22,7 @@ interface InitChoices extends CommonChoices {
   readonly cluster: string;
   readonly servers: number;
   readonly server?: readonly { readonly id: string; readonly address: string }[];
+  readonly kv: boolean;
   readonly registers: boolean;
 }
 
@@ -36,6 +37,9 @@ export function addCerts(program: Command): void {
       new Option('--server <id=host:port>', 'a server and its address; can be repeated')
         .argParser((text, before: InitChoices['server'] = []) => [...before, serverIn(text)])
         .conflicts('servers'),
+    )
+    .addOption(
+      new Option('--kv', 'configure a key-value store instead of a ledger').default(false).conflicts('registers'),
     )
     .option('--registers', 'configure registers instead of a ledger', false)
     .action(init);
@@ -71,7 +75,9 @@ async function certs(servers: readonly string[], choices: CertsChoices): Promise
   if (subjects.length === 0) {
     throw new SynodError('invalid_argument', 'name a server or a client, for example S1 S2 S3 --client admin');
   }
-  await print(await issue({ directory, subjects, days, renew }));
+  // A new CA is made beside the directory that `synod init` has written.
+  const predecessor = join(directory, '..', 'certs');
+  await print(await issue({ directory, subjects, days, renew, predecessor }));
 }
 
 async function init(directory: string, choices: InitChoices): Promise<void> {
@@ -90,14 +96,16 @@ async function init(directory: string, choices: InitChoices): Promise<void> {
   ];
   const tls = { ca: 'certs/ca.pem', cert: 'certs/{id}.pem', key: 'certs/{id}.key' };
   const text = writeCluster({ ...cluster, tls });
-  const also = { path: file, text: registers ? text.replace(/^ledger:\n( .*\n)*/m, '') : text };
+  const isLedger = !choices.kv && !choices.registers;
+  const also = { path: file, text: isLedger ? text : text.replace(/^ledger:\n( .*\n)*/m, '') };
   const lines = await issue({ directory: join(directory, 'certs'), subjects, days: choices.days, also });
-  const command = registers ? 'synod-register-server' : 'synod-paxos-server';
-  await print([
-    ...lines,
-    `${file}: cluster ${cluster.id}`,
-    `Start each server with: ${command} --config ${file} --id ID --data DIRECTORY`,
-  ]);
+  await print([...lines, `${file}: cluster ${cluster.id}`, `Start each server with: ${startCommand(file, choices)}`]);
+}
+
+function startCommand(file: string, { kv, registers }: InitChoices): string {
+  const flags = `--config ${file} --id ID --data DIRECTORY`;
+  if (kv) return `synod-kv-server ${flags} --client HOST:PORT`;
+  return `${registers ? 'synod-register-server' : 'synod-paxos-server'} ${flags}`;
 }
 
 /** Loads the X.509 library, which the help of `synod` does not need. */

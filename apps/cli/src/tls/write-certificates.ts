@@ -16,6 +16,8 @@ export interface CertificateOrder {
   readonly days: number;
   /** Replaces certificates that exist, and keeps their keys and hosts. */
   readonly renew?: boolean;
+  /** The directory of the CA that this one replaces. A server's first certificate keeps the hosts that it has there. */
+  readonly predecessor?: string;
   /** A new file that belongs with the certificates, such as a `cluster.yaml`. */
   readonly also?: { readonly path: string; readonly text: string };
 }
@@ -31,7 +33,7 @@ const loopback = ['localhost', '127.0.0.1', '::1'];
 
 /**
  * Writes `NAME.pem` and `NAME.key` for each subject, signed by the directory's CA, which is created if there is none.
- * Returns one line for each certificate. A key is never overwritten. Rejects with `SynodError` `invalid_argument` or
+ * Returns the lines that describe them. A key is never overwritten. Rejects with `SynodError` `invalid_argument` or
  * `config` before it has written anything. If a write fails or a signal comes, the new files are removed.
  */
 export async function writeCertificates({
@@ -39,6 +41,7 @@ export async function writeCertificates({
   subjects,
   days,
   renew,
+  predecessor,
   also,
 }: CertificateOrder): Promise<string[]> {
   checkSubjects(subjects);
@@ -78,11 +81,14 @@ export async function writeCertificates({
       );
     }
     const key = oldKey ?? newKey();
-    const hosts = hostsOf(subject, subjects, issued?.hosts);
+    const inherited = issued || predecessor === undefined ? [] : await inheritedHosts(subject, subjects, predecessor);
+    const hosts = hostsOf(subject, subjects, issued?.hosts ?? inherited);
     const { pem, notAfter } = await parsing(keyPath, () => authority.issue({ ...subject, hosts }, key, days));
     if (oldKey === undefined) files.push({ path: keyPath, text: key, kind: 'key' });
     files.push({ path, text: pem, kind: old === undefined ? 'public' : 'renewal' });
     lines.push(`${path}: ${role} ${subject.name}, valid until ${notAfter.toISOString().slice(0, 10)}`);
+    if (inherited.length > 0)
+      lines.push(`${path}: keeps ${inherited.join(', ')} from its certificate in ${predecessor}`);
   }
 
   if (also) files.push({ ...also, kind: 'public' });
@@ -114,6 +120,18 @@ function hostsOf({ name, hosts }: Subject, all: readonly Subject[], old: readonl
   const own = dnsName.test(name) && !name.startsWith('*') ? [name] : [];
   const wanted = [...own, ...loopback, ...old, ...hosts];
   return [...new Set(wanted.filter((host) => isIP(host) || !others.includes(host.toLowerCase())))];
+}
+
+/** The further hosts that a server's certificate in another directory has. */
+async function inheritedHosts(subject: Subject, all: readonly Subject[], directory: string): Promise<string[]> {
+  // The operator has not named this file, so it is no error if it is missing or holds something else.
+  const former = await readFile(join(directory, `${subject.name}.pem`), 'utf8')
+    .then(readIssued)
+    .catch(() => undefined);
+  if (!former || former.role === 'client') return [];
+  const usual = hostsOf(subject, all) ?? [];
+  const withFormer = hostsOf(subject, all, former.hosts) ?? [];
+  return withFormer.filter((host) => !usual.includes(host));
 }
 
 function checkSubjects(subjects: readonly Subject[]): void {
