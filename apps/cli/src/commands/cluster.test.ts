@@ -52,7 +52,7 @@ describe('a server of registers', () => {
     const address = await freeAddress();
     await servers.start('S3', { dataDirectory: join(servers.folder, 'S3-new'), listen: address, replacement: true });
     const { code, stdout, stderr } = await runMain('cluster', 'replace', 'S3', address);
-    expect({ code, stderr }).toEqual({ code: exitCodes.done, stderr: '' });
+    expect({ code, stderr }).toEqual({ code: exitCodes.done, stderr: expect.stringMatching(/^(.*waiting for.*\n)*$/) });
     expect(stdout).toMatch(new RegExp(`^S3 is at ${address}, on disk [0-9a-f]{16}; it is ready\n$`));
     const again = await runMain('cluster', 'replace', 'S3', address, '--json', '--connect', servers.addressOf('S1'));
     expect(JSON.parse(again.stdout)).toEqual({
@@ -141,6 +141,22 @@ describe('a server of the ledger', () => {
       '',
     ]);
   });
+
+  test('is not replaced without a majority, and the wait and the error name the absent server (large)', async () => {
+    await running.get('S2')!.stop();
+    await running.get('S3')!.stop();
+    const address = await freeAddress();
+    await start('S3', { dataDirectory: join(folder, 'S3-third'), listen: address, replacement: true });
+    const { code, stderr } = await runMain('cluster', 'replace', 'S3', address, '--timeout', '10');
+    const cause = `S2 does not answer at ${cluster.servers[1]!.address}`;
+    expect(stderr).toContain(`waiting for a majority to accept the new S3; ${cause}\n`);
+    expect(stderr).toContain(`no majority has accepted the new S3 in time: ${cause}. Start`);
+    expect(code).toBe(exitCodes.unknown);
+
+    await start('S2', { dataDirectory: join(folder, 'S2-new'), replacement: true });
+    const again = await runMain('cluster', 'replace', 'S3', address, '--timeout', '2');
+    expect(again.stderr).toMatch(/S2 is a replacement that has no vote yet.*synod recover/);
+  }, 60_000);
 });
 
 /** A mock of the replica S1, which is ready and accepts its own replacement in block 2. It first names `earlierDisks`. */

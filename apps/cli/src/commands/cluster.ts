@@ -159,7 +159,8 @@ function replace(server: string, address: string, choices: ReplaceChoices, end: 
     async () => {
       checkAddress(address);
       const ask = connect === undefined ? undefined : addressesIn(connect);
-      const { answer, hasLedger } = await replaceServer({ server, address, ask, timeoutMs });
+      const onWait = json ? undefined : (message: string): void => writeErr(`${message}\n`);
+      const { answer, hasLedger } = await replaceServer({ server, address, ask, timeoutMs, onWait });
       await writeFound(answer, { json, render: (found) => renderReplaced(found, hasLedger) });
     },
     { json, end },

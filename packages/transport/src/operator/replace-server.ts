@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError, type ErrorCode } from '@synod/kernel';
-import { ServerConnection, type NodeDescription, type Replaced } from '../client/index.js';
+import { ServerConnection, type NodeDescription, type NodeStatus, type Replaced } from '../client/index.js';
 import { areOfOtherHistories } from './other-history.js';
 
 /** The result of `synod cluster replace`, as `--json` prints it (docs/reference/formats.md). */
@@ -22,6 +22,8 @@ const pauseMs = 500;
 const waitLimitMs = 2_000;
 /** How long the new server may take to listen. It is short, because a mistyped address looks the same. */
 const startLimitMs = 5_000;
+/** How often a long wait is looked into. */
+const explainEveryMs = 3_000;
 
 export interface ReplaceOrder {
   readonly server: string;
@@ -30,6 +32,8 @@ export interface ReplaceOrder {
   /** The `host:port` of the servers to ask. Default: all peers in the new server's configuration. */
   readonly ask: readonly string[] | undefined;
   readonly timeoutMs: number;
+  /** Is told what a long wait is for, and again whenever that changes. */
+  readonly onWait?: (message: string) => void;
 }
 
 export interface ReplaceOutcome {
@@ -43,7 +47,8 @@ export interface ReplaceOutcome {
  * with `SynodError`: at once if the replacement is impossible, or with an indefinite `no_quorum` if no majority
  * responded in time.
  */
-export async function replaceServer({ server, address, ask, timeoutMs }: ReplaceOrder): Promise<ReplaceOutcome> {
+export async function replaceServer(order: ReplaceOrder): Promise<ReplaceOutcome> {
+  const { server, address, ask, timeoutMs, onWait } = order;
   const end = performance.now() + timeoutMs;
   const left = (): number => Math.max(1, end - performance.now());
   const next = await describeOnceStarted(address, left);
@@ -64,8 +69,14 @@ export async function replaceServer({ server, address, ask, timeoutMs }: Replace
     );
   }
   if (next.waits) await refuseAlive(next, address, asked);
-  const by = await untilReplaced(asked, { server, disk: next.disk, address }, left);
-  const takesPart = await untilReady(address, left);
+  const whyNotReplaced = async (): Promise<string> => {
+    const obstacles = await obstaclesTo(server, asked);
+    return [`waiting for a majority to accept the new ${server}`, ...obstacles].join('; ');
+  };
+  const replacing = untilReplaced(asked, { server, disk: next.disk, address }, left);
+  const by = await explainWhile(replacing, whyNotReplaced, onWait);
+  const whyNotReady = async (): Promise<string> => `the new ${server} is accepted; waiting for it to copy the data`;
+  const takesPart = await explainWhile(untilReady(address, left), whyNotReady, onWait);
   const hasLedger = next.services.includes('synod.ledger.v1.LedgerService');
   return { answer: { server, address, disk: next.disk, by, takesPart }, hasLedger };
 }
@@ -92,7 +103,7 @@ function describe(address: string, timeoutMs: number): Promise<NodeDescription> 
 }
 
 /** Empty if the server does not answer, or is of a release that reports no status. */
-function statusOf(address: string): Promise<{ readonly founding?: string | undefined }> {
+function statusOf(address: string): Promise<Partial<NodeStatus>> {
   return within(address, ({ node }) => node.status({ timeoutMs: waitLimitMs })).catch(() => ({}));
 }
 
@@ -146,11 +157,72 @@ async function untilReplaced(
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       mayHaveHappened ||= !error.definite;
-      if (!passing.includes(error.code) || left() <= pauseMs) {
-        throw new SynodError(error.code, error.message, { definite: !mayHaveHappened, cause: error });
+      const details = { definite: !mayHaveHappened, cause: error };
+      if (!passing.includes(error.code)) throw new SynodError(error.code, error.message, details);
+      if (left() <= pauseMs) {
+        const code = mayHaveHappened ? 'no_quorum' : error.code;
+        throw new SynodError(code, await whyTimeRanOut(replacement.server, asked, error), details);
       }
     }
     if (turn % asked.length === asked.length - 1) await sleep(pauseMs);
+  }
+}
+
+/** The last error often comes from a healthy server, which has only waited for the others. */
+async function whyTimeRanOut(server: string, asked: readonly string[], last: SynodError): Promise<string> {
+  const problem = `no majority has accepted the new ${server} in time`;
+  const obstacles = await obstaclesTo(server, asked);
+  if (obstacles.length === 0) return `${problem}: ${last.message}`;
+  const advice = 'Start or reconnect the other servers on their own disks, and repeat the command';
+  const lastResort = 'Only if half of the disks or more are lost, use `synod recover` (docs/operating/backups.md)';
+  return `${problem}: ${obstacles.join('; ')}. ${advice}. ${lastResort}`;
+}
+
+/** What keeps the other members from voting on the replacement of `server`, one phrase each. */
+async function obstaclesTo(server: string, asked: readonly string[]): Promise<string[]> {
+  // A server that waits itself knows only the addresses in its file, which may be out of date.
+  const answers = await Promise.all(asked.map((address) => describe(address, waitLimitMs).catch(() => undefined)));
+  const known = answers.find((answer) => answer && !answer.waits) ?? answers.find((answer) => answer);
+  if (!known) return [`no server answers at ${asked.join(', ')}`];
+  const others = known.servers.filter(({ id }) => id !== server);
+  const members = await Promise.all(others.map(async (other) => ({ ...other, state: await stateOf(other.address) })));
+  const running = members.filter(({ state }) => state && !state.waits).map(({ id }) => id);
+  return members.flatMap(({ id, address, state }) => {
+    if (!state) return [`${id} does not answer at ${address}`];
+    if (state.waits) return [`${id} is a replacement that has no vote yet`];
+    const cutOff = state.unreachable.filter((peer) => running.includes(peer));
+    return cutOff.length > 0 ? [`${id} cannot reach ${cutOff.join(', ')}`] : [];
+  });
+}
+
+/** Undefined if the server does not answer. */
+async function stateOf(address: string): Promise<{ waits: boolean; unreachable: string[] } | undefined> {
+  const description = await describe(address, waitLimitMs).catch(() => undefined);
+  if (!description) return undefined;
+  const { peers = [] } = await statusOf(address);
+  const unreachable = peers.filter(({ problem }) => problem !== undefined).map(({ peer }) => peer);
+  return { waits: description.waits, unreachable };
+}
+
+/** Awaits `work`. If that takes long, it passes each new explanation to `onWait`. */
+async function explainWhile<T>(
+  work: Promise<T>,
+  explain: () => Promise<string>,
+  onWait: ReplaceOrder['onWait'],
+): Promise<T> {
+  if (!onWait) return work;
+  let isWaiting = true;
+  let lastMessage: string | undefined;
+  const report = (message: string): void => {
+    if (isWaiting && message !== lastMessage) onWait(message);
+    lastMessage = message;
+  };
+  const timer = setInterval(() => void explain().then(report), explainEveryMs);
+  try {
+    return await work;
+  } finally {
+    isWaiting = false;
+    clearInterval(timer);
   }
 }
 
