@@ -40,6 +40,16 @@ test.each([
   expect(dirname(flags.data)).toBe(mountOf('data'));
 });
 
+test('the unit of the key-value store starts its server, and is confined like the other unit', () => {
+  const kvUnit = read('deploy/synod-kv@.service').replaceAll('\\\n', '');
+  const [, command, ...args] = /^ExecStart=(.*)$/m.exec(kvUnit)[1].split(/ +/);
+  expect(command).toBe('synod-kv-server');
+  const data = `/var/lib/${setting('StateDirectory')[0]}`;
+  expect(kvFlags(args)).toMatchObject({ id: '%i', data, client: '0.0.0.0:2379' });
+  const shared = (text) => text.match(/^(?!Description|ExecStart|SyslogIdentifier|TimeoutStopSec)\w+=.*/gm);
+  expect(shared(kvUnit)).toEqual(shared(unit));
+});
+
 test('systemd does not restart a server that needs an operator', () => {
   const { configuration, dataDirectory, diskLost } = exitCodes;
   expect(setting('RestartPreventExitStatus').map(Number)).toEqual([configuration, dataDirectory, diskLost]);

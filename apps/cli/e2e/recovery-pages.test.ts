@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
-import { RegisterConnection } from '@synod/transport/client';
+import { ServerConnection } from '@synod/transport/client';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'synod-pages-'));
@@ -20,20 +20,21 @@ afterEach(async () => {
 });
 
 test('the commands of the pages on backups, a damaged store, a lost server and a lost majority work', async () => {
-  const addresses = await freeAddresses(3);
+  const addresses = await freeAddresses(6);
   const read = (name: string) => readFileSync(join(root, `docs/operating/${name}.md`), 'utf8');
   const [backups, lostMajority] = read('backups').split('## A lost majority');
   const pages = [backups, read('replacing'), lostMajority]
     .join('')
-    .replace(/127\.0\.0\.1:700(\d)/g, (_, n: string) => addresses[Number(n) - 1]!);
+    .replace(/127\.0\.0\.1:700(\d)/g, (_, n: string) => addresses[Number(n) - 1]!)
+    .replace(/127\.0\.0\.1:(23\d\d)/g, (_, port: string) => addresses[3 + Number(port) - 2379]!);
   writeFileSync(join(folder, 'cluster.yaml'), /^```yaml\n(.*?)^```/ms.exec(pages)![1]!);
   const steps = [...pages.matchAll(/^\$ (.*)\n((?:[^$`].*\n)*)/gm)];
   expect(steps.length).toBeGreaterThan(30);
-  const withoutIds = (text: string) => text.replace(/[0-9a-f]{16}|@S\d/, '');
+  const withoutIds = (text: string) => text.replace(/[0-9a-f]{16}|\d+ commands?/g, '');
   for (const [, command = '', shown = ''] of steps) {
-    const start = /^synod-register-server (.*) & S(\d)=\$!$/.exec(command);
+    const start = /^synod-kv-server (.*) & S(\d)=\$!$/.exec(command);
     if (start) {
-      const args = [join(root, 'apps/register-server/bin/synod-register-server.js'), ...start[1]!.split(' ')];
+      const args = [join(root, 'apps/kv-server/bin/synod-kv-server.js'), ...start[1]!.split(' ')];
       const child = spawn(process.execPath, args, { cwd: folder, stdio: 'ignore' });
       const [address, waits] = [addresses[Number(start[2]) - 1]!, args.includes('--replacement')];
       servers.set(`$S${start[2]}`, { child, closed: once(child, 'close'), address, waits });
@@ -54,14 +55,14 @@ test('the commands of the pages on backups, a damaged store, a lost server and a
 
 /** Until the server is ready; a replacement, until it answers. */
 async function untilUp({ child, address, waits }: { child: ChildProcess; address: string; waits: boolean }) {
-  const connection = new RegisterConnection(address);
+  const connection = new ServerConnection(address);
   try {
     await until(
       async () => {
         if (child.exitCode !== null || child.killed)
           throw new Error(`the server at ${address} exited with ${child.exitCode}`);
-        const report = await connection.status().catch(() => undefined);
-        return report && (report.ready || waits);
+        const report = await connection.node.status().catch(() => undefined);
+        return report && (report.problem === undefined || waits);
       },
       `the server at ${address} is up`,
       { timeoutMs: 300_000 },
