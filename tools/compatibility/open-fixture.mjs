@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
-import { ids, restore, startCluster, unpack } from './cluster.mjs';
+import { ids, restore, startCluster, synod, unpack } from './cluster.mjs';
 import { plain, systems } from './systems.mjs';
 
 /**
@@ -33,7 +33,12 @@ export async function expectOpensWhole(checkout, fixture) {
     if (fixture.endsWith('ledger-restored.backup')) await observe(cluster); // submits the pending transfers again
     // Answers may gain fields; lists must match in length.
     const found = plain(await observe(cluster));
-    expect(found).toMatchObject(system === 'layout' ? atNewAddresses(contents, cluster) : contents);
+    let expected = system === 'layout' ? atNewAddresses(contents, cluster) : contents;
+    if (fixture.endsWith('.backup') && contents.blocks?.at(-1).time !== undefined) {
+      const { time } = JSON.parse(await synod({ checkout, directory }, 'verify', fixture, '--json'));
+      expected = redated(contents, found, Date.parse(time));
+    }
+    expect(found).toMatchObject(expected);
     // A deleted register has no value, which the match above would not notice.
     for (const [key, { value }] of Object.entries(contents.registers ?? {})) {
       expect(found.registers[key].value).toBe(value);
@@ -44,6 +49,28 @@ export async function expectOpensWhole(checkout, fixture) {
     await cluster?.kill();
     rmSync(directory, { recursive: true });
   }
+}
+
+/**
+ * What a ledger's backup holds if another release restores it. Up to 0.6.0, the blocks of its uncommitted transfers got the
+ * time of the block before them, and now they get that of the backup. Only their times and hashes may differ.
+ *
+ * @param {{ blocks: { height: number, time: number }[] }} contents
+ * @param {typeof contents} found
+ * @param {number} backedUpAt
+ */
+function redated(contents, found, backedUpAt) {
+  const at = found.blocks.findIndex(({ time }, i) => time !== contents.blocks[i]?.time);
+  const first = found.blocks[at];
+  if (!first) return contents;
+  const bothRules = new Set([contents.blocks[at - 1]?.time, backedUpAt]);
+  expect(new Set([first.time, contents.blocks[at]?.time])).toEqual(bothRules);
+  return JSON.parse(JSON.stringify(contents), (_key, value) => {
+    const isRedated = value?.time !== undefined && value.height >= first.height;
+    if (!isRedated) return value;
+    const { hash: _hash, previous: _previous, ...rest } = value;
+    return { ...rest, time: first.time };
+  });
 }
 
 /** The systems that take the new writes of another. @type {Record<string, string>} */

@@ -157,13 +157,16 @@ class BackedUpChain {
     const gap = mayLackHistory ? this.#homes[0]!.missing : undefined;
     let ballot = { round: 1, server: this.cluster.servers[0]!.id };
     let time: number | undefined;
+    let predatesTimes = false;
     for await (const block of this.#chain(gap)) {
       if (block.change) this.#disks.set(block.change.server, block.change.disk);
       ({ ballot, time } = block);
+      predatesTimes = time === undefined;
       yield this.#follow(block, gap !== undefined);
     }
     const backedUpAt = this.#homes[0]!.image.time;
-    if (backedUpAt !== undefined && backedUpAt > (time ?? 0)) time = backedUpAt;
+    // A chain without times gets none, because its servers may run a release that cannot read them.
+    if (!predatesTimes && backedUpAt !== undefined && backedUpAt > (time ?? 0)) time = backedUpAt;
     for (const { id } of this.cluster.servers) {
       const committed = this.sequences.get(id) ?? 0;
       const log = this.homeOf(id)?.log.filter(({ sequence }) => sequence > committed) ?? [];

@@ -77,7 +77,7 @@ test('a ledger keeps the accepted block with the highest ballot, then the rest o
 test.each([
   { lastBlock: 1_000, backup: 5_000, dated: 5_000 },
   { lastBlock: 9_000, backup: 5_000, dated: 9_000 },
-  { lastBlock: undefined, backup: 5_000, dated: 5_000 },
+  { lastBlock: undefined, backup: 5_000, dated: undefined },
 ])(
   'a local log is dated $dated after a block at $lastBlock and a backup at $backup',
   async ({ lastBlock, backup, dated }) => {
@@ -104,6 +104,16 @@ test.each([
     expect(generationOf('0123', {}, await ledger.plan([image], file))).not.toBe('0123');
   },
 );
+
+test('the local log of a ledger without any block is dated at the backup', async () => {
+  const entry = { owner: 'S1', sequence: 1, value: { id: 't', from: 'S1', to: 'S2', amount: 1n } };
+  const image = imageOf(ledger, 'S1', {
+    [paxosKeys.identity]: { kind: 'identity', identity: '1', standing: 'established' },
+    [paxosKeys.entry(1)]: { kind: 'entry', entry },
+  });
+  const records = await restored(ledger, [{ ...image, time: 5_000 }]);
+  expect(records.get(paxosKeys.block(1))).toMatchObject({ block: { time: 5_000 } });
+});
 
 test('a replica commits the accepted block with the highest ballot', async () => {
   const voter = (round: number) => {
