@@ -1,5 +1,5 @@
 // A deploy can be rolled back. Today's code adds no stored format to those of 0.6.0, so that release opens all it writes.
-import { mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
@@ -32,6 +32,14 @@ afterEach(async () => {
   rmSync(directory, { recursive: true });
 });
 
+/** The answers of 0.6.0 have no `reasonCode`. */
+function dropNewFields(file) {
+  const description = JSON.parse(readFileSync(file, 'utf8'), (key, value) =>
+    key === 'reasonCode' ? undefined : value,
+  );
+  writeFileSync(file, JSON.stringify(description));
+}
+
 describe('0.6.0 opens a cluster of today, finds everything, and takes new writes', () => {
   test.each([
     ['ledger', 'restored'],
@@ -47,6 +55,7 @@ describe('0.6.0 opens a cluster of today, finds everything, and takes new writes
     ['workers', 'restored'],
   ])('%s, %s', async (system, history) => {
     await writeFixture({ checkout: repository, system, history, folder: directory });
+    dropNewFields(join(directory, `${system}-${history}.json`));
     const fixtures = readdirSync(directory).filter((file) => !file.endsWith('.json'));
     expect(fixtures).toHaveLength(history === 'restored' ? 2 : 1);
     for (const fixture of fixtures) await expectOpensWhole(released, join(directory, fixture));
