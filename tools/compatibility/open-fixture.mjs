@@ -44,7 +44,8 @@ export async function expectOpensWhole(checkout, fixture) {
       expect(found.registers[key].value).toBe(value);
     }
     const goOn = continueWith[sameWritesAs[system] ?? system] ?? assert.fail(`${system} has no new writes`);
-    await goOn(cluster, contents, fixture);
+    // New blocks follow on from the hashes that this release has restored.
+    await goOn(cluster, { ...contents, blocks: found.blocks }, fixture);
   } finally {
     await cluster?.kill();
     rmSync(directory, { recursive: true });
