@@ -57,7 +57,7 @@ export async function expectOpensWhole(checkout, fixture) {
  * time of the block before them, and now they get that of the backup. Only their times and hashes may differ.
  *
  * @param {{ blocks: { height: number, time: number }[] }} contents
- * @param {typeof contents} found
+ * @param {{ blocks: { height: number, time: number }[] }} found
  * @param {number} backedUpAt
  */
 function redated(contents, found, backedUpAt) {
@@ -69,8 +69,9 @@ function redated(contents, found, backedUpAt) {
   return JSON.parse(JSON.stringify(contents), (_key, value) => {
     const isRedated = value?.time !== undefined && value.height >= first.height;
     if (!isRedated) return value;
-    const { hash: _hash, previous: _previous, ...rest } = value;
-    return { ...rest, time: first.time };
+    delete value.hash;
+    delete value.previous;
+    return { ...value, time: first.time };
   });
 }
 
