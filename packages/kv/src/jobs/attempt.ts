@@ -4,6 +4,7 @@
 // and records its end. Every write demands the lock's guard, and all that an attempt decides is in the record, so the next attempt
 // may be any process's. What the two functions do differently is in `Run`, for the keys that they write, and in `AttemptOptions`.
 import { invariant, type SynodError } from '@synod/kernel';
+import { checkTransition } from '@synod/kernel/internal/transitions';
 import type { Condition, Holding } from '../api.js';
 import type { Contender } from '../client/locks/contender.js';
 import { follow, sleepUnless } from '../client/signals.js';
@@ -151,7 +152,7 @@ export class Attempt<T> {
 
   #enter(state: AttemptState): void {
     const before = this.#state;
-    invariant(successors[before].includes(state), () => `an attempt that is ${before} does not become ${state}`);
+    checkTransition('an attempt', successors, before, state);
     this.#state = state;
   }
 

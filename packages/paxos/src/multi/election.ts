@@ -4,6 +4,7 @@
 // from a partition does not depose a healthy one. Any voter that reaches a majority can win, however short its log is, because it
 // catches up before its promises count. Only the promises decide safety: every timeout here affects progress alone.
 import { invariant, type NodeId, type Time } from '@synod/kernel';
+import { checkTransition } from '@synod/kernel/internal/transitions';
 import { compareBallots, noBallot, sameBallot, type Ballot } from '../ballot.js';
 import { Backoff } from './backoff.js';
 import type { Context } from './context.js';
@@ -287,7 +288,7 @@ export class Election {
 
   #enter(next: ElectionState): void {
     const { name } = this.#state;
-    invariant(successors[name].includes(next.name), () => `a server that is ${name} may become ${next.name}`);
+    checkTransition('an election', successors, name, next.name);
     this.#state = next;
   }
 

@@ -4,6 +4,7 @@
 // be tied to a disk, and not only to an id. A founder's disk is admitted once a majority of the other founders has recorded it, so
 // that a second disk meets one that knows the first. Every other disk is admitted by a block that names it.
 import { invariant, quorumSize, SynodError, type ClusterView, type NodeId } from '@synod/kernel';
+import { checkTransition } from '@synod/kernel/internal/transitions';
 import { newIdentity } from '../membership/disk-registration.js';
 import { endOfMember, notAMember, unknownDisk, type DiskEnd } from './disk-end.js';
 import type { Log } from './log.js';
@@ -328,7 +329,7 @@ export class Identity {
   #admit(since: number): void {
     const { admission } = this;
     const next = admissionAt(since);
-    invariant(successors[admission].includes(next), () => `a disk that is ${admission} may become ${next}`);
+    checkTransition('a disk', successors, admission, next);
     invariant(since >= (this.since ?? 0), 'the height of an admission never falls');
     invariant(!this.#end, 'a disk that has ended is not admitted again');
     this.since = since;

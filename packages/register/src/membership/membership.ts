@@ -1,4 +1,5 @@
-import { invariant, SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
+import { SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
+import { checkTransition } from '@synod/kernel/internal/transitions';
 import { replaced } from '../checks.js';
 import { nodesIn, type Layout } from '../layout/layout.js';
 import type { Acquainted, ConfigurationMessage, Copy, Introduce, Page } from '../messages.js';
@@ -251,10 +252,7 @@ export class Membership {
   }
 
   #enter(state: MemberState, effects: Effects<RegisterProtocol>): void {
-    invariant(
-      successors[this.standing.state].includes(state),
-      `a disk that is ${this.standing.state} cannot become ${state}`,
-    );
+    checkTransition('a disk', successors, this.standing.state, state);
     this.standing.state = state;
     this.#reportDisk();
     this.#refill.restart();

@@ -7,6 +7,7 @@
 //
 // Only one of them may use the state at a time. Everything here is synchronous or uses callbacks, so that the simulator can run it.
 import { invariant, type SynodError } from '@synod/kernel';
+import { checkTransition } from '@synod/kernel/internal/transitions';
 import type { Batch, Block, Head, Manifest } from '@synod/paxos/multi';
 import type { Call } from '../calls/calls.js';
 import type { Progress, Submission } from '../calls/submissions.js';
@@ -211,7 +212,7 @@ export class Applier<Command> implements Progress {
 
   #enter(next: Activity): void {
     const activity = this.#activity;
-    invariant(successors[activity].includes(next), () => `an applier that is ${activity} may become ${next}`);
+    checkTransition('an applier', successors, activity, next);
     this.#activity = next;
   }
 

@@ -1,5 +1,6 @@
 // Where a server stands in the comparison of states, and what its operator is told about that.
 import { invariant, type NodeId, type Time } from '@synod/kernel';
+import { checkTransition } from '@synod/kernel/internal/transitions';
 import type { Ports } from '../ports/ports.js';
 import type { Divergence } from '../status.js';
 import type { Comparison } from './comparison.js';
@@ -69,7 +70,7 @@ export class Standing {
     const next = wanted === 'differing' && hasLasted ? 'disputed' : wanted;
     const name = this.#name;
     if (next === name) return;
-    invariant(successors[name].includes(next), () => `a server that is ${name} may become ${next}`);
+    checkTransition('a server', successors, name, next);
     this.#name = next;
     this.#since = now;
   }

@@ -10,6 +10,7 @@
 //
 // `phase.ts` has the life cycle, and `ReplicaDriver` drives it. Nothing here awaits, so the simulator runs the same code.
 import { invariant, isText, SynodError } from '@synod/kernel';
+import { checkTransition } from '@synod/kernel/internal/transitions';
 import type { Input, MachineDefinition, NodeId, Output } from '@synod/kernel';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import { multiPaxos } from '@synod/paxos/multi';
@@ -436,7 +437,7 @@ export class ReplicaNode<Command, Result> {
 
   #enter(next: Phase): void {
     const phase = this.#phase;
-    invariant(successors[phase].includes(next), () => `a replica that is ${phase} may become ${next}`);
+    checkTransition('a replica', successors, phase, next);
     this.#phase = next;
   }
 
