@@ -138,8 +138,8 @@ export const mutants = [
     name: 'a round for a read that leads on to one that gathers',
     rule: 'a read gathers no transfers',
     file: '../paxos/src/proposer/proposer.ts',
-    find: 'attempt.onlyFinishes ? undefined : this.shared.next(attempt)',
-    replace: 'this.shared.next(attempt)',
+    find: 'attempt.onlyFinishes ? undefined : this.shared.assignNextTurn(attempt)',
+    replace: 'this.shared.assignNextTurn(attempt)',
     killedBy: { file: majorityReads, test: 'gathers nothing after it' },
   },
   {

@@ -490,7 +490,7 @@ export const mutants = [
   // Promises and votes
   {
     name: 'a promise below an earlier one',
-    rule: 'P1a: no promise below a promised ballot',
+    rule: 'phase 1b: no promise below a promised ballot',
     file: multi('log'),
     find: 'if (order <= 0) return order === 0;',
     replace: 'if (order <= 0) return true;',

@@ -1,3 +1,34 @@
+// The bank's Paxos, for a reader of Lamport's *Paxos Made Simple*. A proposal number is a ballot here, a value is a block, and
+// an instance is a height. The height after the last block of a server's chain is its open height.
+//
+// Where the rules of the paper are:
+//
+// - Phase 1a (section 2.2): `Proposer.#sendPrepare`.
+// - Phase 1b: `Acceptor.prepare` promises, and `Voter.prepare` answers with the block that was last accepted.
+// - Phase 2a: `Proposer.#propose`. `Attempt.chooseValue` maintains P2c, from which P2b, P2a and P2 follow.
+// - Phase 2b: `Acceptor.accept` is P1a, which subsumes P1.
+// - An acceptor may tell a proposer of a higher ballot, so that it gives up (end of section 2.2): `Proposer.refused`.
+// - A distinguished learner informs the others (section 2.3): the proposer is that learner, in `Proposer.#sendCommit`.
+// - No proposal number is used twice, even after a restart (section 2.5): `Ballots`.
+// - An acceptor stores its answer before it sends it (section 2.5): the messages of a step leave only after its `effects.put`
+//   is durable. The kernel's loop sees to that.
+//
+// Where the bank departs from the paper, and why that is safe:
+//
+// - A promise carries its sender's local log, and the proposer makes its value of these logs. It does so only if no promise
+//   carries an accepted block, and then P2c allows any value.
+// - The proposer waits for more promises than a majority (`Gathering`). P2c holds for any set that contains a majority.
+// - If all logs are empty, it proposes nothing and sends Withdraw. A proposer may abandon a ballot at any time, and Withdraw
+//   releases no promise.
+// - There is no distinguished proposer (section 2.4), and phase 1 runs for every height (unlike section 3), because it gathers
+//   the logs. Rivals back off at random (`ProposerBackoff`) and share rounds (`SharedRounds`). Only progress depends on that.
+// - A repeated Prepare is promised again, because the first answer may be lost. The promise itself does not change.
+// - One promised ballot serves all heights, a vote raises it too, and a server votes only at its open height, so the chain has
+//   no gaps (unlike section 3). Each of these only makes an acceptor refuse more, which is always safe.
+// - An acceptor forgets its vote when that height is committed. It never votes there again, and answers with the chosen block.
+// - Commit carries only a hash. A server that has not accepted that very block fetches it (`Learner.learn`).
+// - A block can replace a server from the next height on, which is section 3's reconfiguration with α = 1. Whoever votes at a
+//   height has all earlier blocks, so all agree on who the acceptors are.
 import { invariant, type NodeId, type RecordReader, type Time } from '@synod/kernel';
 import { Acceptor } from './acceptor/acceptor.js';
 import { DiskRegistration } from './membership/disk-registration.js';

@@ -108,7 +108,7 @@ export interface Commit {
   readonly height: number;
   readonly hash: string;
   readonly next: NodeId | undefined;
-  /** Undefined if the block was taken over from an earlier ballot. */
+  /** The round's coverage. Undefined if the block was taken over from an earlier ballot. */
   readonly survey: RoundCoverage | undefined;
 }
 
@@ -117,7 +117,7 @@ export interface Withdraw {
   readonly type: 'withdraw';
   readonly ballot: Ballot;
   readonly height: number;
-  /** Set if all gathered logs were empty. */
+  /** The round's coverage. Set only if all gathered logs were empty. */
   readonly survey: RoundCoverage | undefined;
 }
 

@@ -36,7 +36,7 @@ export class Acceptor<T> {
     return this.#accepted;
   }
 
-  /** P1a: promises only a ballot greater than any promised before. A Prepare sent again is promised again. */
+  /** Phase 1b: promises only a ballot greater than any promised before. A Prepare sent again is promised again. */
   prepare({ ballot, height }: Prepare, effects: PaxosEffects<T>): boolean {
     if (sameBallot(ballot, this.#promised) && height === this.#promisedFor) return true;
     if (compareBallots(ballot, this.#promised) <= 0) return false;
@@ -44,7 +44,10 @@ export class Acceptor<T> {
     return true;
   }
 
-  /** P1b: accepts unless a greater ballot was promised. Raises the promise in the same durable write. */
+  /**
+   * Phase 2b, which is requirement P1a: accepts unless a greater ballot was promised. It raises the promise in the same durable
+   * write, or else a late Accept with a lower ballot could replace this vote.
+   */
   accept({ ballot, height, block }: Accept<T>, effects: PaxosEffects<T>): boolean {
     if (compareBallots(ballot, this.#promised) < 0) return false;
     if (this.#accepted !== undefined && sameBallot(ballot, this.#accepted.ballot)) {

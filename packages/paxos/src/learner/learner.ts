@@ -91,17 +91,17 @@ export class Learner<T> {
     const { ballot, height, hash } = message;
     if (height <= this.#chain.height) return;
     const isOwn = from === this.#options.self;
-    const own = isOwn ? this.#proposer.chosen(message) : undefined;
+    const own = isOwn ? this.#proposer.receiveOwnCommit(message) : undefined;
     const accepted = this.#acceptor.accepted?.block;
     const block = own?.block ?? (accepted?.height === height && accepted.hash === hash ? accepted : undefined);
     if (block?.change && this.#registration.isReplacedBy(block.change)) {
       // This block would stop this server before it could pass the block on. So it waits to get it from a surviving
       // peer.
-      if (own) this.#proposer.askAgain(now);
+      if (own) this.#proposer.abandonChosen(now);
     } else if (block) {
-      const found = isOwn ? undefined : this.#proposer.shared.foundBy(message.survey, now);
+      const coverage = isOwn ? undefined : this.#proposer.shared.recordPeerCoverage(message.survey, now);
       this.#append(block, effects, now, message);
-      this.ended(own?.end ?? (found ? { kind: 'fresh', ...found } : { kind: 'other' }), effects, now);
+      this.ended(own?.end ?? (coverage ? { kind: 'fresh', ...coverage } : { kind: 'other' }), effects, now);
       this.#proposer.takeTurn(message, effects, now);
     } else if (!isOwn) this.#catchUp.fetch(from, height, ballot, effects, now);
   }

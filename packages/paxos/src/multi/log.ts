@@ -63,7 +63,7 @@ export class Log {
     return record.block;
   }
 
-  /** P1a: promises only a ballot that is at least as high as any promised before. */
+  /** Phase 1b: promises only a ballot that is at least as high as any promised before. */
   promise(ballot: Ballot): boolean {
     const order = compareBallots(ballot, this.promised);
     if (order <= 0) return order === 0;

@@ -33,7 +33,7 @@ export class Attempt<T> {
   readonly #resendMs: number;
   /** Set in phase 2. */
   proposal: Proposal<T> | undefined;
-  /** Whether a new request for a block has arrived since the promises. */
+  /** Whether a vote has reported a request that arrived after the promise of its server. */
   grown = false;
 
   constructor(fields: {
@@ -80,7 +80,7 @@ export class Attempt<T> {
   }
 
   /** What it covers, for the requests that were made before it began. */
-  get survey(): RoundCoverage {
+  get coverage(): RoundCoverage {
     const { gathered, more, asked } = this;
     return { gathered, more, asked: [...asked] };
   }
@@ -107,7 +107,7 @@ export class Attempt<T> {
     this.resendAt = now + this.#resendMs * 2 ** this.#resends;
   }
 
-  /** Phase 2 begins, with the value that it may ask for. Returns false if there is nothing to propose. */
+  /** Begins phase 2 by setting `proposal`. It stays in phase 1, and returns false, if there is nothing to propose. */
   propose({ chain, codec, change, members, mayDate = false, reconcile }: ProposalContext<T>, now: Time): boolean {
     const chosen = this.chooseValue((owner) => chain.committedSequence(owner), change);
     if (!chosen || (this.onlyFinishes && chosen.kind === 'fresh')) return false;

@@ -17,13 +17,13 @@ export class Gathering {
     readonly linked: ReadonlySet<NodeId>;
     readonly responsiveness: PeerResponsiveness;
     readonly timing: Timing;
-    readonly demand: RoundRequests;
+    readonly requests: RoundRequests;
   }) {
     this.#self = context.self;
     this.#linked = context.linked;
     this.#responsiveness = context.responsiveness;
     this.#timing = context.timing;
-    this.#requests = context.demand;
+    this.#requests = context.requests;
   }
 
   get connected(): readonly NodeId[] {

@@ -13,7 +13,6 @@ export class ProposerBackoff {
   readonly #random: Random;
   /** A ballot of somebody else for the open height, or for one that opens soon, whose outcome is given time. */
   #foreign: { readonly ballot: Ballot; readonly height: number; readonly until: Time } | undefined;
-  #until: Time | undefined;
   #lostDuels = 0;
 
   constructor({ self, timing, random }: { self: NodeId; timing: Timing; random: Random }) {
@@ -22,18 +21,9 @@ export class ProposerBackoff {
     this.#random = random;
   }
 
-  /** Until when the proposer stands back; undefined: it may begin as soon as somebody wants it to. */
-  get until(): Time | undefined {
-    return this.#until;
-  }
-
-  waitUntil(time: Time | undefined): void {
-    this.#until = time;
-  }
-
-  /** Waits a random time, the longer the more duels were lost in a row. */
-  backOff(from: Time): void {
-    this.#until = from + this.#random() * this.#longestMs;
+  /** The end of a backoff that begins at `from`. The more duels were lost in a row, the later it may be. */
+  randomTimeAfter(from: Time): Time {
+    return from + this.#random() * this.#longestMs;
   }
 
   /**
@@ -48,11 +38,10 @@ export class ProposerBackoff {
     return Math.min(this.#timing.backoffMs * 2 ** this.#lostDuels, this.#timing.backoffMaxMs);
   }
 
-  /** Whether somebody else is about to do something. That is waited for, but not beyond `latest`. */
-  yields(now: Time, latest: Time): boolean {
+  /** A rival's round or turn is waited for, but not beyond `latest`, and a backoff follows. Undefined if there is no wait. */
+  endOfWaitForRival(now: Time, latest: Time): Time | undefined {
     const until = Math.min(this.#foreign?.until ?? now, latest);
-    if (now < until) this.backOff(until);
-    return now < until;
+    return now < until ? this.randomTimeAfter(until) : undefined;
   }
 
   /** Yields to another server's round for the open height or the next. Each ballot gets one round timeout. */
@@ -62,11 +51,11 @@ export class ProposerBackoff {
     this.#foreign = { ballot, height, until: now + this.#timing.roundTimeoutMs };
   }
 
-  /** Stops waiting for a rival whose link is down, because it cannot report the end of its round. */
-  unlinked(server: NodeId): void {
-    if (this.#foreign?.ballot.server !== server) return;
+  /** A rival whose link is down cannot report the end of its round. Returns whether that was waited for. */
+  unlinked(server: NodeId): boolean {
+    if (this.#foreign?.ballot.server !== server) return false;
     this.#foreign = undefined;
-    if (this.#until !== undefined) this.#until = 0;
+    return true;
   }
 
   /** The round of `ballot` ended without a block. Returns whether that was waited for. */
@@ -91,9 +80,8 @@ export class ProposerBackoff {
     this.#foreign = { ballot, height, until: now + this.#timing.turnMs };
   }
 
-  lost(now: Time): void {
+  lost(): void {
     this.#lostDuels++;
-    this.backOff(now);
   }
 
   won(): void {

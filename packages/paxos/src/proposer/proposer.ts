@@ -1,4 +1,17 @@
-import { quorumSize, type NodeId, type Random, type Time } from '@synod/kernel';
+// The bank's proposer. It leads rounds of Paxos for as long as requests wait, and each round can add one block to the chain.
+//
+// The way of a transfer that is short of money, with the states of `proposer-state.ts`:
+//
+// 1. Money for its account may lie in the local logs of other servers, so the ledger calls `requestRound`. The proposer takes
+//    a new ballot and sends Prepare (`idle` to `preparing`).
+// 2. Each promise brings its sender's local log. The proposer makes a block of these logs, and sends Accept (`accepting`).
+// 3. A majority accepts, and the proposer sends Commit to all servers, this one included (`chosen`).
+// 4. On that Commit the learner appends the block (`idle`), and the ledger looks at the balance again. If the money has come,
+//    the transfer enters the local log. So it is itself in a later block, not in the one that it has caused.
+//
+// `../consensus.ts` says where each rule of *Paxos Made Simple* is, and where the bank departs from the paper.
+import { invariant, quorumSize, type NodeId, type Random, type Time } from '@synod/kernel';
+import { checkTransition } from '@synod/kernel/internal/transitions';
 import type { PeerResponsiveness } from './peer-responsiveness.js';
 import { Attempt } from './attempt.js';
 import type { Ballot } from '../ballot.js';
@@ -8,10 +21,11 @@ import type { Chain } from '../log/chain.js';
 import { RoundRequests } from './round-requests.js';
 import { Gathering } from './gathering.js';
 import type { Membership } from '../membership/membership.js';
-import type { Accepted, Commit, Nack, PaxosMessage, PromiseMessage, Withdraw } from '../messages.js';
+import type { Accepted, Commit, Nack, PromiseMessage, RoundCoverage, Withdraw } from '../messages.js';
 import type { PaxosEffects, RoundEnd, Timing } from '../options.js';
 import { RoundTimeout } from './round-timeout.js';
 import { ProposerBackoff } from './proposer-backoff.js';
+import { successors, type ProposerState } from './proposer-state.js';
 import { SharedRounds } from './shared-rounds.js';
 
 /** What the proposer needs of the server it is part of. */
@@ -35,10 +49,7 @@ export interface ProposerContext<T> {
   ended(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void;
 }
 
-/**
- * The proposer: leads rounds while somebody wants one. Each attempt takes a new ballot and starts with phase 1.
- * (*Paxos Made Simple*, section 2.2.)
- */
+/** A round consists of attempts. Each takes a new ballot and starts with phase 1, until one ends the round. */
 export class Proposer<T> {
   readonly #context: ProposerContext<T>;
   readonly #roundTimeout: RoundTimeout;
@@ -48,36 +59,35 @@ export class Proposer<T> {
   readonly shared: SharedRounds;
   /** Every ballot that this server sees is recorded here, so that its next one is higher. */
   readonly ballots: Ballots<T>;
-  #attempt: Attempt<T> | undefined;
-  /** An attempt whose block a quorum has accepted. Its Commit is in flight to all servers, including this one. */
-  #chosen: Attempt<T> | undefined;
+  #state: ProposerState<T> = { name: 'idle' };
 
-  constructor(usual: ProposerContext<T>) {
-    this.#roundTimeout = new RoundTimeout(usual.timing, usual.members);
-    const context = { ...usual, timing: this.#roundTimeout.timing };
+  constructor(configured: ProposerContext<T>) {
+    this.#roundTimeout = new RoundTimeout(configured.timing, configured.members);
+    // All parts use the timing that adapts to slow links.
+    const context = { ...configured, timing: this.#roundTimeout.timing };
     this.#context = context;
     this.ballots = new Ballots(context.self);
     this.#requests = new RoundRequests(context.responsiveness, context.timing);
     this.#backoff = new ProposerBackoff(context);
-    this.#gathering = new Gathering({ ...context, demand: this.#requests });
-    this.shared = new SharedRounds({ ...context, demand: this.#requests, gathering: this.#gathering });
-  }
-
-  /** Somebody waits for a round that this server leads. */
-  get wants(): boolean {
-    return this.#requests.exists;
+    this.#gathering = new Gathering({ ...context, requests: this.#requests });
+    this.shared = new SharedRounds({ ...context, requests: this.#requests, gathering: this.#gathering });
   }
 
   get leading(): { readonly ballot: Ballot; readonly phase: 'prepare' | 'accept' } | undefined {
-    return this.#attempt && { ballot: this.#attempt.ballot, phase: this.#attempt.phase };
+    const attempt = this.#attempt;
+    return attempt && { ballot: attempt.ballot, phase: attempt.phase };
   }
+
+  // Requests.
 
   /**
    * Requests one round. A caller that still needs one after a round ends or a block arrives must request it again.
-   * Nothing starts while an attempt is running.
+   *
+   * @param gather - The servers whose logs the round must gather. Undefined means those in reach.
    */
   requestRound(gather: readonly NodeId[] | undefined, effects: PaxosEffects<T>, now: Time): void {
     this.#requests.add(gather, now);
+    // The attempt may be waiting without a deadline for named servers, which this request may not need.
     if (this.#attempt?.phase === 'prepare') this.#gathering.limit(this.#attempt, now);
     this.startIfIdle(effects, now);
   }
@@ -87,6 +97,259 @@ export class Proposer<T> {
     this.#requests.addFinish(now);
     this.startIfIdle(effects, now);
   }
+
+  /** Starts an attempt if a request waits for one. Also called when the server becomes ready. */
+  startIfIdle(effects: PaxosEffects<T>, now: Time): void {
+    if (this.#state.name !== 'idle' || !this.#requests.exists) return;
+    const { timing, members, chain } = this.#context;
+    const { gather } = this.#requests;
+    const namesMinority = gather !== undefined && new Set(gather).size < quorumSize(members.length);
+    if (namesMinority) return this.#giveUp({ kind: 'no-quorum' }, effects, now);
+    if (!this.#context.ready()) return;
+    const until = this.#backoff.endOfWaitForRival(now, this.#requests.since + timing.roundTimeoutMs);
+    if (until !== undefined) return this.#enter({ name: 'backingOff', until });
+    const attempt = this.#sendPrepare(chain.height + 1, effects, now, gather);
+    this.#enter({ name: 'preparing', attempt });
+  }
+
+  // Phase 1.
+
+  /** Phase 1a: takes a new ballot, and asks all acceptors to promise it. */
+  #sendPrepare(height: number, effects: PaxosEffects<T>, now: Time, gather?: readonly NodeId[]): Attempt<T> {
+    const { timing, members } = this.#context;
+    const ballot = this.ballots.next(effects, this.#backoff.missedRounds);
+    const attempt = new Attempt<T>({
+      ballot,
+      height,
+      gather,
+      asked: this.shared.asked,
+      onlyFinishes: !this.#requests.needLogs,
+      members,
+      now,
+      resendMs: timing.resendMs,
+    });
+    this.#context.responsiveness.asked(members, ballot, now);
+    this.#roundTimeout.asked('promise', ballot, now);
+    effects.toAll(members, attempt.request);
+    return attempt;
+  }
+
+  /** Counts a promise, if it answers the Prepare that is under way. */
+  promised(from: NodeId, message: PromiseMessage<T>, effects: PaxosEffects<T>, now: Time): void {
+    this.shared.heard(from, message);
+    this.#roundTimeout.heard(from, message, now);
+    const attempt = this.#attempt;
+    if (attempt?.phase !== 'prepare' || !attempt.matches(message)) return;
+    if (attempt.heard.has(from)) return;
+    attempt.heard.add(from);
+    attempt.promises.set(from, message);
+    this.proposeIfGathered(effects, now);
+  }
+
+  /** Goes on to phase 2 once a majority has promised, and no further promise is worth waiting for. */
+  proposeIfGathered(effects: PaxosEffects<T>, now: Time): void {
+    const state = this.#state;
+    if (state.name !== 'preparing') return;
+    if (this.#gathering.isComplete(state.attempt, now)) this.#propose(state.attempt, effects, now);
+  }
+
+  // Phase 2.
+
+  /** Phase 2a: asks all acceptors to accept the block that the promises allow. */
+  #propose(attempt: Attempt<T>, effects: PaxosEffects<T>, now: Time): void {
+    const { chain, codec, members, membership, reconcile } = this.#context;
+    invariant(attempt.phase === 'prepare', 'a ballot proposes at most one block');
+    invariant(attempt.promises.size >= quorumSize(members.length), 'a proposal has the promises of a majority');
+    invariant(attempt.height === chain.height + 1, 'a proposal follows the last block of the chain');
+    this.#requests.gathered(attempt, now);
+    if (!attempt.onlyFinishes) this.shared.led(attempt, now);
+    const mayDate = this.#context.mayDate();
+    attempt.propose({ chain, codec, change: membership.wanted, members, mayDate, reconcile }, now);
+    if (!attempt.proposal) {
+      this.#backoff.won();
+      if (attempt.onlyFinishes) return this.#endWithNothingToFinish(attempt, effects, now);
+      return this.#endWithEmptyLogs(attempt, effects, now);
+    }
+    this.#enter({ name: 'accepting', attempt });
+    this.#roundTimeout.asked('accepted', attempt.ballot, now);
+    effects.toAll(members, attempt.request);
+  }
+
+  /** Counts a vote, if it answers the Accept that is under way. */
+  accepted(from: NodeId, message: Accepted, effects: PaxosEffects<T>, now: Time): void {
+    this.shared.heard(from, message);
+    this.#roundTimeout.heard(from, message, now);
+    const state = this.#state;
+    if (state.name !== 'accepting' || !state.attempt.matches(message)) return;
+    const { attempt } = state;
+    if (message.more) attempt.grown = true;
+    attempt.heard.add(from);
+    if (attempt.heard.reached) this.#sendCommit(attempt, effects, now);
+  }
+
+  // Learning.
+
+  /**
+   * A block that a majority has durably accepted is chosen, whatever this server writes. So the Commit goes to all
+   * servers at once, including this one, and they store it in parallel. If another round is needed, its Prepare goes
+   * out with the Commit.
+   */
+  #sendCommit(attempt: Attempt<T>, effects: PaxosEffects<T>, now: Time): void {
+    const { self, members } = this.#context;
+    const { ballot, height, proposal } = attempt;
+    invariant(proposal && attempt.heard.reached, 'a block is chosen only by the votes of a majority');
+    const next = attempt.onlyFinishes ? undefined : this.shared.assignNextTurn(attempt);
+    const coverage = proposal.fresh ? attempt.coverage : undefined;
+    effects.toAll(members, { type: 'commit', ballot, height, hash: proposal.block.hash, next, survey: coverage });
+    this.#enter({ name: 'chosen', chosen: attempt });
+    if (next !== self) return;
+    // Whether local requests still need named servers is known only after the block is appended.
+    if (this.#requests.gather) return;
+    this.#requests.add(undefined, now);
+    const nextAttempt = this.#sendPrepare(height + 1, effects, now);
+    this.#enter({ name: 'preparingNext', chosen: attempt, attempt: nextAttempt });
+  }
+
+  /** Returns the block of this server's own Commit, and how its round ends. Undefined if that attempt was abandoned. */
+  receiveOwnCommit(message: Commit): { readonly block: Block<T>; readonly end: RoundEnd } | undefined {
+    const state = this.#state;
+    if (!('chosen' in state) || !state.chosen.matches(message)) return undefined;
+    const { proposal } = state.chosen;
+    invariant(proposal, 'a chosen attempt has a block');
+    this.#backoff.won();
+    const { block, fresh } = proposal;
+    // A block from an earlier ballot says nothing about what the logs hold now.
+    if (!fresh) return { block, end: { kind: 'other' } };
+    const coverage = this.shared.recordOwnCoverage(state.chosen);
+    return { block, end: { kind: 'fresh', ...coverage } };
+  }
+
+  /** The learner cannot append the chosen block from this server's own Commit. The next attempt will get it from a peer. */
+  abandonChosen(now: Time): void {
+    this.#backoff.lost();
+    this.#enter({ name: 'backingOff', until: this.#backoff.randomTimeAfter(now) });
+  }
+
+  /**
+   * The chain has grown, by anybody's block or by a snapshot. That ends all requests, any attempt for those heights and any
+   * backoff. `message` is the block's Commit, which may give another server the next turn.
+   */
+  advanced(now: Time, message?: Commit): void {
+    const { height } = this.#context.chain;
+    const attempt = this.#attempt;
+    this.#requests.ended({ kind: 'other' }, now);
+    this.#backoff.advanced(height, now, message);
+    if (attempt && attempt.height > height) {
+      // It was begun ahead of this block, and goes on even if only the requests of other servers wait.
+      this.#requests.add(undefined, now);
+      return this.#enter({ name: 'preparing', attempt });
+    }
+    if (attempt) this.#gathering.beaten(attempt, now);
+    this.#enter({ name: 'idle' });
+  }
+
+  /**
+   * Handles a turn that this server no longer needs. If it led the last round it leads another for the other servers;
+   * otherwise it withdraws, so that they do not wait for it.
+   */
+  takeTurn(commit: Commit, effects: PaxosEffects<T>, now: Time): void {
+    const { self } = this.#context;
+    if (commit.next !== self || this.#requests.exists) return;
+    if (commit.ballot.server === self) this.requestRound(undefined, effects, now);
+    else this.#sendWithdraw(commit, undefined, effects);
+  }
+
+  // Rounds that end without a block.
+
+  /** No gathered log holds an entry. That covers the requests as well as a block would: no money is on its way. */
+  #endWithEmptyLogs(attempt: Attempt<T>, effects: PaxosEffects<T>, now: Time): void {
+    const { self } = this.#context;
+    const coverage = this.shared.recordOwnCoverage(attempt);
+    this.#sendWithdraw(attempt, attempt.coverage, effects);
+    this.#enter({ name: 'idle' });
+    const next = this.shared.assignNextTurn(attempt);
+    if (next !== undefined && next !== self) this.#backoff.giveTurn(attempt.ballot, attempt.height, now);
+    this.#endRequests({ kind: 'empty', ...coverage }, effects, now);
+    if (next === self) this.requestRound(undefined, effects, now);
+  }
+
+  /** The logs may hold entries, so this is no empty round, and requests that have come meanwhile need another one. */
+  #endWithNothingToFinish(attempt: Attempt<T>, effects: PaxosEffects<T>, now: Time): void {
+    this.#sendWithdraw(attempt, undefined, effects);
+    this.#enter({ name: 'idle' });
+    if (this.#requests.needLogs) this.startIfIdle(effects, now);
+    else this.#requests.ended({ kind: 'other' }, now);
+  }
+
+  /** Too few servers answer. A block that was proposed may still be chosen, because a later round can take it over. */
+  #giveUp(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void {
+    if (this.#attempt) this.#sendWithdraw(this.#attempt, undefined, effects);
+    this.#enter({ name: 'idle' });
+    this.#endRequests(end, effects, now);
+  }
+
+  /** The application may request its next round from within this call, so the state must be up to date before it. */
+  #endRequests(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void {
+    invariant(!this.#attempt, 'requests are answered only when no attempt runs for them');
+    this.#requests.ended(end, now);
+    this.#context.ended(end, effects, now);
+  }
+
+  /** Tells the other servers that they need not wait for this ballot. */
+  #sendWithdraw(
+    { ballot, height }: Pick<Withdraw, 'ballot' | 'height'>,
+    coverage: RoundCoverage | undefined,
+    effects: PaxosEffects<T>,
+  ): void {
+    const { members, self } = this.#context;
+    const others = members.filter((member) => member !== self);
+    effects.toAll(others, { type: 'withdraw', ballot, height, survey: coverage });
+  }
+
+  // Rivals.
+
+  /** Notes that another server leads a round. An attempt that runs here goes on, but the next one waits for that round. */
+  yieldTo(ballot: Ballot, height: number, now: Time): void {
+    this.#backoff.yieldTo(ballot, height, now);
+  }
+
+  /** A Nack ends the attempt. If it has brought the block for the attempt's height, `advanced` has done that already. */
+  refused(message: Nack<T>, now: Time): void {
+    const { chain, timing } = this.#context;
+    const state = this.#state;
+    if (!('attempt' in state) || !state.attempt.matches(message)) return;
+    this.#gathering.beaten(state.attempt, now);
+    // If the higher ballot was promised for a height that is decided, there is nobody to wait for.
+    const hasRival = message.promisedFor > chain.height;
+    if (!hasRival && state.name === 'preparingNext') return this.#enter({ name: 'chosen', chosen: state.chosen });
+    let until = now;
+    if (hasRival) {
+      // A rival whose link is down cannot report the end of its round, so it is not waited for.
+      if (this.#context.linked.has(message.promised.server)) this.yieldTo(message.promised, message.promisedFor, now);
+      this.#backoff.lost();
+      until = this.#backoff.randomTimeAfter(now);
+    }
+    // No peer votes for a server that lacks blocks, so leave time for them to arrive.
+    if (message.committed > chain.height) until = now + timing.resendMs;
+    this.#enter({ name: 'backingOff', until });
+  }
+
+  /** Another server's round ended without a block. It may still cover this server's requests. */
+  withdrawn({ ballot, height, survey: reported }: Withdraw, effects: PaxosEffects<T>, now: Time): void {
+    const wasAwaited = this.#backoff.withdrawn(ballot);
+    if (this.#attempt || !this.#requests.exists) return;
+    if (wasAwaited) {
+      // Others have waited for that round too, and must not all start at once.
+      const until = this.#backoff.randomTimeAfter(now);
+      if (this.#state.name !== 'chosen') this.#enter({ name: 'backingOff', until });
+    }
+    // Empty logs prove something only to a server with the same chain. Any other may lack the blocks that emptied them.
+    if (height !== this.#context.chain.height + 1) return;
+    const coverage = this.shared.recordPeerCoverage(reported, now);
+    if (coverage) this.#endRequests({ kind: 'empty', ...coverage }, effects, now);
+  }
+
+  // Links and timers.
 
   /** Resends the current phase to a peer that has reconnected, because the first message may be lost. */
   linked(peer: NodeId, effects: PaxosEffects<T>): void {
@@ -99,192 +362,31 @@ export class Proposer<T> {
     this.proposeIfGathered(effects, now);
     // A server that is itself cut off keeps waiting. If it returned with a ballot for an old height, every peer would
     // send it the same blocks.
-    const { members } = this.#context;
-    if (this.#gathering.connected.length >= quorumSize(members.length)) this.#backoff.unlinked(peer);
-    else this.#roundTimeout.forget();
-  }
-
-  /** Starts a requested round, unless one is in flight or backing off. Also called when the server becomes ready. */
-  startIfIdle(effects: PaxosEffects<T>, now: Time): void {
-    const isIdle = !this.#attempt && !this.#chosen && this.#backoff.until === undefined;
-    if (this.wants && isIdle) this.#start(effects, now);
-  }
-
-  /** Somebody else leads a round for the open height. */
-  yieldTo(ballot: Ballot, height: number, now: Time): void {
-    this.#backoff.yieldTo(ballot, height, now);
-  }
-
-  /** Another server's round ended without a block. It may still cover this server's requests. */
-  withdrawn({ ballot, height, survey }: Withdraw, effects: PaxosEffects<T>, now: Time): void {
-    const isWaitedFor = this.#backoff.withdrawn(ballot);
-    if (this.#attempt || !this.wants) return;
-    if (isWaitedFor) this.#backoff.backOff(now);
-    const found = height === this.#context.chain.height + 1 ? this.shared.foundBy(survey, now) : undefined;
-    if (found) this.#ended({ kind: 'empty', ...found }, effects, now);
-  }
-
-  /**
-   * A block was committed, which ends any attempt for its height and any backoff. `message` is its Commit, which may
-   * give another server the next turn.
-   */
-  advanced(now: Time, message?: Commit): void {
-    const { height } = this.#context.chain;
-    this.#requests.ended({ kind: 'other' }, now);
-    this.#backoff.advanced(height, now, message);
-    if (this.#chosen && this.#chosen.height <= height) this.#chosen = undefined;
-    if (this.#attempt && this.#attempt.height > height) this.#requests.add(undefined, now);
-    else {
-      if (this.#attempt) this.#gathering.beaten(this.#attempt, now);
-      this.#reset();
-    }
-  }
-
-  /**
-   * Proposes once the promises are complete and the previous block is applied here. An attempt may begin before that.
-   */
-  proposeIfGathered(effects: PaxosEffects<T>, now: Time): void {
-    const attempt = this.#attempt;
-    if (attempt?.phase !== 'prepare' || attempt.height > this.#context.chain.height + 1) return;
-    if (this.#gathering.isComplete(attempt, now)) this.#propose(attempt, effects, now);
-  }
-
-  /**
-   * Handles a turn that this server no longer needs. If it led the last round it leads another for the other servers;
-   * otherwise it withdraws, so that they do not wait for it.
-   */
-  takeTurn({ ballot, height, next }: Commit, effects: PaxosEffects<T>, now: Time): void {
-    const { self } = this.#context;
-    if (next !== self || this.wants) return;
-    if (ballot.server === self) this.requestRound(undefined, effects, now);
-    else this.#sendToOthers({ type: 'withdraw', ballot, height, survey: undefined }, effects);
-  }
-
-  promised(from: NodeId, message: PromiseMessage<T>, effects: PaxosEffects<T>, now: Time): void {
-    this.shared.heard(from, message);
-    this.#roundTimeout.heard(from, message, now);
-    const attempt = this.#attempt;
-    if (attempt?.phase !== 'prepare' || !attempt.matches(message) || !attempt.heard.add(from)) return;
-    attempt.promises.set(from, message);
-    this.proposeIfGathered(effects, now);
-  }
-
-  /**
-   * A block that a quorum has durably accepted is chosen, whatever this server writes. So the Commit goes to all
-   * servers at once, including this one, and they store it in parallel. If another round is needed, its Prepare goes
-   * out with the Commit.
-   */
-  accepted(from: NodeId, message: Accepted, effects: PaxosEffects<T>, now: Time): void {
-    this.shared.heard(from, message);
-    this.#roundTimeout.heard(from, message, now);
-    const attempt = this.#attempt;
-    if (attempt?.proposal === undefined || !attempt.matches(message)) return;
-    attempt.grown ||= message.more;
-    if (!attempt.heard.add(from) || !attempt.heard.reached) return;
-    const { ballot, height, proposal } = attempt;
-    const next = attempt.onlyFinishes ? undefined : this.shared.next(attempt);
-    const survey = proposal.fresh ? attempt.survey : undefined;
-    effects.toAll(this.#context.members, { type: 'commit', ballot, height, hash: proposal.block.hash, next, survey });
-    this.#chosen = attempt;
-    this.#attempt = undefined;
-    // Whether local requests still need named servers is known only after the block is appended.
-    if (next !== this.#context.self || this.#requests.gather) return;
-    this.#requests.add(undefined, now);
-    this.#begin(height + 1, effects, now);
-  }
-
-  /** Its own Commit arrived: returns the block and how the round ends; undefined if that attempt is over. */
-  chosen(message: Commit): { readonly block: Block<T>; readonly end: RoundEnd } | undefined {
-    const attempt = this.#chosen;
-    if (attempt?.proposal === undefined || !attempt.matches(message)) return undefined;
-    this.#backoff.won();
-    const { block, fresh } = attempt.proposal;
-    return { block, end: fresh ? { kind: 'fresh', ...this.shared.found(attempt) } : { kind: 'other' } };
-  }
-
-  /** A refusal ends the attempt: its ballot is beaten. (A refusal for height arrives as blocks, see `advanced`.) */
-  refused(message: Nack<T>, now: Time): void {
-    if (!this.#attempt?.matches(message)) return;
-    this.#gathering.beaten(this.#attempt, now);
-    const { chain, timing } = this.#context;
-    if (message.promisedFor > chain.height) {
-      // A rival whose link is down cannot report the end of its round, so it is not waited for.
-      if (this.#context.linked.has(message.promised.server)) this.yieldTo(message.promised, message.promisedFor, now);
-      this.askAgain(now);
-    } else {
-      this.#attempt = undefined;
-      this.#backoff.waitUntil(now); // that ballot's height is decided, so there is nobody to wait for
-    }
-    // No peer votes for a server that lacks blocks, so leave time for them to arrive.
-    if (message.committed > chain.height) this.#backoff.waitUntil(now + timing.resendMs);
-  }
-
-  /** Abandons the attempt, and starts the next after a backoff. */
-  askAgain(now: Time): void {
-    this.#attempt = undefined;
-    this.#chosen = undefined;
-    this.#backoff.lost(now);
-  }
-
-  wake(effects: PaxosEffects<T>, now: Time): void {
-    const attempt = this.#attempt;
-    if (!this.wants || this.#chosen) return;
-    const failure = this.#requests.failure(attempt);
-    if (now >= failure.at) return this.#end(failure.end(now), effects, now);
-    if (attempt) return this.#wakeAttempt(attempt, effects, now);
-    const { until } = this.#backoff;
-    if (until === undefined || now < until) return;
-    this.#backoff.waitUntil(undefined);
-    this.#start(effects, now);
+    const isCutOff = this.#gathering.connected.length < quorumSize(this.#context.members.length);
+    if (isCutOff) return this.#roundTimeout.forget();
+    const wasAwaited = this.#backoff.unlinked(peer);
+    // That time has passed, so the server is woken at once.
+    if (wasAwaited && this.#state.name === 'backingOff') this.#enter({ name: 'backingOff', until: 0 });
   }
 
   get wakeAt(): Time | undefined {
-    if (!this.wants || this.#chosen) return undefined;
-    const next = this.#attempt ? this.#attempt.wakeAt : this.#backoff.until;
-    return Math.min(next ?? Number.POSITIVE_INFINITY, this.#requests.failure(this.#attempt).at);
+    if (!this.#hasTimers) return undefined;
+    const state = this.#state;
+    const failsAt = this.#requests.failure(this.#attempt).at;
+    if (state.name === 'backingOff') return Math.min(state.until, failsAt);
+    if ('attempt' in state) return Math.min(state.attempt.wakeAt, failsAt);
+    return failsAt;
   }
 
-  #start(effects: PaxosEffects<T>, now: Time): void {
-    const { timing, members, chain } = this.#context;
-    const { gather } = this.#requests;
-    if (gather && new Set(gather).size < quorumSize(members.length)) {
-      return this.#end({ kind: 'no-quorum' }, effects, now);
-    }
-    if (!this.#context.ready()) return;
-    if (this.#backoff.yields(now, this.#requests.since + timing.roundTimeoutMs)) return;
-    this.#begin(chain.height + 1, effects, now, gather);
-  }
-
-  #begin(height: number, effects: PaxosEffects<T>, now: Time, gather?: readonly NodeId[]): void {
-    const { timing, members } = this.#context;
-    const ballot = this.ballots.next(effects, this.#backoff.missedRounds);
-    this.#attempt = new Attempt({
-      ballot,
-      height,
-      gather,
-      asked: this.shared.asked,
-      onlyFinishes: !this.#requests.needLogs,
-      members,
-      now,
-      resendMs: timing.resendMs,
-    });
-    this.#context.responsiveness.asked(members, ballot, now);
-    this.#roundTimeout.asked('promise', ballot, now);
-    effects.toAll(members, this.#attempt.request);
-  }
-
-  #propose(attempt: Attempt<T>, effects: PaxosEffects<T>, now: Time): void {
-    const { chain, codec, members, membership, reconcile } = this.#context;
-    this.#requests.gathered(attempt, now);
-    if (!attempt.onlyFinishes) this.shared.led(attempt, now);
-    const mayDate = this.#context.mayDate();
-    if (!attempt.propose({ chain, codec, change: membership.wanted, members, mayDate, reconcile }, now)) {
-      this.#backoff.won();
-      if (attempt.onlyFinishes) return this.#endWithNothingToFinish(attempt, effects, now);
-      return this.#end({ kind: 'empty', ...this.shared.found(attempt) }, effects, now);
-    }
-    this.#roundTimeout.asked('accepted', attempt.ballot, now);
-    effects.toAll(members, attempt.request);
+  wake(effects: PaxosEffects<T>, now: Time): void {
+    if (!this.#hasTimers) return;
+    const state = this.#state;
+    const failure = this.#requests.failure(this.#attempt);
+    if (now >= failure.at) return this.#giveUp(failure.end(now), effects, now);
+    if ('attempt' in state) return this.#wakeAttempt(state.attempt, effects, now);
+    if (state.name !== 'backingOff' || now < state.until) return;
+    this.#enter({ name: 'idle' });
+    this.startIfIdle(effects, now);
   }
 
   #wakeAttempt(attempt: Attempt<T>, effects: PaxosEffects<T>, now: Time): void {
@@ -294,45 +396,18 @@ export class Proposer<T> {
     effects.toAll(attempt.missing(this.#context.members), attempt.request);
   }
 
-  /** Ends without a block, and says so: nobody needs to wait for this ballot. */
-  #end(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void {
-    const attempt = this.#attempt;
-    const isEmpty = end.kind === 'empty';
-    if (attempt) {
-      const { ballot, height, survey } = attempt;
-      this.#sendToOthers({ type: 'withdraw', ballot, height, survey: isEmpty ? survey : undefined }, effects);
-    }
-    this.#reset();
-    const next = attempt && isEmpty ? this.shared.next(attempt) : undefined;
-    if (attempt && next !== undefined && next !== this.#context.self)
-      this.#backoff.giveTurn(attempt.ballot, attempt.height, now);
-    this.#ended(end, effects, now);
-    if (next === this.#context.self) this.requestRound(undefined, effects, now);
+  /** Only requests time out. A chosen block needs no timer, because a server's message to itself is never lost. */
+  get #hasTimers(): boolean {
+    return this.#requests.exists && !('chosen' in this.#state);
   }
 
-  /** The logs may hold entries, so this is no empty round, and requests that have come meanwhile need another one. */
-  #endWithNothingToFinish({ ballot, height }: Attempt<T>, effects: PaxosEffects<T>, now: Time): void {
-    this.#sendToOthers({ type: 'withdraw', ballot, height, survey: undefined }, effects);
-    this.#reset();
-    if (this.#requests.needLogs) this.startIfIdle(effects, now);
-    else this.#requests.ended({ kind: 'other' }, now);
+  /** The attempt that waits for promises or votes. */
+  get #attempt(): Attempt<T> | undefined {
+    return 'attempt' in this.#state ? this.#state.attempt : undefined;
   }
 
-  #ended(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void {
-    this.#requests.ended(end, now);
-    this.#context.ended(end, effects, now);
-  }
-
-  #reset(): void {
-    this.#attempt = undefined;
-    this.#backoff.waitUntil(undefined);
-  }
-
-  #sendToOthers(message: PaxosMessage<T>, effects: PaxosEffects<T>): void {
-    const { members, self } = this.#context;
-    effects.toAll(
-      members.filter((member) => member !== self),
-      message,
-    );
+  #enter(next: ProposerState<T>): void {
+    checkTransition('a proposer', successors, this.#state.name, next.name);
+    this.#state = next;
   }
 }

@@ -12,14 +12,14 @@ export class RequestWatermarks {
   readonly #before: number;
   /** The number of the last local request, and of the last one that a round has covered. */
   #last: number;
-  #served: number;
+  #covered: number;
   readonly #heard = new Map<NodeId, number>();
 
   constructor(self: NodeId, random: Random) {
     this.#self = self;
     this.#before = Math.floor(random() * 2 ** 32) * 2 ** 20;
     this.#last = this.#before;
-    this.#served = this.#before;
+    this.#covered = this.#before;
   }
 
   /** Numbers a new local request. Comparing it with a round's coverage shows whether that round began later. */
@@ -29,7 +29,7 @@ export class RequestWatermarks {
 
   /** The number to send to peers: the last request, or 0 if rounds have covered all. */
   get open(): number {
-    return this.#last > this.#served ? this.#last : 0;
+    return this.#last > this.#covered ? this.#last : 0;
   }
 
   heard(from: NodeId, asked: number): void {
@@ -49,8 +49,8 @@ export class RequestWatermarks {
   }
 
   /** Records that a round has completely covered the local requests up to this number. */
-  served(asked: number): void {
-    this.#served = Math.max(this.#served, asked);
+  covered(asked: number): void {
+    this.#covered = Math.max(this.#covered, asked);
   }
 
   /** The highest local request that another server's round covered; undefined if none of this incarnation. */

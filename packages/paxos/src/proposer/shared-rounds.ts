@@ -1,3 +1,23 @@
+// Lets one round serve the requests of all servers. If each server led rounds for its own requests, they would beat one
+// another's ballots, or wait for their turns.
+//
+// A round *covers* a request if it began after that request, and gathered the logs that the request's server would have waited
+// for. Only then may the ledger conclude that no more money is on its way. A round's *coverage* is what it tells the servers so
+// that each can decide this. It travels in the field `survey` of Commit and Withdraw.
+//
+// An example, in which S1 leads and S2 is short of money:
+//
+// 1. S1 begins round A. Then S2 makes a request, numbers it 7, and reports `asked: 7` in its promise.
+// 2. A began too early, so its coverage lacks that number. S1 sees that a request is left, and begins round B, whose `asked`
+//    holds 7 for S2.
+// 3. No promise for B carries an accepted block, so its block is `fresh`: it is made of the logs as they are now. A block that is
+//    taken over from an earlier ballot has no coverage, because the logs may have grown since it was made.
+// 4. The log of S3 is too long for one promise, which therefore says `more`. So does the coverage of B, and request 7 stays
+//    open, because the money may be in the rest. S1 begins round C.
+// 5. C is fresh and has no `more`, so it covers request 7.
+// 6. Between its promise and its vote for C, S3 gets a request too. Its Accepted says so, in a field that is also called `more`.
+//    S1 marks the attempt as `grown`, and will lead a round D. That also serves requests without a number, such as that of a
+//    client which only waits for its transfer to be committed.
 import type { NodeId, Random, Time } from '@synod/kernel';
 import { RequestWatermarks } from './request-watermarks.js';
 import type { Attempt } from './attempt.js';
@@ -13,15 +33,12 @@ interface SharingContext {
   readonly members: readonly NodeId[];
   readonly random: Random;
   readonly timing: Pick<Timing, 'roundTimeoutMs'>;
-  readonly demand: RoundRequests;
+  readonly requests: RoundRequests;
   readonly membership: Pick<Membership<never>, 'wanted'>;
   readonly gathering: Gathering;
 }
 
-/**
- * Lets one round serve all requests that were made before it began, on any server. If each server led rounds for its
- * own requests, they would beat one another's ballots, or wait for their turns.
- */
+/** One server's part in shared rounds, both as their leader and as a server whose requests they cover. */
 export class SharedRounds {
   readonly #context: SharingContext;
   readonly #watermarks: RequestWatermarks;
@@ -49,14 +66,14 @@ export class SharedRounds {
 
   /** The fields that this server adds to a Promise. */
   promising(): Pick<PromiseMessage<never>, 'wants' | 'asked'> {
-    const { demand, membership } = this.#context;
-    demand.promised();
-    return { wants: demand.needLogs && (this.#mustLead || membership.wanted !== undefined), asked: this.#open };
+    const { requests, membership } = this.#context;
+    requests.promised();
+    return { wants: requests.needLogs && (this.#mustLead || membership.wanted !== undefined), asked: this.#open };
   }
 
   /** The fields that it adds to an Accepted. */
   accepting(): Pick<Accepted, 'asked' | 'more'> {
-    return { asked: this.#open, more: this.#context.demand.isNew };
+    return { asked: this.#open, more: this.#context.requests.isNew };
   }
 
   /** Records the requests in a peer's reply, even if the reply is too late for its round. */
@@ -70,36 +87,48 @@ export class SharedRounds {
   /** Called when a round of this server ends its phase 1. */
   led(attempt: Attempt<unknown>, now: Time): void {
     this.#ledAt = now;
-    this.#mustLead = attempt.missing(this.#context.demand.gather ?? []).length > 0;
+    this.#mustLead = attempt.missing(this.#context.requests.gather ?? []).length > 0;
   }
 
-  /** What a round of this server has covered. */
-  found({ gathered, more, asked }: Attempt<unknown>): LocalCoverage {
-    return this.#served({ asked: asked.get(this.#context.self) ?? 0, gathered, more });
+  /** Records which local requests a round of this server has covered, and returns that. */
+  recordOwnCoverage({ gathered, more, asked }: Attempt<unknown>): LocalCoverage {
+    const coverage = { asked: asked.get(this.#context.self) ?? 0, gathered, more };
+    this.#record(coverage);
+    return coverage;
   }
 
-  /** What another server's round has covered of the local requests; undefined if nothing. */
-  foundBy(survey: RoundCoverage | undefined, now: Time): LocalCoverage | undefined {
-    const { self, demand, gathering, timing } = this.#context;
-    if (!survey) return undefined;
-    const { gathered, more } = survey;
-    if (gathered.includes(self)) demand.heard(gathered, now);
-    const asked = this.#watermarks.in(survey);
-    if (asked === undefined || !demand.needLogs) return undefined;
-    const lacks = (servers: readonly NodeId[]): boolean => servers.some((server) => !gathered.includes(server));
+  /** The same for another server's round. Undefined if it has covered no local request. */
+  recordPeerCoverage(reported: RoundCoverage | undefined, now: Time): LocalCoverage | undefined {
+    const { self, requests } = this.#context;
+    if (!reported) return undefined;
+    const { gathered, more } = reported;
+    // That round has reached a majority and this server, so the requests here must not time out for want of one.
+    if (gathered.includes(self)) requests.heard(gathered, now);
+    const asked = this.#watermarks.in(reported);
+    if (asked === undefined || !requests.needLogs) return undefined;
+    const hasLogsOf = (servers: readonly NodeId[]): boolean => servers.every((server) => gathered.includes(server));
+    const hasLogsInReach = hasLogsOf(this.#inReach(now));
+    this.#mustLead = !hasLogsInReach || !hasLogsOf(requests.gather ?? []);
+    if (!hasLogsInReach) return undefined;
+    const coverage = { asked, gathered, more };
+    this.#record(coverage);
+    return coverage;
+  }
+
+  /** The servers whose logs a round of this server would wait for. */
+  #inReach(now: Time): readonly NodeId[] {
+    const { gathering, timing } = this.#context;
     // A peer counts as slow for only one round timeout, because only this server's own rounds can show that it has
     // recovered.
-    const isKnown = now - this.#ledAt < timing.roundTimeoutMs;
-    const isWhole = !lacks(isKnown ? gathering.responsive(now) : gathering.connected);
-    this.#mustLead = !isWhole || lacks(demand.gather ?? []);
-    return isWhole ? this.#served({ asked, gathered, more }) : undefined;
+    const knowsWhoIsSlow = now - this.#ledAt < timing.roundTimeoutMs;
+    return knowsWhoIsSlow ? gathering.responsive(now) : gathering.connected;
   }
 
   /**
    * The server that should lead the next round: the first one after this server, in ring order, that must lead one
    * itself. Otherwise this server, if any request still waits.
    */
-  next(attempt: Attempt<unknown>): NodeId | undefined {
+  assignNextTurn(attempt: Attempt<unknown>): NodeId | undefined {
     const { members, self } = this.#context;
     const at = members.indexOf(self);
     const circle = [...members.slice(at + 1), ...members.slice(0, at)];
@@ -111,18 +140,21 @@ export class SharedRounds {
     return this.#isWantedAfter(attempt) ? self : undefined;
   }
 
-  /** Whether any request waits that the attempt does not serve. */
+  /** Whether any request waits that the attempt does not cover. */
   #isWantedAfter({ asked, proposal, more, grown }: Attempt<unknown>): boolean {
-    const isFresh = proposal === undefined || proposal.fresh;
-    return grown || this.#watermarks.isAhead(isFresh && !more ? asked : new Map());
+    if (grown) return true;
+    // An attempt without a proposal has found all logs empty.
+    const hasGatheredLogs = proposal === undefined || proposal.fresh;
+    const covered = hasGatheredLogs && !more ? asked : new Map<NodeId, number>();
+    return this.#watermarks.isAhead(covered);
   }
 
+  /** The value of `asked` in this server's replies: the number of its last open request, or 0 if there is none. */
   get #open(): number {
-    return this.#context.demand.needLogs ? this.#watermarks.open : 0;
+    return this.#context.requests.needLogs ? this.#watermarks.open : 0;
   }
 
-  #served(finding: LocalCoverage): LocalCoverage {
-    if (!finding.more) this.#watermarks.served(finding.asked);
-    return finding;
+  #record({ asked, more }: LocalCoverage): void {
+    if (!more) this.#watermarks.covered(asked);
   }
 }
