@@ -1,8 +1,11 @@
-import type { NodeId, Time } from '@synod/kernel';
+// The leader of Multi-Paxos. `Election` has run phase 1 for all heights at once, so each block needs only phase 2. One block is
+// in flight at a time, and the batches that arrive meanwhile share the next one. Reads are in `leader-reads.ts`.
+import { invariant, type NodeId, type Time } from '@synod/kernel';
 import { sameBallot, type Ballot } from '../ballot.js';
 import type { Context } from './context.js';
 import { isMajority, isSettled, memberOf, type Batch, type Block, type Config, type Member } from './model.js';
 import { Progress } from './instances/progress.js';
+import { LeaderReads } from './leader-reads.js';
 import { commitNoticeRound, divergedDelayMs, type Body, type Message } from './protocol.js';
 import { Reconfiguration } from './reconfiguration.js';
 
@@ -14,7 +17,8 @@ const slow = { factor: 3, marginMs: 10, ticks: 8 };
 interface Follower {
   /** When it last confirmed this ballot. */
   at: Time;
-  readonly round: number;
+  /** The number of the last heartbeat that it has confirmed. */
+  readonly heartbeat: number;
   readonly delayMs: number | undefined;
 }
 
@@ -37,14 +41,13 @@ export class Leader {
   readonly #context: Context;
   readonly #progress: Progress;
   readonly #followers = new Map<NodeId, Follower>();
-  /** The last height that an earlier leader may have chosen. */
-  readonly #inherited: number;
+  readonly #reads: LeaderReads;
   #queue: Body<'forward'>[] = [];
   /** The batches that have overtaken their predecessor, by its key. */
   readonly #early = new Map<string, { readonly message: Body<'forward'>; readonly at: Time }>();
   #proposal: Proposal | undefined;
-  #round = 0;
-  readonly #reads: { readonly round: number; readonly done: (height: number) => void }[] = [];
+  /** How many heartbeats it has sent. Messages carry that number as `round`, which has nothing to do with a ballot's. */
+  #lastHeartbeat = 0;
   /** The last height whose commit each follower was sent. */
   #announced = 0;
   /** The origins of the last committed block, which wait for that news. */
@@ -57,8 +60,13 @@ export class Leader {
     this.config = context.log.head.config;
     this.#progress = new Progress(context);
     this.reconfiguration = new Reconfiguration(context, ballot, this.#progress.hasCaughtUp);
-    this.#inherited = inherited?.height ?? 0;
-    for (const id of promisers) this.#followers.set(id, { at: context.now, round: 0, delayMs: undefined });
+    this.#reads = new LeaderReads(context.log, {
+      config: this.config,
+      inheritedHeight: inherited?.height ?? 0,
+      lastHeartbeat: () => this.#lastHeartbeat,
+      confirmedBy: (id) => (id === context.self ? this.#lastHeartbeat : (this.#followers.get(id)?.heartbeat ?? 0)),
+    });
+    for (const id of promisers) this.#followers.set(id, { at: context.now, heartbeat: 0, delayMs: undefined });
     this.#heartbeat();
     if (inherited) this.#propose(inherited);
   }
@@ -79,7 +87,7 @@ export class Leader {
 
   /** Whether {@link Leader.turn} has something to do. */
   get hasWork(): boolean {
-    if (this.#waiting.length > 0 || (this.#reads.at(-1)?.round ?? 0) > this.#round) return true;
+    if (this.#waiting.length > 0 || this.#reads.needHeartbeat) return true;
     if (this.#proposal) return false;
     return this.#queue.length > 0 || this.reconfiguration.hasWork || !isSettled(this.#context.log.head);
   }
@@ -90,7 +98,7 @@ export class Leader {
 
   /** Calls `done` with the committed height, once a majority has confirmed this ballot after the call. */
   read(done: (height: number) => void): void {
-    this.#reads.push({ round: this.#round + 1, done });
+    this.#reads.add(done);
   }
 
   accepted(from: NodeId, { ballot, height }: Body<'accepted'>): void {
@@ -101,11 +109,11 @@ export class Leader {
   }
 
   acknowledged(from: NodeId, message: Message<'ack'>): void {
-    const { ballot, round, delayMs } = message;
-    if (!sameBallot(ballot, this.ballot) || round < (this.#followers.get(from)?.round ?? 0)) return;
+    const { ballot, round: heartbeat, delayMs } = message;
+    if (!sameBallot(ballot, this.ballot) || heartbeat < (this.#followers.get(from)?.heartbeat ?? 0)) return;
     this.#progress.acknowledged(from, message);
-    this.#followers.set(from, { at: this.#context.now, round, delayMs });
-    this.#answerReads();
+    this.#followers.set(from, { at: this.#context.now, heartbeat, delayMs });
+    this.#reads.answer();
   }
 
   /** See `Election.excuse`. */
@@ -121,7 +129,7 @@ export class Leader {
   /** The head has moved: by this leader's commit, or by a block that a peer had. */
   advanced(): void {
     if (this.#proposal && this.#proposal.block.height <= this.#context.log.head.height) this.#proposal = undefined;
-    this.#answerReads();
+    this.#reads.answer();
   }
 
   /** Steps down in favour of the voter `to`, or else the quickest other one, if it is in reach. */
@@ -129,11 +137,11 @@ export class Leader {
     this.successor = this.#quickest(to)?.id;
   }
 
-  /** Ends a turn, so that all which arrived in it shares one block and one round of confirmation. */
+  /** Ends a turn, so that all which arrived in it shares one block and one heartbeat. */
   turn(): void {
     if (!this.#proposal) this.#proposeNext();
     const { ballot } = this;
-    if ((this.#reads.at(-1)?.round ?? 0) > this.#round) this.#heartbeat();
+    if (this.#reads.needHeartbeat) this.#heartbeat();
     if (this.#announced < this.#context.log.head.height) {
       this.#context.send(this.#waiting, { type: 'heartbeat', ballot, round: commitNoticeRound });
     }
@@ -148,7 +156,7 @@ export class Leader {
   tick(): void {
     const { now, linked, delayMs } = this.#context;
     this.#heartbeat();
-    this.#progress.tick(this.#round);
+    this.#progress.tick(this.#lastHeartbeat);
     this.reconfiguration.tick();
     this.#dropEarlyBatches();
     const proposal = this.#proposal;
@@ -256,6 +264,9 @@ export class Leader {
   #propose(block: Block): void {
     const { self, now, log, tuning } = this.#context;
     const { members } = this.config;
+    invariant(!this.#proposal, 'a ballot proposes one block for a height');
+    invariant(block.height === log.head.height + 1, 'a proposal follows the last committed block');
+    invariant(log.head.config === this.config, 'a leader proposes only to the members that have elected it');
     // A sole voter chooses in one write.
     const isSole = isMajority(members, (id) => id === self);
     // The leader's own vote is a message too. So the followers get the block before its write begins, and all sync at once.
@@ -268,6 +279,9 @@ export class Leader {
 
   #commit(block: Block): void {
     const { self, now, log } = this.#context;
+    invariant(block === this.#proposal?.block, 'a leader commits only the block that it has proposed');
+    invariant(block.height === log.head.height + 1, 'blocks are committed in order');
+    invariant(log.head.config === this.config, 'the votes for a block are counted among the members at its height');
     log.commit(block);
     this.#proposal = undefined;
     if (this.config.members.length === 1) return;
@@ -281,20 +295,9 @@ export class Leader {
   #heartbeat(): void {
     const { linked, log } = this.#context;
     this.#announced = log.head.height;
-    this.#context.send(linked, { type: 'heartbeat', ballot: this.ballot, round: ++this.#round });
-    this.#answerReads();
-  }
-
-  #answerReads(): void {
-    const { self, log } = this.#context;
-    if (this.#reads.length === 0 || log.head.height < this.#inherited || log.head.config !== this.config) return;
-    const isConfirmed = (round: number): boolean =>
-      isMajority(
-        this.config.members,
-        (id) => (id === self ? this.#round : (this.#followers.get(id)?.round ?? 0)) >= round,
-      );
-    const open = this.#reads.findIndex(({ round }) => !isConfirmed(round));
-    for (const { done } of this.#reads.splice(0, open < 0 ? Infinity : open)) done(log.head.height);
+    this.#lastHeartbeat++;
+    this.#context.send(linked, { type: 'heartbeat', ballot: this.ballot, round: this.#lastHeartbeat });
+    this.#reads.answer();
   }
 }
 
