@@ -12,7 +12,7 @@ export const mutants = [
   {
     name: 'foundings that never differ',
     rule: 'two histories refuse each other',
-    file: 'src/disk/history.ts',
+    file: 'src/disk/cluster-claims.ts',
     find: '!a.some((disk) => b.includes(disk))',
     replace: 'false',
     killedBy: { file: 'src/disk/history.test.ts', test: 'shares a history with all that met one of its disks' },

@@ -241,7 +241,7 @@ export const mutants = [
   {
     name: 'histories that are not told apart',
     rule: 'two histories refuse each other',
-    file: '../kernel/src/disk/history.ts',
+    file: '../kernel/src/disk/cluster-claims.ts',
     find: '!a.some((disk) => b.includes(disk))',
     replace: 'false',
     killedBy: erring,

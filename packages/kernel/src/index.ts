@@ -76,7 +76,7 @@ export { stringInterner } from './encoding/string-interner.js';
 export { readOptions, type GivenOptions } from './input/read-options.js';
 export { unknownFieldCheck, unknownOptionCheck, type OptionNames } from './input/unknown-options.js';
 export { isOneByte, writeVarint } from './encoding/varint.js';
-export { historyRecord } from './disk/history.js';
+export { historyRecord } from './disk/cluster-claims.js';
 export { RollbackDetector, rollbackDetectorKey } from './disk/rollback-detector.js';
 
 // Deprecated names.

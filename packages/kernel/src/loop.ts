@@ -16,7 +16,7 @@ import type {
 import { SequenceMap } from './collections/sequence-map.js';
 import type { ChurnMap } from './collections/churn-map.js';
 import { diskCut } from './disk/disk-refusal.js';
-import { History } from './disk/history.js';
+import { ClusterGuard } from './disk/history.js';
 import { PeerDisks } from './disk/peer-disks.js';
 import { fromNothing, Recovery } from './recovery.js';
 import { RollbackDetector, rollbackDetectorKey } from './disk/rollback-detector.js';
@@ -106,7 +106,7 @@ export class NodeLoop<P extends Protocol> {
    */
   readonly #announcement: Alarm;
   readonly #peerDisks: PeerDisks;
-  readonly #history: History | undefined;
+  readonly #history: ClusterGuard | undefined;
 
   /**
    * The number of the last write of the machine, which is what peers hear. Writes that only remember peers are left out, or two
@@ -176,7 +176,8 @@ export class NodeLoop<P extends Protocol> {
       this.#transport.restate?.();
     };
     const onStop = (error: SynodError): void => this.#condemn(error);
-    const history = (this.#history = view && new History({ ...options, detector, machine, view, onChange, onStop }));
+    const history = (this.#history =
+      view && new ClusterGuard({ ...options, detector, machine, view, onChange, onStop }));
     this.#peerDisks = new PeerDisks({ ...options, detector, history, machine, write: () => this.#writeMemory() });
     this.#peerDisks.rememberSoon();
     this.#transport.start({

@@ -2,7 +2,7 @@ import { SynodError } from './errors.js';
 import { ChurnMap } from './collections/churn-map.js';
 import type { Machine, Protocol } from './machine.js';
 import type { Clock, MachineBuilder, MachineDefinition, RecordCodec, RecordReader, Storage } from './ports.js';
-import { historyRecord } from './disk/history.js';
+import { historyRecord } from './disk/cluster-claims.js';
 import { rollbackDetectorKey } from './disk/rollback-detector.js';
 
 /** What a {@link Recovery} needs. */

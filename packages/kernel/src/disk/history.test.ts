@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import type { SynodError } from '../errors.js';
 import type { ClusterView } from '../machine.js';
 import type { HistoryClaim, StorageWrite } from '../ports.js';
-import { History } from './history.js';
+import { ClusterGuard } from './history.js';
 import { PeerDisks } from './peer-disks.js';
 import { RollbackDetector } from './rollback-detector.js';
 
@@ -24,7 +24,7 @@ function setUp(view: ClusterView, met = ['a', 'b'], admittedBy: string[] = []) {
   const machine = { hasHistory: !view.role.startsWith('empty') };
   const state = { now: 0, stops: [] as SynodError[] };
   const start = () =>
-    new History({
+    new ClusterGuard({
       self: 'S1',
       machine,
       view: () => ({ ...view, admittedBy }),
@@ -89,7 +89,8 @@ test('towards a history that exists, an empty disk counts as an admitter only if
 });
 
 describe('another history stops a server', () => {
-  const meet = (history: History, ...peers: string[]) => peers.forEach((peer) => history.judge(peer, claim(['x'])));
+  const meet = (history: ClusterGuard, ...peers: string[]) =>
+    peers.forEach((peer) => history.judge(peer, claim(['x'])));
 
   test('once its running voters are its majority and outnumber those of this one, but not for good', () => {
     const { history, state, restart } = setUp(viewOf(['S1', 'S2']));

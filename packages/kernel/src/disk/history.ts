@@ -1,35 +1,64 @@
-import { ByteReader, ByteWriter } from '../encoding/bytes.js';
+// Keeps apart clusters that have the same name (docs/internals/disks.md). There can be several, because a cluster can be
+// bootstrapped again on empty disks, restored or recovered. Stored keys and released types call each of them a history.
+//
+// Each server makes a *claim* about its cluster, and `cluster-claims.ts` decides whether two claims conflict. This file ensures
+// that once a disk belongs to a cluster, its machine sees no message that was sent under a conflicting claim:
+//
+// 1. `judge` refuses a link whose claim conflicts.
+// 2. A blank disk may have links to several clusters, and takes the id of the one that first gives it data. So the messages of
+//    those links keep their claim (`arrived`), and are judged again just before their step (`guard`).
+// 3. The id is stored in the same write as that first data (`addTo`), so a restart finds both or neither.
 import { SynodError } from '../errors.js';
 import type { Input, Machine, NodeId, Protocol, Time } from '../machine.js';
 import type { Clock, HistoryClaim, HistoryGate, Storage, StorageWrite } from '../ports.js';
 import { quorumSize } from '../quorum.js';
+import { checkTransition } from '../transitions.js';
+import { conflictBetween, historyRecord, isEmpty, recordsOf } from './cluster-claims.js';
 import type { RollbackDetector } from './rollback-detector.js';
 
-/** A founding is named by at most this many disks. Peers can add to them, so there must be a bound. */
+/** A cluster id names at most this many disks. Peers can add to them, so there must be a bound. */
 const maxFoundingDisks = 128;
-/** A server of another history counts as running for this long after a handshake. It dials again every second. */
+/** A server of another cluster counts as running for this long after a handshake. It dials again every second. */
 const runningMs = 3_000;
 
-/** What a disk stores about its history, outside the keys of any machine. */
-export const historyRecord = {
-  key: 'node/history',
-  /** Holds the id of the backup that the cluster was restored from. Absent if it never was. */
-  generationKey: 'server/generation' as const,
-  /** `stop`: why another history has stopped the server, or empty. Throws `SynodError` `corrupt`. */
-  decode(bytes: Uint8Array | undefined): { readonly founding: readonly string[]; readonly stop: string } {
-    if (!bytes) return { founding: [], stop: '' };
-    const reader = new ByteReader(bytes);
-    const record = { founding: Array.from({ length: reader.number() }, () => reader.text()), stop: reader.text() };
-    reader.done();
-    return record;
-  },
-  /** Whether both foundings are known, and are different ones. */
-  differ(a: readonly string[], b: readonly string[]): boolean {
-    return a.length > 0 && b.length > 0 && !a.some((disk) => b.includes(disk));
-  },
+/**
+ * - `blank`: the disk has no cluster id, and its machine has nothing yet that ties it to a cluster.
+ * - `binding`: a step has tied it to a cluster, whose id it now claims and enforces. The records of that step are not written
+ *   yet, so the id must not be either.
+ * - `bound`: it has a cluster id, and any write may store that.
+ * - `unnamed`: an earlier release has left data without an id, and no disk of a peer from which to derive one. An id of only
+ *   its own disk would shut its peers out, so it claims none until its next start.
+ *
+ * A server starts in any state but `binding`.
+ */
+type State = 'blank' | 'binding' | 'bound' | 'unnamed';
+
+/** The states that may follow each one. A disk never leaves its cluster. */
+const successors: Readonly<Record<State, readonly State[]>> = {
+  blank: ['binding'],
+  binding: ['bound'],
+  bound: [],
+  unnamed: [],
 };
 
-interface HistoryOptions {
+/** An open link, with the claim under which its messages arrive. */
+interface Link {
+  readonly claim: HistoryClaim;
+  /** Whether that claim has passed since this disk has had its id. If so, it cannot come to conflict. */
+  isCleared: boolean;
+}
+
+/** What a peer claimed when it admitted this disk. After a restart, only its disk is known. */
+type Admitter = Pick<HistoryClaim, 'disk'> & Partial<HistoryClaim>;
+
+/** A voter of another cluster that lists this server as a member. */
+interface Rival {
+  readonly founding: readonly string[];
+  /** When it last asked for a link. */
+  readonly at: Time;
+}
+
+interface GuardOptions {
   readonly self: NodeId;
   readonly machine: Pick<Machine<Protocol>, 'hasHistory'>;
   readonly view: NonNullable<Machine<Protocol>['clusterView']>;
@@ -42,49 +71,52 @@ interface HistoryOptions {
   readonly onStop: (error: SynodError) => void;
 }
 
-/**
- * Keeps the histories of a cluster name apart (docs/internals/disks.md). A founding is named by the disks that founded
- * it. Two founders of one cluster name a common disk, because each was admitted by a majority, so they need no round of
- * agreement. Every later disk copies the name from the peer that first gives it data.
- */
-export class History implements HistoryGate {
-  readonly #options: HistoryOptions;
+/** Knows which cluster this disk belongs to, and stands between the links and the machine. */
+export class ClusterGuard implements HistoryGate {
+  readonly #options: GuardOptions;
+  #state: State;
   #generation: string | undefined;
+  /** The cluster id. It is empty in the states `blank` and `unnamed`. */
   #founding: readonly string[];
-  /** It is judged by its disk alone until its next start. */
-  readonly #staysUnnamed: boolean;
-  #stop = '';
-  #hasChanged: boolean;
-  /** Whether the machine's records that gave this disk its history are written. The founding must not be stored sooner. */
-  #mayStore: boolean;
-  /** The claim with which each peer's messages arrive, and whether it was judged after this disk got its history. */
-  readonly #peers = new Map<NodeId, { readonly claim: HistoryClaim; isFinal: boolean }>();
-  /** Messages that wait for their step, with a claim that may have to be judged again, or that of an empty disk. */
-  readonly #waiting = new Map<Input<Protocol>, HistoryClaim>();
-  /** The claim with which each peer admitted this disk. Another disk may have its name by now. */
-  readonly #admitters = new Map<NodeId, Pick<HistoryClaim, 'disk'> & Partial<HistoryClaim>>();
-  /** The voters of other histories that list this server, and when each last asked for a link. */
-  readonly #rivals = new Map<NodeId, { readonly founding: readonly string[]; readonly at: Time }>();
+  /** Why another cluster has stopped this server since its start. */
+  #stopReason: string | undefined;
+  /** Whether the three fields above differ from what is stored. */
+  #isUnsaved: boolean;
+  readonly #links = new Map<NodeId, Link>();
+  /** The messages that wait for their step and need a second look, each with the claim under which it arrived. */
+  readonly #doubtfulMessages = new Map<Input<Protocol>, HistoryClaim>();
+  /** Used until the disk has an id. The links cannot tell this, because another disk may have a peer's name by now. */
+  readonly #admitters = new Map<NodeId, Admitter>();
+  readonly #rivals = new Map<NodeId, Rival>();
 
-  /** Throws `SynodError` `disk_lost` on the disk of a sole founder that another history has stopped. */
-  constructor(options: HistoryOptions) {
-    const { storage, machine, detector } = options;
+  /** Throws `SynodError` `disk_lost` on the disk of a cluster's only initial member, if another cluster has stopped it. */
+  constructor(options: GuardOptions) {
+    const { storage, detector } = options;
     this.#options = options;
     const generation = storage.get(historyRecord.generationKey);
     const { founding, stop } = historyRecord.decode(storage.get(historyRecord.key));
     this.#generation = generation && new TextDecoder().decode(generation);
     this.#founding = founding;
-    this.#hasChanged = stop !== '';
-    if (stop !== '' && this.#isSoleFounder) throw new SynodError('disk_lost', stop);
-    // A store of an earlier release is named by all the disks that it has met, and so must have met one of its peers.
-    const met = detector.disksOf();
-    const isOld = !this.#isBound && machine.hasHistory === true;
-    this.#staysUnnamed = isOld && met.length === 0 && options.view().members.length > 1;
-    if (isOld && !this.#staysUnnamed) this.#name([storage.opening.disk, ...met]);
-    this.#mayStore = this.#isBound;
+    const wasStopped = stop !== '';
+    if (wasStopped && this.#isSoleFounder) throw new SynodError('disk_lost', stop);
+    // Any other server tries again, so its next write clears the reason.
+    this.#isUnsaved = wasStopped;
+    this.#state = this.#stateAtStart();
+    const isFromEarlierRelease = this.#state === 'bound' && founding.length === 0;
+    if (isFromEarlierRelease) this.#setFounding([storage.opening.disk, ...detector.disksOf()]);
     for (const peer of options.view().admittedBy) {
-      for (const disk of detector.disksOf(peer).slice(-1)) this.#admitters.set(peer, { disk });
+      const disk = detector.disksOf(peer).at(-1);
+      if (disk !== undefined) this.#admitters.set(peer, { disk });
     }
+  }
+
+  #stateAtStart(): State {
+    const { machine, detector, view } = this.#options;
+    if (this.#founding.length > 0) return 'bound';
+    if (!machine.hasHistory) return 'blank';
+    // A store of an earlier release is named by all the disks that it has met, and so must have met one of its peers.
+    const hasMetNoPeer = detector.disksOf().length === 0 && view().members.length > 1;
+    return hasMetNoPeer ? 'unnamed' : 'bound';
   }
 
   get claim(): HistoryClaim {
@@ -92,161 +124,191 @@ export class History implements HistoryGate {
     return { disk: storage.opening.disk, generation: this.#generation, founding: this.#founding, view: view() };
   }
 
-  /** Whether something is to be stored. */
-  get hasNews(): boolean {
-    return this.#hasChanged && this.#mayStore;
-  }
+  // Links.
 
   judge(peer: NodeId, theirs: HistoryClaim): string | undefined {
-    const reason = this.#conflict(peer, theirs);
-    const stop = reason && this.#whyStop(peer, theirs, reason);
-    if (stop) this.#options.onStop(new SynodError('disk_lost', stop));
-    return reason;
+    const conflict = this.#conflictWith(peer, theirs);
+    if (conflict !== undefined) this.#stopIfOnWrongDisk(peer, theirs, conflict);
+    return conflict;
   }
 
   accept(peer: NodeId, claim: HistoryClaim): void {
-    const known = this.#peers.get(peer)?.claim;
-    this.#peers.set(peer, { claim, isFinal: this.#isBound });
-    if (!this.#isBound || claim.founding === known?.founding) return;
-    // Sharing the names lets all servers show the same id, and know the disks of a member that was away.
-    if (this.#name([...this.#founding, ...claim.founding])) this.#options.onChange();
+    const earlier = this.#links.get(peer)?.claim;
+    this.#links.set(peer, { claim, isCleared: this.#hasId });
+    if (!this.#hasId || claim.founding === earlier?.founding) return;
+    // Merging the ids lets all servers show the same one, and know the disks of a member that was away.
+    const hasChanged = this.#setFounding([...this.#founding, ...claim.founding]);
+    if (hasChanged) this.#options.onChange();
   }
 
   forget(peer: NodeId): void {
-    this.#peers.delete(peer);
+    this.#links.delete(peer);
   }
+
+  // Messages.
 
   /** A message has arrived, and waits for its step. */
   arrived(from: NodeId, input: Input<Protocol>): void {
-    const peer = this.#peers.get(from);
-    if (peer && (!peer.isFinal || isEmpty(peer.claim))) this.#waiting.set(input, peer.claim);
+    const link = this.#links.get(from);
+    if (!link) return;
+    // An empty disk conflicts with no cluster, but the machine must be told not to rely on its word.
+    if (!link.isCleared || isEmpty(link.claim)) this.#doubtfulMessages.set(input, link.claim);
   }
 
-  /** Runs a step, unless its message comes from another history. It may, if this disk had none when the link began. */
-  guard<P extends Protocol>(input: Input<P>, step: (input: Input<P>) => void): void {
-    const claim = this.#waiting.get(input);
-    const from = input.kind === 'deliver' ? input.from : undefined;
-    this.#waiting.delete(input);
-    if (claim && this.#isBound && this.#conflict(from!, claim) !== undefined) return;
-    const unproven = claim ? this.#unproven(from!, claim) : [];
-    step(input.kind === 'deliver' && unproven.length > 0 ? { ...input, unproven } : input);
-    if (this.#isBound || this.#staysUnnamed) return;
-    for (const peer of unproven) if (!this.#options.view().admittedBy.includes(peer)) this.#admitters.delete(peer);
-    const isNew = claim && !this.#admitters.has(from!);
-    if (isNew && this.#options.view().admittedBy.includes(from!)) this.#admitters.set(from!, claim);
-    if (this.#options.machine.hasHistory) this.#bind(claim);
-  }
-
-  /** Whether {@link History.guard} has anything to do. */
+  /** Whether {@link ClusterGuard.guard} has anything to do. */
   get isWatching(): boolean {
-    return this.#waiting.size > 0 || !this.#isBound;
+    return this.#doubtfulMessages.size > 0 || !this.#hasId;
+  }
+
+  /** Runs a step, unless its message comes from another cluster. Any step may tie a blank disk to a cluster. */
+  guard<P extends Protocol>(input: Input<P>, step: (input: Input<P>) => void): void {
+    const claim = this.#doubtfulMessages.get(input);
+    this.#doubtfulMessages.delete(input);
+    if (claim && input.kind === 'deliver') {
+      const { from } = input;
+      if (this.#hasId && this.#conflictWith(from, claim) !== undefined) return;
+      const unproven = this.#unprovenPeers(from, claim);
+      step(unproven.length > 0 ? { ...input, unproven } : input);
+      if (this.#state === 'blank') this.#updateAdmitters(from, claim, unproven);
+    } else {
+      step(input);
+    }
+    if (this.#state === 'blank' && this.#options.machine.hasHistory) this.#bind(claim);
+  }
+
+  /**
+   * The peers whose word about this disk must not count. Say that S1 has the cluster's data, and S2 and S3 have lost theirs.
+   * The new disk of S2 cannot know that S3 has had another disk before, so it must not help to admit S3.
+   */
+  #unprovenPeers(from: NodeId, claim: HistoryClaim): NodeId[] {
+    // This disk needs no admitters any more, so only the sender is left to doubt.
+    if (this.#hasId) return isEmpty(claim) ? [from] : [];
+    const peers = new Map(this.#admitters);
+    peers.set(from, claim);
+    const foundingDisks = [...peers.values()].flatMap(({ founding = [] }) => founding);
+    // Nobody knows of a cluster, so this is a bootstrap, in which empty disks must admit each other.
+    if (foundingDisks.length === 0) return [];
+    const unproven: NodeId[] = [];
+    for (const [peer, { disk, view }] of peers) {
+      // An empty disk that the cluster id names has taken part in the bootstrap, and is only late.
+      if (view?.role === 'empty founder' && !foundingDisks.includes(disk)) unproven.push(peer);
+    }
+    return unproven;
+  }
+
+  /** Follows the machine, whose step may have struck out unproven admitters, and added the sender. */
+  #updateAdmitters(from: NodeId, claim: HistoryClaim, unproven: readonly NodeId[]): void {
+    const { admittedBy } = this.#options.view();
+    for (const peer of unproven) {
+      if (!admittedBy.includes(peer)) this.#admitters.delete(peer);
+    }
+    if (admittedBy.includes(from) && !this.#admitters.has(from)) this.#admitters.set(from, claim);
+  }
+
+  /**
+   * Gives the disk its cluster id. That is the first of: the id on which the machine has agreed with its peers, that of the
+   * last message's sender, that of an admitter, and a new one from the disks of all these servers.
+   */
+  #bind(sender: HistoryClaim | undefined): void {
+    const { storage, view, onChange } = this.#options;
+    const peers = [...this.#admitters.values()];
+    if (sender) peers.unshift(sender);
+    const peerWithId = peers.find(({ founding = [] }) => founding.length > 0);
+    const newId = [storage.opening.disk, ...peers.map(({ disk }) => disk)];
+    this.#generation ??= (peerWithId ?? sender)?.generation;
+    this.#setFounding(view().founding ?? peerWithId?.founding ?? newId);
+    // A machine that names no disk has given no id, and is asked again after its next step.
+    if (this.#founding.length > 0) this.#enter('binding');
+    for (const [peer, link] of this.#links) link.isCleared = this.#conflictWith(peer, link.claim) === undefined;
+    onChange();
+  }
+
+  // Storing.
+
+  /** Whether something is to be stored. */
+  get hasNews(): boolean {
+    return this.#isUnsaved && this.#state === 'bound';
   }
 
   /** Adds the records to a write, if they have changed. `hasSteps`: the write holds the records of all steps so far. */
   addTo(batch: StorageWrite[], hasSteps: boolean): void {
-    this.#mayStore ||= hasSteps && this.#isBound;
+    if (this.#state === 'binding' && hasSteps) this.#enter('bound');
     if (!this.hasNews) return;
-    this.#hasChanged = false;
-    const writer = new ByteWriter().number(this.#founding.length);
-    for (const disk of this.#founding) writer.text(disk);
-    batch.push({ key: historyRecord.key, value: writer.text(this.#stop).finish() });
-    if (this.#generation === undefined) return;
-    batch.push({ key: historyRecord.generationKey, value: new TextEncoder().encode(this.#generation) });
+    this.#isUnsaved = false;
+    batch.push(...recordsOf(this.#founding, this.#generation, this.#stopReason));
   }
 
-  get #isBound(): boolean {
-    return this.#founding.length > 0;
+  /** Returns whether the id has changed. */
+  #setFounding(disks: readonly string[]): boolean {
+    const founding = [...new Set(disks)].sort().slice(0, maxFoundingDisks);
+    if (founding.join() === this.#founding.join()) return false;
+    this.#founding = founding;
+    this.#isUnsaved = true;
+    return true;
   }
 
+  // Stopping.
+
+  /** Two servers in conflict refuse each other. This one also stops if it is clearly the one on the wrong disk. */
+  #stopIfOnWrongDisk(peer: NodeId, { founding, generation, view }: HistoryClaim, conflict: string): void {
+    const { self, onStop } = this.#options;
+    // A cluster that does not list this server has no say about its disk.
+    if (!view?.members.includes(self)) return;
+    // This disk lacks the backup that its peers were restored from. It stores nothing, so that it can still be restored.
+    if (isEmpty(this.claim)) return onStop(new SynodError('disk_lost', conflict));
+    // A peer that names no cluster proves nothing.
+    if (founding.length === 0 && generation === undefined) return;
+    if (view.role === 'voter') {
+      this.#noteRival(peer, founding);
+      const rivals = this.#rivalsOf(founding);
+      const ownVoters = this.#options.view().voters.length;
+      // One old disk must not stop a cluster. The rivals must be able to work, and outnumber all voters on this side.
+      const areMajority = rivals.length >= quorumSize(view.voters.length);
+      if (areMajority && ownVoters > 0 && rivals.length > ownVoters) return this.#stop(rivals, conflict);
+    }
+    // It has most likely lost its disk, and then bootstrapped a second cluster all by itself.
+    if (this.#isSoleFounder) this.#stop([peer], conflict);
+  }
+
+  #stop(rivals: readonly NodeId[], conflict: string): void {
+    const { self, onStop } = this.#options;
+    this.#stopReason =
+      `${self} runs on a disk that the cluster of ${rivals.join(', ')} does not know (${conflict}). ` +
+      `Mount the data directory that ${self} had in that cluster, or let it join again with a new one. Keep this ` +
+      'directory: it may hold the only copy of some writes, and `synod recover` makes a cluster from it.';
+    this.#isUnsaved = true;
+    onStop(new SynodError('disk_lost', this.#stopReason));
+  }
+
+  /** Also forgets the rivals that no longer run. */
+  #noteRival(peer: NodeId, founding: readonly string[]): void {
+    const now = this.#options.clock.now();
+    for (const [rival, { at }] of this.#rivals) {
+      if (now - at > runningMs) this.#rivals.delete(rival);
+    }
+    this.#rivals.set(peer, { founding, at: now });
+  }
+
+  #rivalsOf(founding: readonly string[]): NodeId[] {
+    const ofThatCluster = [...this.#rivals].filter(([, rival]) => !historyRecord.differ(founding, rival.founding));
+    return ofThatCluster.map(([peer]) => peer);
+  }
+
+  get #hasId(): boolean {
+    return this.#state === 'binding' || this.#state === 'bound';
+  }
+
+  /** Whether it has bootstrapped a cluster alone, and nobody has joined. */
   get #isSoleFounder(): boolean {
     return this.#generation === undefined && this.#options.view().role === 'sole founder';
   }
 
-  /**
-   * The admitters, and the sender, that have no history and took no part in the founding that one of the others names.
-   * They may stand in for lost disks, and would not know whether this disk does. Once this disk has a history, only an
-   * empty sender is left to doubt.
-   */
-  #unproven(from: NodeId, claim: HistoryClaim): NodeId[] {
-    if (this.#isBound) return isEmpty(claim) ? [from] : [];
-    const peers = [...new Map(this.#admitters).set(from, claim)];
-    const founding = peers.flatMap(([, peer]) => peer.founding ?? []);
-    if (founding.length === 0) return [];
-    return peers.flatMap(([id, { disk, view }]) =>
-      view?.role === 'empty founder' && !founding.includes(disk) ? id : [],
-    );
+  #conflictWith(peer: NodeId, theirs: HistoryClaim): string | undefined {
+    return conflictBetween(this.#options.self, this.claim, peer, theirs);
   }
 
-  /** Takes the history of the sender of the last message, or of a peer that admitted this disk, or else begins one. */
-  #bind(claim: HistoryClaim | undefined): void {
-    const { storage, view, onChange } = this.#options;
-    const peers = [...(claim ? [claim] : []), ...this.#admitters.values()];
-    const source = peers.find(({ founding = [] }) => founding.length > 0);
-    this.#generation ??= (source ?? claim)?.generation;
-    this.#name(view().founding ?? source?.founding ?? [storage.opening, ...peers].map(({ disk }) => disk));
-    for (const [id, peer] of this.#peers) peer.isFinal = this.#conflict(id, peer.claim) === undefined;
-    onChange();
+  #enter(next: State): void {
+    checkTransition('a disk', successors, this.#state, next);
+    this.#state = next;
   }
-
-  /** Why this server and a peer cannot work together, if they cannot. */
-  #conflict(peer: NodeId, theirs: HistoryClaim): string | undefined {
-    const { self } = this.#options;
-    const [generation, founding] = [this.#generation, this.#founding];
-    if (isEmpty(theirs) || (!this.#isBound && isEmpty(this.claim))) {
-      return lacksBackup(self, this.claim, peer, theirs) ?? lacksBackup(peer, theirs, self, this.claim);
-    }
-    if (generation !== theirs.generation) {
-      return `another generation of the cluster: ${self} ${origin(generation)}, but ${peer} ${origin(theirs.generation)}`;
-    }
-    if (!historyRecord.differ(founding, theirs.founding)) return undefined;
-    return `another history of the cluster: ${self} is of founding ${founding[0]}, but ${peer} of ${theirs.founding[0]}`;
-  }
-
-  /** Returns whether the name has changed. */
-  #name(disks: readonly string[]): boolean {
-    const founding = [...new Set(disks)].sort().slice(0, maxFoundingDisks);
-    if (founding.join() === this.#founding.join()) return false;
-    this.#founding = founding;
-    return (this.#hasChanged = true);
-  }
-
-  /** Only a history that lists this server can stop it, and one old disk must not stop a cluster. */
-  #whyStop(peer: NodeId, { founding, generation, view }: HistoryClaim, reason: string): string | undefined {
-    const { self } = this.#options;
-    if (!view?.members.includes(self)) return undefined;
-    if (isEmpty(this.claim)) return reason;
-    if (founding.length === 0 && generation === undefined) return undefined;
-    const rivals = view.role === 'voter' ? this.#rivalsWith(peer, founding) : [];
-    const ownVoters = this.#options.view().voters.length;
-    const isOutvoted = ownVoters > 0 && rivals.length > ownVoters && rivals.length >= quorumSize(view.voters.length);
-    if (!isOutvoted && !this.#isSoleFounder) return undefined;
-    this.#hasChanged = true;
-    return (this.#stop =
-      `${self} runs on a disk that the cluster of ${isOutvoted ? rivals.join(', ') : peer} does not know (${reason}). ` +
-      `Mount the data directory that ${self} had in that cluster, or let it join again with a new one. Keep this ` +
-      'directory: it may hold the only copy of some writes, and `synod recover` makes a cluster from it.');
-  }
-
-  /** The running voters of one history, with the one that has just asked for a link. */
-  #rivalsWith(peer: NodeId, founding: readonly string[]): NodeId[] {
-    const now = this.#options.clock.now();
-    for (const [rival, { at }] of this.#rivals) if (now - at > runningMs) this.#rivals.delete(rival);
-    this.#rivals.set(peer, { founding, at: now });
-    return [...this.#rivals].flatMap(([rival, other]) => (historyRecord.differ(founding, other.founding) ? [] : rival));
-  }
-}
-
-function isEmpty({ generation, founding, view }: HistoryClaim): boolean {
-  return generation === undefined && founding.length === 0 && view?.role.startsWith('empty') === true;
-}
-
-/** A restored founder cannot tell an empty disk from a restored one, and would let it vote without the backup's data. */
-function lacksBackup(empty: NodeId, claim: HistoryClaim, restored: NodeId, other: HistoryClaim): string | undefined {
-  const wouldFound = isEmpty(claim) && claim.view!.role === 'empty founder' && other.view?.vacant.includes(empty);
-  if (!wouldFound || other.generation === undefined) return undefined;
-  return `${empty} starts on an empty disk, but ${restored} ${origin(other.generation)}: restore that backup for ${empty} too, or replace ${empty}`;
-}
-
-function origin(generation: string | undefined): string {
-  return generation === undefined ? 'was not restored' : `was restored from backup ${generation}`;
 }

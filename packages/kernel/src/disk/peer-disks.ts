@@ -3,7 +3,7 @@ import type { Machine, NodeId, Protocol, Time } from '../machine.js';
 import type { Clock, StorageWrite } from '../ports.js';
 import { supersededReason } from './disk-refusal.js';
 import type { DiskState } from './disk-state.js';
-import type { History } from './history.js';
+import type { ClusterGuard } from './history.js';
 import { rollbackDetectorKey, type RollbackDetector } from './rollback-detector.js';
 
 /** What was heard of a peer's disk gets a write of its own if no other write has included it after this time. */
@@ -14,7 +14,7 @@ const strangersRemembered = 4;
 interface PeerDisksOptions {
   readonly self: NodeId;
   readonly detector: RollbackDetector;
-  readonly history: History | undefined;
+  readonly history: ClusterGuard | undefined;
   readonly machine: Pick<Machine<Protocol>, 'isSuperseded' | 'clusterView'>;
   readonly clock: Clock;
   /** Starts a write for what was heard. Returns false if it cannot, because another one is in flight. */
