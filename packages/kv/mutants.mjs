@@ -961,8 +961,8 @@ export const mutants = [
     name: 'a client that forgets an unknown outcome',
     rule: 'unknown outcomes are said to be so',
     file: 'src/client/remote/remote-call.ts',
-    find: 'callFailed(this.#call.method, error, definite)',
-    replace: 'callFailed(this.#call.method, error, true)',
+    find: 'callFailed(this.#call.method, error, definite, stated)',
+    replace: 'callFailed(this.#call.method, error, true, stated)',
     killedBy: retries('has an unknown outcome'),
   },
   {

@@ -9,10 +9,12 @@ async function simulate(from: number, to: number) {
   return coverage;
 }
 
+const isOfSchedule = (operation: object) => 'type' in operation && String(operation.type).startsWith('schedule-');
+
 /** For seeds that are chosen for their timing, which the requests of further clients would shift. */
 function withoutSchedules(seed: number) {
   const plan = kvSystem.plan(seed);
-  return { ...plan, operations: plan.operations.filter(({ type }) => !type.startsWith('schedule-')) };
+  return { ...plan, operations: plan.operations.filter((operation) => !isOfSchedule(operation)) };
 }
 
 test('keys, locks, leases and watches keep their guarantees through the faults of servers and clients', async () => {
@@ -82,7 +84,7 @@ test('(large) no call of a random run fails, and no watch ends, without an injec
 test('(large) every tick of a schedule is run or reported, through crashes, outages and wrong clocks', async () => {
   for (let seed = 1; seed <= 10; seed++) {
     const plan = kvSystem.plan(seed);
-    const operations = plan.operations.filter(({ type }) => type.startsWith('schedule-'));
+    const operations = plan.operations.filter(isOfSchedule);
     const { violation } = await Tape.of(kvSystem, { ...plan, operations });
     expect(violation?.message).toBeUndefined();
   }

@@ -33,10 +33,7 @@ export class OnceJobs {
     for (const { record } of versions.slice(0, own)) {
       for (const attempt of record.attempts.filter(isUncalled)) counted.delete(attempt.token);
     }
-    invariant(
-      counted.size < limit,
-      () => `callers that wait together start the job ${name} at most ${limit} times`,
-    );
+    invariant(counted.size < limit, () => `callers that wait together start the job ${name} at most ${limit} times`);
   }
 
   /** A call has rejected because its attempts are used up. */
