@@ -1,5 +1,8 @@
-import { namesColumns, transferPattern } from './columns.js';
+// Finds the header of a transaction file, and where its data begins. Whatever stands above the data is skipped, so a row that
+// could be a mistyped transfer must count as data: it is then refused, and not lost.
+import { transferPattern } from './columns.js';
 import type { CsvRecord } from './csv.js';
+import { namesColumns } from './header.js';
 
 const wordBreak = /[^\p{L}\p{M}\p{N}_]+/u;
 
@@ -8,6 +11,152 @@ export interface Preamble {
   /** The number of rows. */
   readonly length: number;
   readonly header: CsvRecord | undefined;
+}
+
+/** Whether a word is the name of a configured server or account. */
+type IsName = (word: string) => boolean;
+
+/**
+ * - `skipped`: a comment or a title.
+ * - `doubtful`: a title if a header follows it, and otherwise the first row of data.
+ * - `header`: it names the columns. Of several, the last one counts.
+ * - `commented header`: the same, but it counts only if there is no other, and makes no doubtful row a title.
+ * - `data`: it ends the preamble.
+ */
+type RowKind = 'skipped' | 'doubtful' | 'header' | 'commented header' | 'data';
+
+interface RowContext {
+  readonly isName: IsName;
+  readonly isCommand: (cell: string) => boolean;
+  readonly isBelowHeader: boolean;
+}
+
+/** `isCommand`: whether a cell begins with a menu command. */
+export function readPreamble(
+  records: readonly CsvRecord[],
+  isName: IsName,
+  isCommand: RowContext['isCommand'],
+): Preamble {
+  let header: CsvRecord | undefined;
+  let firstDoubtful: number | undefined;
+  for (const [row, record] of records.entries()) {
+    switch (kindOf(record, { isName, isCommand, isBelowHeader: header !== undefined })) {
+      case 'skipped':
+        break;
+      case 'doubtful':
+        firstDoubtful ??= row;
+        break;
+      case 'header':
+        header = record;
+        firstDoubtful = undefined;
+        break;
+      case 'commented header':
+        header ??= record;
+        break;
+      case 'data':
+        return { length: firstDoubtful ?? row, header };
+    }
+  }
+  return { length: firstDoubtful ?? records.length, header };
+}
+
+/** The first rule that applies decides. Empty cells do not count. */
+function kindOf(record: CsvRecord, { isName, isCommand, isBelowHeader }: RowContext): RowKind {
+  // 1. Comment: it is skipped, unless it names columns.
+  //    `# Set,Transactions,Live`
+  if (isComment(record)) return namesColumns(record) ? 'commented header' : 'skipped';
+
+  const cells = record.cells.map((cell) => cell.trim()).filter((cell) => cell !== '');
+  const first = cells[0]!;
+  const text = cells.join();
+
+  // 2. Start of data: the first cell is a number, or opens a transfer or a list.
+  //    `1,"(S1, S2, 5)","[S1, S2]"`
+  if (/^([([]|[-+]?[\d.]+$)/.test(first)) return 'data';
+
+  // 3. Command: a menu command with at most one more word. `Performance of the bank` is a title.
+  //    `PrintBalance S1`
+  if (isCommand(first) && first.split(' ').length <= 2) return 'data';
+
+  // 4. Header: it names two kinds of column, and has no server or account as a value.
+  //    `Set,Transactions,Up`
+  const holdsName = valuesIn(text).some(isName);
+  if (namesColumns(record) && !holdsName) return 'header';
+
+  // 5. Transfer: it has one in parentheses, or several cells with a name and a number among them.
+  //    `one,S1,S2,5`
+  const words = text.split(wordBreak);
+  const mentionsName = holdsName || words.some(isName);
+  const numbers = words.filter((word) => /^\d+$/.test(word)).length;
+  if (transferPattern.test(text)) return 'data';
+  if (cells.length > 1 && mentionsName && numbers > 0) return 'data';
+
+  // 6. Name: it mentions a server or an account.
+  //    `Payments of S1`
+  if (mentionsName) return 'doubtful';
+
+  // 7. Value: one of several cells begins with a digit.
+  //    `Date,2024-05-01`
+  if (cells.length > 1 && cells.some((cell) => /^\d/.test(cell))) return 'doubtful';
+
+  // 8. Set and amount: several cells hold two numbers, with a digit in the first cell. Labels are exempt: `Lab 1,Part 2`.
+  //    `Set 1,Ann pays Bob 5`
+  if (cells.length > 1 && numbers > 1 && /\d/.test(first) && !cells.every(isLabel)) return 'doubtful';
+
+  // 9. Number below the header: data is expected there, so any number raises doubt.
+  //    `Ann pays Bob 5`
+  if (isBelowHeader && numbers > 0) return 'doubtful';
+
+  // 10. Title: anything else, which includes a header with fewer than two known names.
+  //    `Step,Payment,Up`
+  return 'skipped';
+}
+
+/**
+ * Whether a first row may be skipped in the second try of a file, because it cannot be a mistyped transfer. A header may mention
+ * names and numbers in remarks and above the live servers. The first rule that applies decides.
+ */
+export function mayBeHeader(record: CsvRecord, isName: IsName): boolean {
+  const text = record.cells.join();
+  const values = valuesIn(text);
+  const countNames = (cell: string): number => cell.split(wordBreak).filter(isName).length;
+
+  // 1. One value: a header has several columns.
+  //    `S1 pays S2` is none.
+  if (values.length < 2) return false;
+
+  // 2. Data: it begins like a transfer, or has a number or a name as a value.
+  //    `one,S1,S2,five` is none.
+  if (/^[\s,]*\(/.test(text)) return false;
+  if (values.some((value) => /^\d/.test(value) || isName(value))) return false;
+
+  // 3. Known names: it names two kinds of column.
+  //    `Set,Live,Transactions` is one.
+  if (namesColumns(record)) return true;
+
+  // 4. Amount: a number in the transfer's place is harmless only in a row without a set number and without any name.
+  //    `Step,Pay up to 100,Up` is one, and `Set 1,Ann pays Bob 5,all` is none.
+  const { set, transfer } = placesIn(text);
+  if (transfer.some((cell) => hasNumber(cell) && !isLabel(cell))) return !/\d/.test(set) && countNames(text) === 0;
+
+  // 5. Two parties: the transfer's place has two names in one cell, or two names and a number.
+  //    `first,S1 pays S2,all` is none.
+  if (transfer.some((cell) => countNames(cell) > 1)) return false;
+  if (countNames(transfer.join()) > 1 && transfer.some(hasNumber)) return false;
+
+  // 6. Words: anything else.
+  //    `Step,Payment (e.g. S1 to S2),Up (any 3 of S1-S5)` is one.
+  return true;
+}
+
+/** The cells in which a row of data would have its set and its transfer, without remarks and ranges such as `S1-S5`. */
+function placesIn(text: string): { readonly set: string; readonly transfer: readonly string[] } {
+  const withoutRemarks = text.replace(/(?<=[^\s,] ?)[([][^()[\]]*[)\]]/g, '');
+  const cells = withoutRemarks.split(',');
+  // A transfer has up to three cells between the set and the live list. A shorter row may lack either of those.
+  const transfer = cells.length < 3 ? cells : cells.slice(1, -1).slice(0, 3);
+  const withoutRanges = transfer.map((cell) => cell.replace(/\b\p{L}*\d+[-–]\p{L}*\d+\b/gu, '').trim());
+  return { set: cells[0]!, transfer: withoutRanges };
 }
 
 /**
@@ -25,63 +174,12 @@ function isLabel(cell: string): boolean {
   return /^\p{L}+ ?\d*$/u.test(cell);
 }
 
-/**
- * Whether a first row consists of words that cannot be a mistyped transfer. A header may mention names and numbers in
- * remarks and above the live servers, as in `Step,Payment (e.g. S1 to S2),Up (any 3 of S1-S5)`.
- */
-export function mayBeHeader(record: CsvRecord, isName: (word: string) => boolean): boolean {
-  const text = record.cells.join();
-  const parts = text.split(/[,;()[\]]/).flatMap((part) => part.trim() || []);
-  if (parts.length < 2 || /^[\s,]*\(/.test(text) || parts.some((part) => /^\d/.test(part) || isName(part)))
-    return false;
-  if (namesColumns(record)) return true;
-  const [set = '', ...others] = text.replace(/(?<=[^\s,] ?)[([][^()[\]]*[)\]]/g, '').split(',');
-  const transfer = others.length < 2 ? [set, ...others] : others.slice(0, Math.min(3, others.length - 1));
-  const namesIn = (cell: string): number => cell.split(wordBreak).filter(isName).length;
-  const withoutRanges = transfer.map((cell) => cell.replace(/\b\p{L}*\d+[-–]\p{L}*\d+\b/gu, '').trim());
-  const hasNumber = (cell: string): boolean => /\b\d+\b/.test(cell);
-  if (withoutRanges.some((cell) => hasNumber(cell) && !isLabel(cell))) return !/\d/.test(set) && namesIn(text) === 0;
-  const mentionsTwo = namesIn(withoutRanges.join()) > 1;
-  return !(withoutRanges.some((cell) => namesIn(cell) > 1) || (mentionsTwo && withoutRanges.some(hasNumber)));
+function hasNumber(cell: string): boolean {
+  return /\b\d+\b/.test(cell);
 }
 
-/**
- * Finds where the data begins. A row that could be a mistyped transfer counts as data, so that it is refused instead
- * of skipped. `isName`: whether a word is a configured name. `isCommand`: whether a cell begins with a menu command.
- */
-export function readPreamble(
-  records: readonly CsvRecord[],
-  isName: (word: string) => boolean,
-  isCommand: (cell: string) => boolean,
-): Preamble {
-  let header: CsvRecord | undefined;
-  /** A row that mentions a name is a title only if a header follows it. */
-  let doubtful: number | undefined;
-  let length = 0;
-  for (const record of records) {
-    const cells = record.cells.map((cell) => cell.trim()).filter((cell) => cell !== '');
-    const text = cells.join();
-    if (isComment(record)) {
-      if (!header && namesColumns(record)) header = record;
-    } else {
-      const first = cells[0]!;
-      if (/^([([]|[-+]?[\d.]+$)/.test(first) || (isCommand(first) && first.split(' ').length < 3)) break;
-      const holdsName = text.split(/[,;()[\]]/).some((part) => isName(part.trim()));
-      if (namesColumns(record) && !holdsName) {
-        header = record;
-        doubtful = undefined;
-      } else {
-        const words = text.split(wordBreak);
-        const mentionsName = holdsName || words.some(isName);
-        const numbers = words.filter((word) => /^\d+$/.test(word)).length;
-        if (transferPattern.test(text) || (mentionsName && numbers > 0 && cells.length > 1)) break;
-        const hasValues =
-          cells.length > 1 &&
-          (cells.some((cell) => /^\d/.test(cell)) || (numbers > 1 && /\d/.test(first) && !cells.every(isLabel)));
-        if (mentionsName || hasValues || (header && numbers > 0)) doubtful ??= length;
-      }
-    }
-    length++;
-  }
-  return { length: doubtful ?? length, header };
+/** What stands between the commas, semicolons, parentheses and brackets of a row. */
+function valuesIn(text: string): string[] {
+  const values = text.split(/[,;()[\]]/).map((value) => value.trim());
+  return values.filter((value) => value !== '');
 }

@@ -1,7 +1,8 @@
 import { compareNatural, type NodeId } from '@synod/kernel';
 import type { AccountId } from '../transfer.js';
-import { Columns, contradictsPositions, namesTransfers, transferPattern } from './columns.js';
+import { Columns, transferPattern } from './columns.js';
 import { readRecords, type CsvRecord } from './csv.js';
+import { contradictsPositions, namesTransfers, readHeader } from './header.js';
 import { CommandReader, menuCommands, type MenuCommand } from './menu-command.js';
 import { Names } from './names.js';
 import { isComment, mayBeHeader, readPreamble } from './preamble.js';
@@ -68,7 +69,8 @@ export function readTransactionFile(text: string, options: TransactionFileOption
 
   const records = readRecords(text, problems);
   const { length, header } = readPreamble(records, isName, isCommandCell);
-  const columns = header && Columns.of(header, servers, accounts, problems);
+  const roles = header && readHeader(header, problems);
+  const columns = roles && new Columns(roles, servers, accounts);
   const headerText = header?.cells.join();
   const rows = records.slice(length).filter((record) => !isComment(record) && record.cells.join() !== headerText);
   const isData = (cell: string): boolean =>
@@ -88,6 +90,7 @@ export function readTransactionFile(text: string, options: TransactionFileOption
     if (byPosition) return byPosition;
   }
   problems.throwIfAny();
+  // The user is told if no name says which way the money goes. A skipped row of three cells was probably meant as a header.
   const heading =
     header ??
     records

@@ -1,0 +1,154 @@
+// Decides what the header of a transaction file says about the rows below it. A file is read in five steps:
+//
+// 1. `preamble.ts` finds the header among the rows above the data. Without one, rows are read by position.
+// 2. `assignRoles` gives each of its columns a role.
+// 3. `readingOf` decides from these roles whether rows are read by position or by name, or whether the header is refused.
+// 4. If they are read by name, `columns.ts` puts each row into the default order.
+// 5. If anything was refused, the header included, `transaction-file.ts` tries once more. It skips the first row, and reads the
+//    others by position. That counts only if all are valid, and the first row allows it (`mayBeHeader`, `contradictsPositions`).
+//
+// "By position" means the default order: set, transactions (or sender, receiver, amount), live servers.
+import { isDefaultOrder, isIgnored, regroup, roleOf, type Role } from './column-names.js';
+import type { CsvRecord } from './csv.js';
+import { quote, type Problems } from './problems.js';
+
+type Reading = 'by position' | 'by name' | 'refused';
+
+/** Returns the role of each column if rows are read by name. Undefined if they are read by position, or after a refusal. */
+export function readHeader(header: CsvRecord, problems: Problems): Role[] | undefined {
+  const { line } = header;
+  const names = namesIn(header);
+  // Spreadsheets pad a row with empty cells.
+  while (names.at(-1) === '') names.pop();
+  for (const name of names.filter(putsReceiverFirst)) {
+    problems.add(line, `${quote(name)} puts the receiver first: write transactions as (sender, receiver, amount)`);
+  }
+  const roles = assignRoles(names);
+  switch (readingOf(roles, names)) {
+    case 'by position':
+      return undefined;
+    case 'by name':
+      return withoutRedundantColumns(roles);
+    case 'refused':
+      problems.add(
+        line,
+        'the header does not say which column is which: name them Set, Transactions, Live Servers or Set, Sender, Receiver, Amount, Live Servers',
+      );
+      return undefined;
+  }
+}
+
+/** All four rules apply, one after another. */
+function assignRoles(names: readonly string[]): Role[] {
+  // 1. Known names: a column has the role that its name spells.
+  //    `Batch,Payer,Payee,Sum,Nodes` is set, from, to, amount, live.
+  const roles = names.map(roleOf);
+
+  // 2. Sending server: a server in the sender's place is no live list, if another list follows the amount.
+  //    `Set,Server,Receiver,Amount,Live` is set, unknown, to, amount, live.
+  const hasListAfterAmount = roles.lastIndexOf('live') > roles.indexOf('amount');
+  if (roles[1] === 'live' && roles[3] === 'amount' && hasListAfterAmount) roles[1] = 'unknown';
+
+  // 3. Unnamed set: if no column is the set, an unknown first column is.
+  //    `Step,Transactions,Live` is set, transaction, live.
+  if (!roles.includes('set') && roles[0] === 'unknown') roles[0] = 'set';
+
+  // 4. Unnamed live list: if no column is the live list, all unknown columns after the last used one are.
+  //    `Set,Transactions,Notes,Up` is set, transaction, note, live.
+  if (!roles.includes('live')) {
+    const lastUsed = roles.findLastIndex((role) => !isIgnored(role));
+    for (let column = lastUsed + 1; column < roles.length; column++) {
+      if (roles[column] === 'unknown') roles[column] = 'live';
+    }
+  }
+  return roles;
+}
+
+/** The first rule that applies decides. */
+function readingOf(roles: readonly Role[], names: readonly string[]): Reading {
+  // 1. Plain: the default order, with no column to leave out.
+  //    `Set,Transactions,Live Servers`
+  if (isDefaultOrder(roles) && !hasExtraColumn(roles, names)) return 'by position';
+
+  // 2. Complete: every part of a row has its column, in any order and among any others.
+  //    `Live,Amount,To,From,Date,Set`
+  if (isComplete(roles)) return 'by name';
+
+  // 3. Reordered: a part has no column, and positions cannot help because the order is another.
+  //    `Live,Set,Who,Whom,Amount`
+  if (!isDefaultOrder(roles)) return 'refused';
+
+  // 4. Reversed: the receiver is in the sender's place, or the other way round, so money would go the wrong way.
+  //    `Set,Receiver,Who,Amount,Live`
+  const firstNamed = names.findIndex((name) => name !== '');
+  if (swapsParties(roles.slice(firstNamed))) return 'refused';
+
+  // 5. Compatible: a part has no column, but nothing speaks against the default order.
+  //    `Set,Who,Whom,Amount,Live`
+  return 'by position';
+}
+
+function hasExtraColumn(roles: readonly Role[], names: readonly string[]): boolean {
+  if (roles.includes('note')) return true;
+  if (isFlat(roles) && roles.includes('transaction')) return true;
+  // A cell without a name continues the column before it, as in `Set,Transactions,,,Live`.
+  const continuesColumn = (column: number): boolean => column > 0 && names[column] === '';
+  return roles.some((role, column) => role === 'unknown' && !continuesColumn(column));
+}
+
+/** One set, a live list, and either the three parts of a transfer, or transactions without a sender or a receiver. */
+function isComplete(roles: readonly Role[]): boolean {
+  if (!hasOne(roles, 'set') || !roles.includes('live')) return false;
+  if (isFlat(roles)) return true;
+  return roles.includes('transaction') && !roles.includes('from') && !roles.includes('to');
+}
+
+/** In `Set,Txn,From,To,Amount,Live`, Txn only labels the transfer. In `Set,Transactions,Sum,Live,Notes`, Sum is a total. */
+function withoutRedundantColumns(roles: readonly Role[]): Role[] {
+  const redundant = isFlat(roles) ? 'transaction' : 'amount';
+  return roles.map((role) => (role === redundant ? 'unknown' : role));
+}
+
+/** Whether sender, receiver and amount have one column each. */
+function isFlat(roles: readonly Role[]): boolean {
+  return hasOne(roles, 'from') && hasOne(roles, 'to') && hasOne(roles, 'amount');
+}
+
+function hasOne(roles: readonly Role[], wanted: Role): boolean {
+  return roles.filter((role) => role === wanted).length === 1;
+}
+
+function swapsParties(roles: readonly Role[]): boolean {
+  return roles[1] === 'to' || roles[2] === 'from';
+}
+
+/** Whether a column is called like `Transfer (to, from, amount)`. */
+function putsReceiverFirst(name: string): boolean {
+  const parts = /\(([^()]*)\)/.exec(name)?.[1]?.split(',').map(roleOf) ?? [];
+  return parts.length === 3 && (parts[0] === 'to' || parts[1] === 'from');
+}
+
+/** Whether a row names at least two kinds of column. */
+export function namesColumns(record: CsvRecord): boolean {
+  const roles = new Set(namesIn(record).map(roleOf));
+  roles.delete('unknown');
+  return roles.size >= 2;
+}
+
+/** Whether a header names the transactions, or their sender or receiver. */
+export function namesTransfers(header: CsvRecord): boolean {
+  const roles = namesIn(header).map(roleOf);
+  return roles.some((role) => role === 'transaction' || role === 'from' || role === 'to');
+}
+
+/** Whether rows that are valid in the default order would mean something else under this header. */
+export function contradictsPositions(header: CsvRecord): boolean {
+  const names = namesIn(header);
+  const roles = names.map(roleOf);
+  const swapsNumbers = roles[0] === 'amount' || roles[3] === 'set';
+  return swapsParties(roles) || swapsNumbers || names.some(putsReceiverFirst);
+}
+
+function namesIn({ cells }: CsvRecord): string[] {
+  return regroup(cells, { joinsTransfers: false });
+}
