@@ -20,11 +20,15 @@ jobs:
     if: github.event_name == 'push' || github.event_name == 'pull_request'
     runs-on: ubuntu-latest
     timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        node: ['24', '20.19.0'] # the image's Node, and the oldest that is supported
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: ${{ matrix.node }}
           cache: npm
       - run: sudo apt-get update # .ci/run unpacks etcd and promtool from the package lists
       - run: .ci/run
@@ -58,7 +62,7 @@ jobs:
           fetch-depth: 0 # the released commits are built
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 24
           cache: npm
       - uses: mamba-org/setup-micromamba@v2
         with:
@@ -79,7 +83,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 24
           cache: npm
       - run: npm run test:long -- seeds
         env:
