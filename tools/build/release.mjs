@@ -10,6 +10,7 @@ import { repository, shippedWorkspaces } from './shipped.mjs';
 const usage = 'usage: npm run release -- VERSION --registry URL [--source-url URL]';
 const { version, registry, sourceUrl } = readArguments();
 
+setReportedVersion();
 // A clean clone has no Nx yet.
 execFileSync(process.execPath, [join(repository, 'tools', 'build', 'bootstrap.mjs')], { stdio: 'inherit' });
 const { releaseVersion } = await import('nx/release');
@@ -90,6 +91,12 @@ function readArguments() {
   } catch (error) {
     return fail(`${/** @type {Error} */ (error).message}\n${usage}`);
   }
+}
+
+/** The version that servers report is compiled in, so it must be set before the build. */
+function setReportedVersion() {
+  const file = join(repository, 'packages', 'kernel', 'src', 'build-info.ts');
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/synodVersion = '.*?'/, `synodVersion = '${version}'`));
 }
 
 /** The root package is no project of Nx. */

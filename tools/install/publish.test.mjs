@@ -72,7 +72,7 @@ test('each published package names its repository and its folder, as trusted pub
 
 test('the clone is left with new versions and no other change', async () => {
   const changed = (await run('git', ['diff', '--name-only'], clone)).trim().split('\n');
-  expect(changed.filter((file) => !/package(-lock)?\.json$|^\.npmrc$/.test(file))).toEqual([]);
+  expect(changed.filter((file) => !/package(-lock)?\.json$|\/build-info\.ts$|^\.npmrc$/.test(file))).toEqual([]);
   expect(readJson(join(clone, 'package.json')).version).toBe(version);
   await run('npm', ['ci', '--dry-run', '--ignore-scripts'], clone);
 });
@@ -105,6 +105,8 @@ test('the command, installed alone, has the version, plays the example and write
   const project = await install('@synod/cli');
   const synod = (...args) => run(join(binOf(project), 'synod'), args, project);
   expect(await synod('--version')).toContain(version);
+  const reported = "require('@synod/kernel/internal/build-info').ownBuild().version";
+  expect(await run('node', ['--print', reported], project)).toContain(version);
   expect(JSON.parse(await synod('run', '--json')).sets.length).toBeGreaterThan(0);
   await synod('playground', '--out', 'page.html');
   expect(readFileSync(join(project, 'page.html'), 'utf8')).toContain('<title>Synod playground</title>');

@@ -5,6 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
+import { ownBuild } from '@synod/kernel/internal/build-info';
 import { until } from '@synod/kernel/testing';
 import { ids, load as importFrom, startCluster, synod } from '../compatibility/cluster.mjs';
 import { collect, phases, systems } from '../compatibility/systems.mjs';
@@ -104,6 +105,14 @@ afterEach(async () => {
   directory = cluster = undefined;
 });
 
+/** @param {string[]} versions what `synod status` must show for each server */
+async function expectVersions(versions) {
+  const status = synod({ checkout: repository, directory }, 'status', '--config', 'cluster.yaml', '--json');
+  // A link may still be down after the restart, which changes only the exit code.
+  const { servers } = JSON.parse(await status.catch(({ stdout }) => stdout));
+  expect(ids.map((id) => servers.find((server) => server.id === id).build.version)).toEqual(versions);
+}
+
 describe.each(testedReleases)('from %s', (release) => {
   let checkout;
   beforeAll(() => void (checkout = buildRelease(release)), 900_000);
@@ -139,6 +148,7 @@ describe.each(testedReleases)('from %s', (release) => {
       }
 
       await restartUnderLoad('S1', repository); // a new server among old ones
+      await expectVersions([ownBuild().version, 'older', 'older']);
       await restartUnderLoad('S3', checkout); // an old and a new server are the majority
       await restartUnderLoad('S2', repository);
       await restartUnderLoad('S3', checkout); // an old server among new ones

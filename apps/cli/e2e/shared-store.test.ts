@@ -39,7 +39,7 @@ test.each([
   const { code, stdout } = await runMain('status', '--data', data, '--timeout', '60');
   expect([code, stdout]).toEqual([
     0,
-    expect.stringMatching(/^cluster \(alone\): healthy.*shared\/socket +leader +ready/s),
+    expect.stringMatching(/^cluster \(alone\): healthy.*shared\/socket +leader +ready +\d\S+ +node \d/s),
   ]);
 });
 

@@ -137,6 +137,7 @@ test('a node that has lost its store recovers it from its peers, and logs the re
     if (event.kind === 'server-ready') break;
   }
   expect(kinds.filter((kind) => !kind.startsWith('link-') && kind !== 'server-started')).toEqual([
+    'server-starting',
     'recovery-started',
     'recovery-finished',
     'server-ready',

@@ -1,4 +1,5 @@
 import { systemClock } from '@synod/kernel';
+import { buildText, ownBuild } from '@synod/kernel/internal/build-info';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { Metrics } from '@synod/metrics';
 import { linkVersions } from '@synod/rpc/internal/peer/link-versions';
@@ -77,6 +78,7 @@ export function assemble<P extends ServedProtocol>(
   const { id: server } = options;
   const metrics = opened.keep(new Metrics({ server, now: realTime.cachedNow, keepRequests }));
   const events = new EventLog(server);
+  events.add('info', 'server-starting', `starting ${buildText(ownBuild())}`, { ...ownBuild() });
   const silence: Silences = opened.keep(new Silences(systemClock, () => application.door.changes.notify('state')));
   const members = new Members(options, events);
   const roleOf = rolesFor(options, (): readonly string[] => {
@@ -199,6 +201,7 @@ function describe<P extends ServedProtocol>(
     disk: disk?.identity ?? '',
     waits: disk?.waits ?? false,
     since: disk?.since ?? 0,
+    build: ownBuild(),
     ...(discovery && { instance: discovery.description }),
   };
 }

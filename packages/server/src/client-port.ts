@@ -1,6 +1,7 @@
 import { GrpcHost, RefusalLog, ServerTls, type GrpcHostOptions, type ServerCertificates } from '@synod/rpc/server';
 import { AuditLog } from './access/audit-log.js';
 import { rolesFor } from './access/roles.js';
+import { warnOfHttp2Abort } from './http2-abort.js';
 import type { EventLog } from './observation/event-log.js';
 import type { ServerOptions } from './options.js';
 import { warnOfPlainText } from './tls.js';
@@ -41,6 +42,7 @@ export async function openClientPort(options: ClientPortOptions): Promise<Client
   try {
     const host = await GrpcHost.listen({ ...options, tls, refusals, report, access: { roleOf, audit } });
     if (!tls) warnOfPlainText(host, events);
+    warnOfHttp2Abort(host, events);
     return {
       address: host.address,
       setServing: (isServing) => host.setServing(isServing),

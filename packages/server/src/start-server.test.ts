@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { ServerEvent } from '@synod/kernel';
+import { ownBuild } from '@synod/kernel/internal/build-info';
 import { AdminConnection } from '@synod/rpc/client';
 import type { ServerOptions } from './options.js';
 import type { Counter } from './testing/counter.js';
@@ -72,11 +73,12 @@ test('an address that is in use is refused before the data directory is touched,
   await counters.start('S1', { cluster }); // its address is free again
 });
 
-test('the first event reports what was recovered; a stop closes what the application runs, and is logged', async () => {
+test('the first event names the build, a later one what was recovered; a stop closes what the application runs, and is logged', async () => {
   let closed = 0;
   const { server, counter } = await counters.start('S1', {}, (it) => {
     it.close = () => void closed++;
   });
+  expect((await eventOf(counter, 'server-starting')).fields).toEqual(ownBuild());
   const started = await eventOf(counter, 'server-started');
   expect(started).toMatchObject({
     message: `serving on ${server.address}: a total of 0`,
@@ -85,7 +87,13 @@ test('the first event reports what was recovered; a stop closes what the applica
   await server.stop();
   expect(await server.ended).toBeUndefined();
   expect(closed).toBe(1);
-  expect(await kinds()).toEqual(['link-unreachable', 'server-started', 'server-stopping', 'server-stopped']);
+  expect(await kinds()).toEqual([
+    'server-starting',
+    'link-unreachable',
+    'server-started',
+    'server-stopping',
+    'server-stopped',
+  ]);
 });
 
 test('peers are linked, their messages are measured as calls, and the application is shown what is released', async () => {

@@ -8,12 +8,15 @@ import { StoreWatch, type Displacement } from '@synod/storage/internal/store-wat
 import type { Build } from './application.js';
 import { assemble, type Assembly, type Ends } from './assembly.js';
 import { DataDirectoryError, explainDamage, logIn, openStore, refusedByStore, storeIn } from './data-directory.js';
+import { warnOfHttp2Abort } from './http2-abort.js';
 import { Discovery } from './join-discovery.js';
 import { claimStore, isAlone, withNameAdvice } from './internal/alone.js';
 import { certificateMetrics } from './observation/certificate-metrics.js';
+import { DirectorySize } from './observation/directory-size.js';
 import type { EventLog } from './observation/event-log.js';
 import { HealthPage } from './observation/health-page.js';
 import { openLog } from './observation/log.js';
+import { buildMetric, processMetrics } from './observation/process-metrics.js';
 import { ReadinessLog } from './observation/readiness-log.js';
 import { ServerObserver } from './observation/server-observer.js';
 import { Slowdowns } from './observation/slowdowns.js';
@@ -80,7 +83,7 @@ async function open<P extends ServedProtocol>(
   const assembly = assemble(options, build, { stop, replaced }, opened);
   const { application, events, links } = assembly;
   const host = isAlone(options) ? noPort : opened.keep(await listen(options, own, assembly));
-  const page = own.admin === undefined ? undefined : opened.keep(await openPage(own.admin, assembly));
+  const page = own.admin === undefined ? undefined : opened.keep(await openPage(own.admin, dataDirectory, assembly));
   if (isAlone(options) || application.dynamic?.instances) await claimStore(options, application.store);
   const owner = { cluster: cluster.id, node: id };
   const opening = openStore(dataDirectory, owner, application.store, diskIo).catch((error: unknown) => {
@@ -216,18 +219,28 @@ async function listen<P extends ServedProtocol>(
     access: { roleOf, audit },
   });
   if (!security.tls) warnOfPlainText(host, events);
+  warnOfHttp2Abort(host, events);
   host.setServing(false);
   return host;
 }
 
 function openPage<P extends ServedProtocol>(
   address: string,
+  dataDirectory: string,
   { server, metrics, application, links, monitor, events, security }: Assembly<P>,
 ): Promise<HealthPage> {
+  const directorySize = new DirectorySize(dataDirectory);
   return HealthPage.listen(address, {
     async metrics() {
-      const ofStatus = statusMetrics(server, await monitor.observe(), application.gauges?.());
-      return metrics.prometheus([...ofStatus, ...certificateMetrics(security.tls)]);
+      const [observation, ofDirectory] = await Promise.all([monitor.observe(), directorySize.metrics()]);
+      const ofStatus = statusMetrics(server, observation, application.gauges?.());
+      return metrics.prometheus([
+        ...ofStatus,
+        ...certificateMetrics(security.tls),
+        ...ofDirectory,
+        buildMetric(),
+        ...processMetrics(),
+      ]);
     },
     status: () => monitor.observe(),
     ready: () => application.ready(),

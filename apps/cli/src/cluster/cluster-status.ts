@@ -21,15 +21,15 @@ export async function clusterStatus(named: NamedServers, timeoutMs: number): Pro
   // Asked last, so that the servers have had time to notice a peer that hangs.
   const reported = await Promise.all(
     list.members.map(async (member): Promise<ServerStatus> => {
-      const { id, address, state } = member;
+      const { id, address, state, build } = member;
       const own = state === 'down' || state === 'unreachable' ? 'down' : await ask(reachedAt(id) ?? address, timeoutMs);
       const role = 'role' in member ? (id === leader ? 'leader' : member.role) : undefined;
       if (own === 'down') return { id, address, role, state: own };
       if (own === 'up' && state === 'waiting')
-        return { id, address, state: 'not-ready', problem: 'it waits to be accepted' };
-      if (own === 'up') return { id, address, role, state: own };
+        return { id, address, state: 'not-ready', problem: 'it waits to be accepted', build };
+      if (own === 'up') return { id, address, role, state: own, build };
       const { problem, warning, hasMajority, height, lag, peers, commonVersion, versions } = own;
-      const details = { problem, warning, hasMajority, height, lag, peers, commonVersion, versions };
+      const details = { problem, warning, hasMajority, height, lag, peers, commonVersion, versions, build };
       return { id, address, role, state: problem === undefined ? 'ready' : 'not-ready', ...details };
     }),
   );

@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { olderBuild } from '@synod/kernel/internal/build-info';
 import type { ServerAddress } from '@synod/transport/client';
 import type { FixedMember, MemberList } from '../commands/answers/member-answers.js';
 import {
@@ -15,7 +16,9 @@ import { RemoteReplicas } from './remote-cluster/remote-replicas.js';
  * with `SynodError` `unavailable` if no server responds.
  */
 export async function listMembers(named: NamedServers, timeoutMs: number): Promise<MemberList> {
-  return membersOf(onlyCluster(await findClusters(named, timeoutMs)), timeoutMs);
+  const list = await membersOf(onlyCluster(await findClusters(named, timeoutMs)), timeoutMs);
+  // The list is about membership, so an upgrade does not change it. `synod status` has the builds.
+  return { ...list, members: list.members.map((member) => ({ ...member, build: undefined })) } as MemberList;
 }
 
 /** Asks every member of a cluster, and waits up to `timeoutMs` for each. */
@@ -40,5 +43,11 @@ export async function membersOf(found: FoundCluster, timeoutMs: number): Promise
 async function fixedMember(cluster: string, { id, address }: ServerAddress, timeoutMs: number): Promise<FixedMember> {
   const own = await describe(address, timeoutMs).catch(() => undefined);
   if (own?.cluster !== cluster || own.server !== id) return { id, address, state: 'down', disk: undefined };
-  return { id, address, state: own.waits ? 'waiting' : 'up', disk: own.disk || undefined };
+  return {
+    id,
+    address,
+    state: own.waits ? 'waiting' : 'up',
+    disk: own.disk || undefined,
+    build: own.build ?? olderBuild,
+  };
 }

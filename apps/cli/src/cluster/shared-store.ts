@@ -23,10 +23,10 @@ export async function sharedStatus(dataDirectory: string, timeoutMs: number): Pr
       cluster,
       health: hasMajority ? 'healthy' : 'no-majority',
       leader,
-      servers: members.map(({ id, address, state }) => {
+      servers: members.map(({ id, address, state, build }) => {
         if (state !== 'up') return { id, address, state: 'down' };
-        if (!hasMajority) return { id, address, role: 'voter', state: 'not-ready', hasMajority };
-        return { id, address, role: 'leader', state: 'ready', hasMajority };
+        if (!hasMajority) return { id, address, role: 'voter', state: 'not-ready', hasMajority, build };
+        return { id, address, role: 'leader', state: 'ready', hasMajority, build };
       }),
     };
   } finally {

@@ -5,6 +5,7 @@ import { createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { ownBuild } from '@synod/kernel/internal/build-info';
 import { connect as connectClient } from '@synod/client';
 import { defaultCluster, freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
@@ -84,7 +85,15 @@ test(
     await servers[1]!.stop();
     await untilStatus(5, 'not-ready down down', ...connect);
     const { stdout } = await runMain('status', ...connect);
-    expect(stdout.split('\n').map((line) => line.replace(/127\S+ +|address +/, '').replace(/; S2.*/, ''))).toEqual([
+    const lastColumns = / +(synod +runtime|\S+ +node \S+|unknown +unknown)$/gm;
+    expect(stdout.match(lastColumns)!.map((text) => text.trim().split(/  +/))).toEqual([
+      ['synod', 'runtime'],
+      [ownBuild().version, `node ${process.versions.node}`],
+      ['unknown', 'unknown'],
+      ['unknown', 'unknown'],
+    ]);
+    const lines = stdout.replace(lastColumns, '').split('\n');
+    expect(lines.map((line) => line.replace(/127\S+ +|address +/, '').replace(/; S2.*/, ''))).toEqual([
       `cluster ${cluster.id}: no majority`,
       '  server  state      height  lag  peers  problem',
       '  S1      not-ready       1    0  0/2    no majority',
@@ -106,6 +115,7 @@ test(
     await servers.stop('S3'); // shares `pair` with S2 alone
     expect((await untilStatus(1, 'ready not-ready down', ...config)).servers[1]).toMatchObject({
       problem: 'no majority',
+      build: ownBuild(),
     });
   },
   timeoutMs,
@@ -125,10 +135,15 @@ test(
     cleanUp.push(...replicas.map((replica) => () => replica.stop()));
     const connect = ['--connect', addresses[0]!];
     await replicas[0]!.submit('hello', { timeoutMs });
-    await untilStatus(0, 'ready ready ready', ...connect);
+    const status = await untilStatus(0, 'ready ready ready', ...connect);
+    expect(status.servers.map(({ build }) => build)).toEqual(servers.map(() => ownBuild()));
     const lines = await scrape(admin!);
+    // The process belongs to the program that embeds the replica.
+    expect(lines.filter((line) => line.startsWith('process_'))).toEqual([]);
     expect(lines).toEqual(
       expect.arrayContaining([
+        `synod_build_info{version="${ownBuild().version}",runtime="node",runtime_version="${process.versions.node}"} 1`,
+        expect.stringMatching(/^synod_data_directory_bytes [1-9]/),
         'synod_members{role="voter"} 3',
         'synod_requests_total{status="applied"} 1',
         'synod_request_duration_seconds_count 1',
@@ -183,9 +198,9 @@ test(
     const flags = ['--connect', addresses[0]!];
     await untilStatus(0, 'ready ready ready ready', ...flags);
     const { stdout } = await runMain('status', ...flags);
-    expect(stdout).toMatch(/ version +active +problem\n/);
-    expect(stdout).toMatch(/ S1 .* 2 +1 +S1 waits for version 2 .*: it is missing on reports\n/);
-    expect(stdout).toMatch(/ reports .* 1 +1 +-\n/);
+    expect(stdout).toMatch(/ version +active +problem +synod +runtime\n/);
+    expect(stdout).toMatch(/ S1 .* 2 +1 +S1 waits for version 2 .*: it is missing on reports  \d/);
+    expect(stdout).toMatch(/ reports .* 1 +1 +- +\d/);
     expect(await scrape(admin!)).toContain('synod_version_awaited{own="2",active="1"} 1');
     expect((await fetch(`http://${admin}/readyz`)).status).toBe(200);
 

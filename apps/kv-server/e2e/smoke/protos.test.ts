@@ -30,9 +30,9 @@ function membersOf(owner: string, { field = [], value = [], enumType = [] }: Des
   ];
 }
 
-/** The members of the types that our protos have. */
+/** The members of the types that our protos share with etcd's. */
 function allMembers(definitions: PackageDefinition): Map<string, string> {
-  const types = Object.keys(ours).filter((name) => 'format' in ours[name]!);
+  const types = Object.keys(ours).filter((name) => 'format' in ours[name]! && name !== 'etcdserverpb.SynodBuild');
   return new Map(types.flatMap((name) => membersOf(name.split('.')[1]!, definitions[name]!.type as Descriptor)));
 }
 

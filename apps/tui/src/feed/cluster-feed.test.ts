@@ -52,6 +52,21 @@ describe('who there is', () => {
     await watch(client()).untilStates(up('S1', 'S2'));
   });
 
+  test('the release of a server is shown while it responds, and follows an upgrade', async () => {
+    const { banks, client, stop, start } = await served(2);
+    const feed = watch(client());
+    await feed.untilStates(up('S1', 'S2'));
+    expect(frame(feed.model)).toContain('Synod 0.6.0 or older');
+    await stop(0);
+    await feed.untilStates('S1 down, S2 up');
+    expect(frame(feed.model)).not.toContain('or older');
+    const build = { version: '0.7.0', runtime: 'node', runtimeVersion: '24.1.0' };
+    Object.defineProperty(banks[0], 'description', { value: { ...banks[0]!.description, build } });
+    await start(0);
+    await feed.untilStates(up('S1', 'S2'));
+    expect(frame(feed.model)).toContain('Synod 0.7.0 on node 24.1.0');
+  });
+
   test('a server that was given another name goes by its own', async () => {
     const { client, addresses } = await served(2);
     const feed = watch(client({ servers: [addresses[0]!, { id: 'S7', address: addresses[1]! }] }));

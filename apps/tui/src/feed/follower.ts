@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError, type NodeDescription, type SynodClient, type WatchedMessage } from '@synod/client';
 import type { NodeId } from '@synod/kernel';
+import { olderBuild, type SeenBuild } from '@synod/kernel/internal/build-info';
 import type { News } from '../model/input.js';
 import type { Reach } from '../model/server-model.js';
 
@@ -33,6 +34,8 @@ export class Follower {
   readonly address: string;
   /** Undefined until this server or a peer has reported it. */
   id: NodeId | undefined;
+  /** Undefined until the server has described itself. */
+  build: SeenBuild | undefined;
   /** Whether the server is reachable, and if not, why. */
   reach: { readonly reach: Reach; readonly reason: string } = { reach: 'unknown', reason: '' };
   readonly #client: SynodClient;
@@ -75,6 +78,7 @@ export class Follower {
     try {
       const description = await this.#client.describe(this.address, { signal, timeoutMs: Infinity });
       if (signal.aborted) return undefined;
+      this.build = description.build ?? olderBuild;
       this.#audience.described(this, description);
       this.reach = { reach: 'answers', reason: '' };
       return description;

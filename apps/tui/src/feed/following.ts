@@ -146,7 +146,11 @@ export class Following implements Audience {
   #sendCluster(): void {
     const shown = [...this.#followers].filter(({ id, reach }) => id !== undefined || reach.reach !== 'unknown');
     if (shown.length === 0) return;
-    const servers = shown.map((follower) => ({ id: nameOf(follower), address: follower.address }));
+    const servers = shown.map((follower) => ({
+      id: nameOf(follower),
+      address: follower.address,
+      build: follower.build,
+    }));
     this.#outbox.send({ type: 'cluster', cluster: [...this.#clusters].join(', '), servers });
   }
 

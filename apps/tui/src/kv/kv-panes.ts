@@ -3,6 +3,7 @@ import type { NodeId } from '@synod/kernel';
 import { line, type Line } from '../layout/line.js';
 import type { Column } from '../layout/table.js';
 import { byteSize, memberCells, type ReplicaOverview, type ReplicaRow } from '../replica/replica-screen.js';
+import { buildCells, buildColumns } from '../views/build-columns.js';
 
 /** A key-value store and its servers. */
 export interface KvOverview extends ReplicaOverview {
@@ -50,7 +51,7 @@ export interface Pane<Row> {
   /** What a filter searches. */
   name(row: Row): string;
   /** For a screen of this width. */
-  readonly columns: (width: number) => Column[];
+  readonly columns: (width: number, overview: KvOverview) => Column[];
   cells(row: Row, overview: KvOverview): Line[];
 }
 
@@ -58,17 +59,23 @@ export const serverPane: Pane<ReplicaRow> = {
   title: 'Servers',
   rows: ({ members }) => members,
   name: ({ id }) => id,
-  columns: () => [
+  columns: (_width, { members }) => [
     { title: 'server', max: 16 },
     { title: 'peer address', priority: 3, max: 28 },
     { title: 'role', min: 6 },
     { title: 'state' },
     { title: 'revision', align: 'right', priority: 1 },
     { title: 'client address', priority: 2, max: 28 },
+    ...buildColumns(members),
   ],
   cells: (member, { leader, clientPorts }) => {
     const port = clientPorts.get(member.id);
-    return [...memberCells(member, leader), number(port?.revision), line(port?.address ?? '–')];
+    return [
+      ...memberCells(member, leader),
+      number(port?.revision),
+      line(port?.address ?? '–'),
+      ...buildCells(member.build),
+    ];
   },
 };
 

@@ -156,7 +156,7 @@ export class KvView implements OverviewView<KvOverview> {
         ),
       );
       const cells = shown.map((row) => pane.cells(row, overview));
-      const lines = (shown.length === 0 ? [] : table(pane.columns(width), cells, width - 2)).map((drawn, n) =>
+      const lines = (shown.length === 0 ? [] : table(pane.columns(width, overview), cells, width - 2)).map((drawn, n) =>
         hasFocus && window.from + n - 1 === selected && n > 0 ? inverse(join('› ', drawn)) : join('  ', drawn),
       );
       return [rule(title, '', width), ...lines].slice(0, height);

@@ -1,4 +1,5 @@
 import type { NodeId, PerformanceReport, ServerEvent, TracedMessage } from '@synod/kernel';
+import type { SeenBuild } from '@synod/kernel/internal/build-info';
 import type { LedgerBlock, LocalLog, Movement, ServerReport } from '@synod/ledger';
 import type { RegisterLayout, RegisterReport } from '@synod/client';
 import type { NodeCell } from './node-cell.js';
@@ -17,7 +18,12 @@ export type News =
   | {
       readonly type: 'cluster';
       readonly cluster: string;
-      readonly servers: readonly { readonly id: NodeId; readonly address: string }[];
+      readonly servers: readonly {
+        readonly id: NodeId;
+        readonly address: string;
+        /** @internal Set once the server has described itself. */
+        readonly build?: SeenBuild | undefined;
+      }[];
     }
   | { readonly type: 'reach'; readonly server: NodeId; readonly reach: Reach; readonly reason: string }
   /** From `WatchStatus` of the ledger; the server answers. */

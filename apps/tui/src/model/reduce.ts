@@ -92,7 +92,11 @@ function apply(model: Model, timeMs: number, news: News): Model {
 
 function withCluster(model: Model, { cluster, servers }: Extract<News, { readonly type: 'cluster' }>): Model {
   const known = new Map(model.servers.map((server) => [server.id, server]));
-  const all = servers.map(({ id, address }) => ({ ...(known.get(id) ?? newServer(id, address)), address }));
+  const all = servers.map(({ id, address, build }) => ({
+    ...(known.get(id) ?? newServer(id, address)),
+    address,
+    ...(build && { build }),
+  }));
   return { ...model, cluster, servers: all.sort((a, b) => compareNatural(a.id, b.id)) };
 }
 

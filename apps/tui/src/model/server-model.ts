@@ -1,4 +1,5 @@
 import type { NodeId, PerformanceReport } from '@synod/kernel';
+import type { SeenBuild } from '@synod/kernel/internal/build-info';
 import type { BalanceMap, LocalLog, ServerReport } from '@synod/ledger';
 import type { RegisterReport } from '@synod/client';
 import type { NodeCell } from './node-cell.js';
@@ -42,6 +43,8 @@ export interface ServerModel {
   readonly inspected?: ReadonlySet<string> | undefined;
   /** Transfers and operations per second. */
   readonly rates: Rates;
+  /** @internal What it ran when it last described itself. */
+  readonly build?: SeenBuild | undefined;
 }
 
 export type ServerState = 'starting' | 'up' | 'catching up' | 'disconnected' | 'silent' | 'down';

@@ -38,3 +38,10 @@ test('a small screen keeps role, state and lag, and counts the members that it l
   const members = Array.from({ length: 9 }, (_, i) => ({ ...s1, id: `S${i + 1}` }));
   expect(draw({ ...overview, leader: undefined, hasMajority: false, members }, 44, 7)).toMatchSnapshot();
 });
+
+test('shows what each member runs, also an older one and one that is down', () => {
+  const build = { version: '0.7.0', runtime: 'bun', runtimeVersion: '1.5.0' };
+  const members: ReplicaRow[] = [{ ...s1, build }, s2, { ...s1, id: 'S3', build: { version: 'older' } }];
+  const screen = draw({ ...overview, members }, 120, 10).join('\n');
+  expect(screen).toMatch(/synod +runtime\nS1.* 0.7.0 +bun 1.5.0\nS2.* unknown +unknown\nS3.* older +unknown/);
+});

@@ -1,4 +1,5 @@
 import type { NodeId } from '@synod/kernel';
+import type { SeenBuild } from '@synod/kernel/internal/build-info';
 import { headCount } from '../chrome/head-count.js';
 import { exactly } from '../chrome/screen.js';
 import { blank, join, line, span, type Line, type Size, type Style } from '../layout/line.js';
@@ -6,6 +7,7 @@ import { stack } from '../layout/stack.js';
 import { table, type Column } from '../layout/table.js';
 import { clock } from '../layout/text.js';
 import { fitBoth, rule } from '../layout/width.js';
+import { buildCells, buildColumns } from '../views/build-columns.js';
 import { stateSigns } from '../views/server-sign.js';
 
 /** A cluster of replicas, put together from the statuses of its servers. */
@@ -28,6 +30,8 @@ export interface ReplicaRow {
   /** How many blocks it is behind. */
   readonly lag: number | undefined;
   readonly snapshot: { readonly height: number; readonly index: number; readonly bytes: number } | undefined;
+  /** @internal What it runs; undefined if it does not respond. */
+  readonly build?: SeenBuild | undefined;
 }
 
 /** A change in the cluster, such as a new leader. */
@@ -60,7 +64,7 @@ export function replicaScreen(overview: ReplicaOverview, events: readonly Replic
   const shown = members.length > room ? members.slice(0, room - 1) : members;
   const memberLines = [
     ...table(
-      columns,
+      [...columns, ...buildColumns(members)],
       shown.map((member) => cells(member, overview.leader)),
       size.columns,
     ),
@@ -104,6 +108,7 @@ function cells(member: ReplicaRow, leader: NodeId | undefined): Line[] {
     ...memberCells(member, leader),
     ...[height, index, lag].map((value) => line(value?.toLocaleString('en-US') ?? '–')),
     line(snapshot ? `${byteSize(snapshot.bytes)} at ${snapshot.height.toLocaleString('en-US')}` : '–'),
+    ...buildCells(member.build),
   ];
 }
 

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { SynodError, type Random } from '@synod/kernel';
+import { ownBuild } from '@synod/kernel/internal/build-info';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { CallOptions, FullPosition, Replica, ReplicaOptions, ReplicaStatus } from '@synod/replica';
@@ -356,7 +357,7 @@ export class KvNode implements Omit<Backend, 'close'> {
       this.#refuseDuringImport();
       return { header: undefined, leases: [...this.machine.state.leases.keys()].map((ID) => ({ ID })) };
     },
-    status: async () => {
+    status: async ({ withSynodBuild }) => {
       const { id, leader, index, members, divergence } = this.#replica.status();
       const errors = leader === undefined ? ['etcdserver: no leader'] : [];
       if (divergence) errors.push(divergence.message);
@@ -372,6 +373,7 @@ export class KvNode implements Omit<Backend, 'close'> {
         raftTerm: this.#term,
         errors,
         isLearner: members.some((member) => member.id === id && member.role !== 'voter'),
+        ...(withSynodBuild && { synodBuild: ownBuild() }),
       };
     },
   };

@@ -1,5 +1,6 @@
 // Describes a replica to `startServer`: its machine, its store, its services and its health.
 import { SynodError, systemClock, type ServerEvent } from '@synod/kernel';
+import { ownBuild } from '@synod/kernel/internal/build-info';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import { multiMessageCodec, multiMessageTypes, type Config, type MultiProtocol } from '@synod/paxos/multi';
 import { DataDirectoryError, replicaService, systemRandom } from '@synod/server/embed';
@@ -121,7 +122,7 @@ export function logApplication<Command, Result>(
     door,
     services: [
       replicaService({
-        status: () => started().status(),
+        status: () => ({ ...started().status(), build: ownBuild() }),
         addServer: (server) => started().addServer(server),
         removeServer: (id) => started().removeServer(id),
       }),

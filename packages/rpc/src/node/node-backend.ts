@@ -1,4 +1,5 @@
 import type { NodeId, PerformanceReport, ServerEvent, TracedMessage } from '@synod/kernel';
+import type { BuildInfo } from '@synod/kernel/internal/build-info';
 import type { PeerState } from '../peer/link-event.js';
 
 /** What the node service needs from a server, whatever it serves. */
@@ -30,6 +31,8 @@ export interface NodeDescription {
   readonly waits: boolean;
   /** Identifies the replacement that admitted this disk, and rises with each one; 0 for the server's first disk. */
   readonly since: number;
+  /** @internal What it runs; undefined up to release 0.6.0. */
+  readonly build?: BuildInfo | undefined;
   /** @internal Only from a server with `discover`, once it has opened its store. */
   readonly instance?: InstanceDescription | undefined;
 }

@@ -22,8 +22,12 @@ export interface WatchedMessage {
 export class NodeConnection extends ServiceConnection {
   /** Returns the server's identity and the members of its cluster. */
   async describe(options?: CallOptions): Promise<NodeDescription> {
-    const { instance, ...rest } = await this.connection.unary(methods.describe, {}, { ...options, readOnly: true });
-    return instance ? { ...rest, instance: instance as InstanceDescription } : rest;
+    const { instance, build, ...rest } = await this.connection.unary(
+      methods.describe,
+      {},
+      { ...options, readOnly: true },
+    );
+    return { ...rest, ...(build && { build }), ...(instance && { instance: instance as InstanceDescription }) };
   }
 
   /** Whether the server is ready, and how far it is. Release 0.1.0 rejects with `refused`. */

@@ -1,4 +1,5 @@
 import type { NodeId } from '@synod/kernel';
+import type { BuildInfo } from '@synod/kernel/internal/build-info';
 
 /** What the replica service needs from a server. A `SynodError` from any method reaches the caller unchanged. */
 export interface ReplicaBackend {
@@ -31,6 +32,8 @@ export interface ReplicaStatus {
   /** The oldest block still stored. */
   readonly firstHeight: number;
   readonly snapshot: { readonly height: number; readonly index: number; readonly bytes: number } | undefined;
+  /** @internal What it runs; undefined up to release 0.6.0. */
+  readonly build?: BuildInfo | undefined;
 }
 
 /** One member, as the reporting server sees it. */

@@ -11,11 +11,11 @@ export function writeStatus(status: ReplicaStatus): StatusResponse {
   return { ...status, members };
 }
 
-export function readStatus(response: StatusResponse): ReplicaStatus {
+export function readStatus({ build, ...response }: StatusResponse): ReplicaStatus {
   const members = response.members.map(({ id, address, role, connected, lag }) => {
     return { id, address, role: readRole(role), connected, lag: lag === undefined ? undefined : Number(lag) };
   });
-  return { ...response, leader: response.leader, members };
+  return { ...response, leader: response.leader, members, ...(build && { build }) };
 }
 
 function readRole(role: Role): ReplicaMember['role'] {

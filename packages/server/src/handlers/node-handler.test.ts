@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { ownBuild } from '@synod/kernel/internal/build-info';
 import { NodeConnection, type WatchedEvent } from '@synod/rpc/client';
 import { Counters } from '../testing/counters.js';
 
@@ -23,6 +24,7 @@ test('a server says who it is, who the others are, and what it serves', async ()
     disk: '',
     waits: false,
     since: 0,
+    build: ownBuild(),
   });
 });
 
@@ -42,8 +44,9 @@ test('who watches events sees those from before, then each as it happens', async
   const { counter } = await counters.start('S1');
   await counter.add(0); // behind the first event, which asks as well
   const events = node.watchEvents({ last: 10 });
-  expect((await events.next()).value).toMatchObject({ event: { sequence: 1, kind: 'link-unreachable' }, missed: 0 });
-  expect((await events.next()).value).toMatchObject({ event: { sequence: 2, kind: 'server-started' }, missed: 0 });
+  expect((await events.next()).value).toMatchObject({ event: { sequence: 1, kind: 'server-starting' }, missed: 0 });
+  expect((await events.next()).value).toMatchObject({ event: { sequence: 2, kind: 'link-unreachable' }, missed: 0 });
+  expect((await events.next()).value).toMatchObject({ event: { sequence: 3, kind: 'server-started' }, missed: 0 });
   counter.instruments.events.add('debug', 'counted', 'one more', { total: '1' });
   const watched = (await events.next()).value as WatchedEvent;
   expect(watched.event).toMatchObject({ level: 'debug', kind: 'counted', message: 'one more', fields: { total: '1' } });

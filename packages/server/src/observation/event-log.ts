@@ -5,6 +5,8 @@ import { Listeners } from './listeners.js';
 
 /** How many events are kept for watchers that connect later. */
 const capacity = 10_000;
+/** Facts about the whole server, which each of its ports reports. Only the first report counts. */
+const singleKinds: ReadonlySet<string> = new Set(['node-vulnerable']);
 
 /** A server's events. Each is written to the log, passed to the listeners, and kept in memory for a while. */
 export class EventLog {
@@ -14,6 +16,7 @@ export class EventLog {
   readonly #listeners = new Listeners<ServerEvent>();
   /** A ring buffer: event n is at index n modulo `capacity`. */
   readonly #kept: ServerEvent[] = [];
+  readonly #addedSingleKinds = new Set<string>();
   #count = 0;
 
   constructor(server: NodeId) {
@@ -39,6 +42,8 @@ export class EventLog {
   }
 
   add(level: EventLevel, kind: string, message: string, fields: Readonly<Record<string, string>> = {}): void {
+    if (this.#addedSingleKinds.has(kind)) return;
+    if (singleKinds.has(kind)) this.#addedSingleKinds.add(kind);
     const sequence = ++this.#count;
     const event = { sequence, timeMs: Date.now(), server: this.#server, level, kind, message, fields };
     this.#kept[sequence % capacity] = event;

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { silenceGrpcLog } from '@synod/rpc/server';
 import { escapeControls } from '@synod/kernel';
+import { enableProcessMetrics } from '../observation/process-metrics.js';
 import type { RunningServer } from '../running-server.js';
 import { exitCodeOf, exitCodes } from './exit-codes.js';
 
@@ -16,6 +17,7 @@ const lastWordsMs = 1000;
  */
 export async function runServer(program: string, start: () => Promise<ServerProcess | undefined>): Promise<number> {
   silenceGrpcLog(); // it would print a failure to bind a second time
+  enableProcessMetrics();
   try {
     const started = start();
     endWithProcess(program, started);

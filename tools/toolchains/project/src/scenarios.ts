@@ -68,7 +68,9 @@ export const scenarios = {
     const remote = await openKv({ endpoints: client });
     await useStore(remote);
     await remote.close();
-    assert.match(await page(`http://${admin}/metrics`), /synod_/);
+    const metrics = await page(`http://${admin}/metrics`);
+    const runtime = ['Bun', 'Deno'].find((name) => name in globalThis) ?? 'Node';
+    assert.match(metrics, new RegExp(`synod_build_info.version="\\d[^"]+",runtime="${runtime.toLowerCase()}"`));
     assert.match(await page(`http://${client}/version`), /etcdserver/);
     assert.match(await listServices(client), /etcdserverpb\.KV/);
     await server.close();

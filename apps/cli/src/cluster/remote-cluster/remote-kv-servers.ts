@@ -1,8 +1,11 @@
+import { olderBuild, type SeenBuild } from '@synod/kernel/internal/build-info';
 import { Connection } from '@synod/rpc/client';
 import { ClusterService, MaintenanceService, type Member, type StatusResponse } from '@synod/rpc/etcd';
 import type { KvOverview, ReplicaOverview, ReplicaRow } from '@synod/tui';
 
 const findMs = 5_000;
+/** The version of etcd that Synod gave as its own up to release 0.6.0. */
+const etcdVersionOfOlderSynod = '3.5.13';
 
 export type ServersOverview = ReplicaOverview & Pick<KvOverview, 'clientPorts'>;
 
@@ -53,8 +56,16 @@ export class RemoteKvServers {
       const address = own?.address ?? addressIn(clientURLs);
       if (address !== undefined) clientPorts.set(id, { address, revision: own && Number(own.header!.revision) });
       const state = own ? 'up' : best ? 'unreachable' : 'down';
+      const build = own && buildOf(own);
       const unknown = { height: undefined, index: undefined, lag: undefined, snapshot: undefined };
-      return { id, address: addressIn(peerURLs) ?? '', role: isLearner ? 'learner' : 'voter', state, ...unknown };
+      return {
+        id,
+        address: addressIn(peerURLs) ?? '',
+        role: isLearner ? 'learner' : 'voter',
+        state,
+        build,
+        ...unknown,
+      };
     });
     const leader = best?.members.find(({ ID }) => ID === best.leader)?.name;
     return { cluster: clusterId.toString(16), leader, hasMajority: leader !== undefined, members, clientPorts };
@@ -69,7 +80,7 @@ export class RemoteKvServers {
     const connection = this.#connections.get(address) ?? new Connection(address, {});
     this.#connections.set(address, connection);
     const [status, { members }] = await Promise.all([
-      connection.unary(MaintenanceService.status, {}, { readOnly: true, timeoutMs }),
+      connection.unary(MaintenanceService.status, { withSynodBuild: true }, { readOnly: true, timeoutMs }),
       connection.unary(ClusterService.memberList, { linearizable: false }, { readOnly: true, timeoutMs }),
     ]);
     return { ...status, address, members };
@@ -82,6 +93,12 @@ export class RemoteKvServers {
       this.#connections.delete(address);
     }
   }
+}
+
+/** Undefined for etcd itself. */
+function buildOf({ synodBuild, version }: StatusResponse): SeenBuild | undefined {
+  if (synodBuild) return synodBuild;
+  return version === etcdVersionOfOlderSynod ? olderBuild : undefined;
 }
 
 function addressIn([url]: readonly string[]): string | undefined {

@@ -1,4 +1,5 @@
 import { SynodError, type NodeId } from '@synod/kernel';
+import { olderBuild } from '@synod/kernel/internal/build-info';
 import { ReplicaConnection, type ReplicaMember, type ReplicaStatus } from '@synod/transport/client';
 import type { ReplicaOverview, ReplicaRow } from '@synod/tui';
 import type { FoundCluster } from './find-clusters.js';
@@ -90,7 +91,8 @@ function rowOf(member: ReplicaMember, responders: readonly Responder[], view: Re
   const linked = isLinked(member, view, own !== undefined);
   const lag = view && (member.lag ?? (own && Math.max(0, view.height - own.height)));
   const state = own ? (linked ? 'up' : 'disconnected') : linked ? 'unreachable' : 'down';
-  return { id, address, role, state, height: own?.height, index: own?.index, lag, snapshot: own?.snapshot };
+  const build = own && (own.build ?? olderBuild);
+  return { id, address, role, state, height: own?.height, index: own?.index, lag, snapshot: own?.snapshot, build };
 }
 
 /** Whether a member has a link to the leader. Without a leader, every member that responds counts as linked. */

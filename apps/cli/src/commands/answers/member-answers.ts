@@ -1,4 +1,5 @@
 import type { NodeId } from '@synod/kernel';
+import type { SeenBuild } from '@synod/kernel/internal/build-info';
 import type { ReplicaOverview, ReplicaRow } from '@synod/tui';
 import { table } from '@synod/lab/internal/text';
 
@@ -13,6 +14,8 @@ export interface FixedMember {
   readonly state: 'up' | 'waiting' | 'down';
   /** The identity of its disk, if it responds. */
   readonly disk: string | undefined;
+  /** What it runs; undefined if it does not respond. */
+  readonly build?: SeenBuild | undefined;
 }
 
 /** The result of `synod cluster add`, as `--json` prints it. */

@@ -1,4 +1,5 @@
 import { escapeLine, type NodeId } from '@synod/kernel';
+import { runtimeText, type SeenBuild } from '@synod/kernel/internal/build-info';
 import type { NodeStatus } from '@synod/transport/client';
 import { table } from '@synod/lab/internal/text';
 
@@ -19,6 +20,8 @@ export interface ServerStatus extends Partial<Omit<NodeStatus, 'leader'>> {
   readonly role?: 'leader' | 'voter' | 'joining' | 'learner' | undefined;
   /** `up`: it responds, but its release reports no status. */
   readonly state: 'ready' | 'not-ready' | 'up' | 'down';
+  /** What it runs; undefined if it does not respond. */
+  readonly build?: SeenBuild | undefined;
 }
 
 export function renderStatus({ cluster, health, leader, servers }: ClusterStatus): string[] {
@@ -34,6 +37,9 @@ export function renderStatus({ cluster, health, leader, servers }: ClusterStatus
     ['version', ({ versions }) => versions && escapeLine(versions.own)],
     ['active', ({ versions }) => versions?.active && escapeLine(versions.active)],
     ['problem', problemsOf],
+    // Scripts count the columns, so later ones go at the end.
+    ['synod', ({ build }) => escapeLine(build?.version ?? 'unknown')],
+    ['runtime', ({ build }) => escapeLine(runtimeText(build) ?? 'unknown')],
   ];
   const shown = columns.filter(([, cell]) => servers.some((server) => cell(server) !== undefined));
   const header = shown.map(([title]) => title);

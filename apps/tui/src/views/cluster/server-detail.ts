@@ -1,3 +1,4 @@
+import { buildText } from '@synod/kernel/internal/build-info';
 import { join, line, span, type Line } from '../../layout/line.js';
 import { ms, shortBallot } from '../../layout/text.js';
 import { fundsOf, type ServerModel } from '../../model/server-model.js';
@@ -8,7 +9,9 @@ import { showSilences } from './server-table.js';
 export function serverDetail(server: ServerModel, servers: number): Line[] {
   const { id, address, reason, ledger, registers } = server;
   const why = reason === '' ? '' : `: ${reason}`;
-  const lines = [join(span(id, 'strong'), '  ', showState(server), why, '  ', span(address, 'quiet'))];
+  // A server that does not respond may be in the middle of an upgrade.
+  const build = server.build && server.reach === 'answers' ? `  ${buildText(server.build)}` : '';
+  const lines = [join(span(id, 'strong'), '  ', showState(server), why, '  ', span(address + build, 'quiet'))];
   if (server.reach !== 'answers') {
     const { committed, spendable } = fundsOf(server);
     const funds = `height ${ledger?.status.height ?? 0}, committed ${committed}, spendable ${spendable}`;
