@@ -19,6 +19,7 @@ const toolSuites = [
   'programs',
   'proxies',
   'pm2',
+  'dashboard',
   'workflow',
 ];
 
