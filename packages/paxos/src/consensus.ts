@@ -18,13 +18,15 @@
 // - A promise carries its sender's local log, and the proposer makes its value of these logs. It does so only if no promise
 //   carries an accepted block, and then P2c allows any value.
 // - The proposer waits for more promises than a majority (`Gathering`). P2c holds for any set that contains a majority.
-// - If all logs are empty, it proposes nothing and sends Withdraw. A proposer may abandon a ballot at any time, and Withdraw
-//   releases no promise.
+// - If there is nothing to put into a block, it proposes nothing and sends Withdraw. A proposer may abandon a ballot at any
+//   time, and Withdraw releases no promise.
 // - There is no distinguished proposer (section 2.4), and phase 1 runs for every height (unlike section 3), because it gathers
-//   the logs. Rivals back off at random (`ProposerBackoff`) and share rounds (`SharedRounds`). Only progress depends on that.
+//   the logs. Rivals back off at random (`ProposerBackoff`) and share rounds (`SharedRounds`). Agreement needs neither.
 // - A repeated Prepare is promised again, because the first answer may be lost. The promise itself does not change.
-// - One promised ballot serves all heights, a vote raises it too, and a server votes only at its open height, so the chain has
-//   no gaps (unlike section 3). Each of these only makes an acceptor refuse more, which is always safe.
+// - One promised ballot serves all heights, and a server votes only at its open height, so the chain has no gaps (unlike
+//   section 3). Both only make an acceptor refuse more, which is always safe.
+// - Accept goes to all acceptors, also to those that have not promised. That is safe because a vote raises the promise too, so
+//   the one vote that an acceptor keeps is always its highest.
 // - An acceptor forgets its vote when that height is committed. It never votes there again, and answers with the chosen block.
 // - Commit carries only a hash. A server that has not accepted that very block fetches it (`Learner.learn`).
 // - A block can replace a server from the next height on, which is section 3's reconfiguration with α = 1. Whoever votes at a

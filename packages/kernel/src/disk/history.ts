@@ -4,7 +4,7 @@
 // Each server makes a *claim* about its cluster, and `cluster-claims.ts` decides whether two claims conflict. This file ensures
 // that once a disk belongs to a cluster, its machine sees no message that was sent under a conflicting claim:
 //
-// 1. `judge` refuses a link whose claim conflicts.
+// 1. `judge` refuses a link whose claim conflicts. A transport calls it, and then `accept`, before it delivers a message.
 // 2. A blank disk may have links to several clusters, and takes the id of the one that first gives it data. So the messages of
 //    those links keep their claim (`arrived`), and are judged again just before their step (`guard`).
 // 3. The id is stored in the same write as that first data (`addTo`), so a restart finds both or neither.
@@ -44,7 +44,7 @@ const successors: Readonly<Record<State, readonly State[]>> = {
 /** An open link, with the claim under which its messages arrive. */
 interface Link {
   readonly claim: HistoryClaim;
-  /** Whether that claim has passed since this disk has had its id. If so, it cannot come to conflict. */
+  /** Whether that claim has passed since this disk has had its id. If so, its messages are not judged again. */
   isCleared: boolean;
 }
 
@@ -150,6 +150,7 @@ export class ClusterGuard implements HistoryGate {
   /** A message has arrived, and waits for its step. */
   arrived(from: NodeId, input: Input<Protocol>): void {
     const link = this.#links.get(from);
+    // The sender is this server itself, or the transport exchanges no claims.
     if (!link) return;
     // An empty disk conflicts with no cluster, but the machine must be told not to rely on its word.
     if (!link.isCleared || isEmpty(link.claim)) this.#doubtfulMessages.set(input, link.claim);

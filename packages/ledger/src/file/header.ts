@@ -1,13 +1,15 @@
 // Decides what the header of a transaction file says about the rows below it. A file is read in five steps:
 //
-// 1. `preamble.ts` finds the header among the rows above the data. Without one, rows are read by position.
+// 1. `preamble.ts` finds the header among the rows above the data. It must name at least two kinds of column. Without one,
+//    rows are read by position.
 // 2. `assignRoles` gives each of its columns a role.
 // 3. `readingOf` decides from these roles whether rows are read by position or by name, or whether the header is refused.
 // 4. If they are read by name, `columns.ts` puts each row into the default order.
 // 5. If anything was refused, the header included, `transaction-file.ts` tries once more. It skips the first row, and reads the
 //    others by position. That counts only if all are valid, and the first row allows it (`mayBeHeader`, `contradictsPositions`).
 //
-// "By position" means the default order: set, transactions (or sender, receiver, amount), live servers.
+// "By position" means the default order: set, transactions (or sender, receiver, amount), live servers. The user gets a note
+// about that after step 5, or if the heading names neither the transactions nor their sender or receiver.
 import { isDefaultOrder, isIgnored, regroup, roleOf, type Role } from './column-names.js';
 import type { CsvRecord } from './csv.js';
 import { quote, type Problems } from './problems.js';

@@ -1,8 +1,8 @@
 // How a leader serves linearizable reads without writing to the log.
 //
 // A read gets a height. Its server applies the log up to there, and then looks at its own state. That is linearizable if the
-// height includes every block that was committed anywhere before the read arrived here. Such a block was chosen under one of
-// three kinds of ballot:
+// height includes every block that was committed anywhere before the read arrived here. Such a block was first committed under
+// one of three kinds of ballot:
 //
 // 1. This leader's own. The leader counts those votes itself, so its head includes the block.
 // 2. A lower one. In phase 1 this leader fetched what a majority had committed. At most one further block can have been

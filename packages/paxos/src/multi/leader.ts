@@ -1,5 +1,8 @@
 // The leader of Multi-Paxos. `Election` has run phase 1 for all heights at once, so each block needs only phase 2. One block is
 // in flight at a time, and the batches that arrive meanwhile share the next one. Reads are in `leader-reads.ts`.
+//
+// After each move of the head, the machine calls `advanced`, and ends this leadership if the members have changed. The
+// assertions rely on that.
 import { invariant, type NodeId, type Time } from '@synod/kernel';
 import { sameBallot, type Ballot } from '../ballot.js';
 import type { Context } from './context.js';

@@ -7,7 +7,11 @@
 // 2. Each promise brings its sender's local log. The proposer makes a block of these logs, and sends Accept (`accepting`).
 // 3. A majority accepts, and the proposer sends Commit to all servers, this one included (`chosen`).
 // 4. On that Commit the learner appends the block (`idle`), and the ledger looks at the balance again. If the money has come,
-//    the transfer enters the local log. So it is itself in a later block, not in the one that it has caused.
+//    the transfer enters the local log. So it is itself in a later block, not in the one that it has caused. It stays in the
+//    log until any server needs another round. If the money has not come, the ledger queues or rejects the transfer.
+//
+// If a rival's ballot is higher, a Nack ends step 1 or 2 (`backingOff`). The rival's block or a timer ends the backoff (`idle`),
+// and step 1 follows again, unless the rival's round has settled the transfer (`shared-rounds.ts`).
 //
 // `../consensus.ts` says where each rule of *Paxos Made Simple* is, and where the bank departs from the paper.
 import { invariant, quorumSize, type NodeId, type Random, type Time } from '@synod/kernel';

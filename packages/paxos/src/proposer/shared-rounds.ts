@@ -7,7 +7,8 @@
 //
 // An example, in which S1 leads and S2 is short of money:
 //
-// 1. S1 begins round A. Then S2 makes a request, numbers it 7, and reports `asked: 7` in its promise.
+// 1. S1 begins round A. S2 promises, then makes a request, and backs off for A. It numbers the request 7, and reports
+//    `asked: 7` in its Accepted.
 // 2. A began too early, so its coverage lacks that number. S1 sees that a request is left, and begins round B, whose `asked`
 //    holds 7 for S2.
 // 3. No promise for B carries an accepted block, so its block is `fresh`: it is made of the logs as they are now. A block that is
@@ -16,8 +17,8 @@
 //    open, because the money may be in the rest. S1 begins round C.
 // 5. C is fresh and has no `more`, so it covers request 7.
 // 6. Between its promise and its vote for C, S3 gets a request too. Its Accepted says so, in a field that is also called `more`.
-//    S1 marks the attempt as `grown`, and will lead a round D. That also serves requests without a number, such as that of a
-//    client which only waits for its transfer to be committed.
+//    If that vote arrives before the block is chosen, S1 marks the attempt as `grown`, and leads a round D. That also serves
+//    requests without a number, such as that of a client which only waits for its transfer to be committed.
 import type { NodeId, Random, Time } from '@synod/kernel';
 import { RequestWatermarks } from './request-watermarks.js';
 import type { Attempt } from './attempt.js';
