@@ -56,7 +56,7 @@ test.each([
   [daily, { missed: 'all' }, 'missed'],
 ])('%j with %j fails at the call, and starts no worker', async (pattern, options, problem) => {
   const { kv, requests } = (await startWorkers()).worker();
-  expect(() => scheduleJob(kv, 'invoices', pattern as string, never, options as object)).toThrow(problem);
+  expect(() => scheduleJob(kv, 'invoices', pattern as string, never, options)).toThrow(problem);
   expect(requests).toEqual([]);
 });
 

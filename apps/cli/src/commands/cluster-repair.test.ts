@@ -28,7 +28,7 @@ const path = (name: string) => join(servers.folder, name);
 const synod = (...args: string[]) => runMain(...args, '--config', path('cluster.yaml'));
 const repair = async (...flags: string[]) => {
   const { code, stdout } = await synod('cluster', 'repair', '--json', ...flags);
-  return { code, ...JSON.parse(stdout) };
+  return { code, ...(JSON.parse(stdout) as object) };
 };
 
 async function stop(...stopped: string[]) {

@@ -18,7 +18,7 @@ async function neverAnswered({ signal }: CallOptions): Promise<never> {
 
 test('a search outlasts the default timeout while the servers answer, and is reported', async () => {
   const lines: string[] = [];
-  let finish = (_: string) => {};
+  let finish: (result: string) => void = () => {};
   const make = (options: CallOptions) => {
     expect(options.timeoutMs).toBe(Infinity);
     return Promise.race([neverAnswered(options), new Promise((resolve) => (finish = resolve))]);

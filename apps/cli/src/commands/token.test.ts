@@ -30,7 +30,9 @@ test('the life of a token, asked of exactly one server', async () => {
   expect(await token('drop', '101', ...atWriter)).toEqual(done('token 101 dropped  tag 2@S1\n'));
   expect((await runMain('token', 'list', ...atReader)).stdout).toMatch(/^ +10\n +101 +dropped\n/m);
   const listed = await runMain('token', 'list', '--json', '--connect', servers.addressOf('S3'));
-  expect(JSON.parse(listed.stdout).tokens).toContainEqual(expect.objectContaining({ id: '101', state: 'dropped' }));
+  expect((JSON.parse(listed.stdout) as { tokens: unknown }).tokens).toContainEqual(
+    expect.objectContaining({ id: '101', state: 'dropped' }),
+  );
   expect(await token('create', '101', ...atWriter)).toEqual(done('token 101 created  tag 3@S1\n'));
 });
 

@@ -67,7 +67,7 @@ describe('an error with a cause, as Node 20 writes it', () => {
   beforeEach(() => {
     runtime = {
       ...node,
-      deserialize(bytes: Uint8Array) {
+      deserialize(bytes: Uint8Array): unknown {
         if (/(outer|inner)c/.test(Buffer.from(bytes).toString('latin1')))
           throw new Error('Unable to deserialize cloned data.');
         return v8.deserialize(bytes);
@@ -83,14 +83,14 @@ describe('an error with a cause, as Node 20 writes it', () => {
       new Map([[shared, new Set([shared])]]),
       new Date(5),
       /r/g,
-      ...[true, false, 1, 1n, 's'].map(Object),
+      ...[true, false, 1, 1n, 's'].map((value): unknown => Object(value)),
     ];
     const template = node.serialize({ before: [primitives, arrays, others], error: 'HERE', after: shared });
     const bytes = Buffer.from(template.toString('latin1').replace('"\x04HERE', causeFirst), 'latin1');
     const copy = Buffer.from(bytes);
     const { before, error, after } = structuredCodec.decode<Record<string, unknown>>(bytes);
     expect(error).toMatchObject(expected);
-    expect([before, after]).toEqual([v8.deserialize(template).before, shared]);
+    expect({ before, error: 'HERE', after }).toEqual(v8.deserialize(template));
     expect(bytes).toEqual(copy);
   });
 

@@ -2,6 +2,7 @@ import type { NodeId } from '@synod/kernel';
 import type { Facts } from './facts.js';
 import type { ArgumentKind, System } from './known-names.js';
 import type { Operator } from './operator.js';
+import type { SearchControl } from './search-control.js';
 
 export interface Argument {
   readonly kind: ArgumentKind;
@@ -38,13 +39,6 @@ export interface CommandOptions {
   readonly json: boolean;
   /** @internal */
   readonly search?: SearchControl | undefined;
-}
-
-/** How a front end follows and cancels the hash search of a command. */
-export interface SearchControl {
-  /** Gets a line about once a second, while a search runs. */
-  readonly onProgress: (line: string) => void;
-  readonly signal?: AbortSignal;
 }
 
 type ValuesOf<Arguments extends readonly Argument[]> = {

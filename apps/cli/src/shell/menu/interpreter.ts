@@ -1,7 +1,8 @@
 import { toJson } from '@synod/client';
 import { SynodError } from '@synod/kernel';
 import type { SetResult } from '../play/run-result.js';
-import type { Command, CommandOptions, SearchControl } from './command.js';
+import type { Command, CommandOptions } from './command.js';
+import type { SearchControl } from './search-control.js';
 import { commands } from './commands.js';
 import type { Facts } from './facts.js';
 import { find, runs, type KnownNames, type System } from './known-names.js';

@@ -9,7 +9,7 @@ import { awaitSearch, reading, readingAt, writing, type SearchingRequest } from 
 import type { RegisterReport, TokenRead } from '@synod/transport/client';
 import { RegisterView } from '../../cluster/register-view.js';
 import { askServers } from './ask-servers.js';
-import type { SearchControl } from './command.js';
+import type { SearchControl } from './search-control.js';
 import type { Facts, PerformanceFacts } from './facts.js';
 import type { RegisterNames } from './known-names.js';
 import { RegisterPreview } from './register-preview.js';

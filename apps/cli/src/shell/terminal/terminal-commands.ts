@@ -1,6 +1,7 @@
 import { escapeControls } from '@synod/kernel';
 import type { CommandOutcome, CommandRow, Commands } from '@synod/tui';
-import { usage, type Command, type SearchControl } from '../menu/command.js';
+import { usage, type Command } from '../menu/command.js';
+import type { SearchControl } from '../menu/search-control.js';
 import type { Interpreter, PrintLines } from '../menu/interpreter.js';
 import { choicesFor } from '../menu/known-names.js';
 import type { Screen } from '../screen.js';

@@ -112,5 +112,6 @@ export function parseSchedule(value: string): ScheduleRecord | undefined {
 }
 
 function isTime(time: unknown): boolean {
+  // oxlint-disable-next-line no-restricted-globals -- it reads no clock
   return typeof time === 'number' && !Number.isNaN(new Date(time).getTime());
 }

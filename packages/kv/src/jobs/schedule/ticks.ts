@@ -29,6 +29,7 @@ export class Ticks {
 
   /** The first tick that is later than `time`. `Infinity` if none comes. */
   after(time: number): number {
+    // oxlint-disable-next-line no-restricted-globals -- it reads no clock
     return this.#cron.nextRun(new Date(time))?.getTime() ?? Infinity;
   }
 
@@ -66,11 +67,13 @@ export class Ticks {
 
 /** The id of a tick's run. */
 export function idOfTick(tick: number): string {
+  // oxlint-disable-next-line no-restricted-globals -- it reads no clock
   return new Date(tick).toISOString();
 }
 
 /** Undefined if the id is not that of a tick. */
 export function tickInId(id: string | undefined): number | undefined {
+  // oxlint-disable-next-line no-restricted-globals -- it reads no clock
   const time = Date.parse(id ?? '');
   return !Number.isNaN(time) && idOfTick(time) === id ? time : undefined;
 }
