@@ -1681,7 +1681,7 @@ export const mutants = [
     rule: 'a run ends once',
     file: 'src/jobs/run-queue.ts',
     find: 'reads.map((key) => ({ key, createRevision: 0 }));',
-    replace: '[{ key: reads[0], createRevision: 0 }];',
+    replace: '[{ key: reads[0]!, createRevision: 0 }];',
     killedBy: job('runs once, and one caller gets its value'),
   },
   {
@@ -1689,7 +1689,7 @@ export const mutants = [
     rule: 'a run ends once',
     file: 'src/jobs/run-queue.ts',
     find: 'reads.map((key) => ({ key, createRevision: 0 }));',
-    replace: '[{ key: reads[0], createRevision: 0 }];',
+    replace: '[{ key: reads[0]!, createRevision: 0 }];',
     killedBy: { file: 'src/simulation.test.ts', test: 'no call of a random run fails' },
   },
   {

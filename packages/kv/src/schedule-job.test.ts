@@ -52,6 +52,7 @@ test.each([
   ['61 * * * *', {}, 'minute'],
   ['0 0 30 2 *', {}, 'a date that exists'],
   [daily, { timeZone: 'Europe/Berlim' }, 'timeZone'],
+  [daily, { timeZone: 'BST' }, 'timeZone'],
   [daily, { timeZone: null }, 'timeZone'],
   [daily, { missed: 'all' }, 'missed'],
 ])('%j with %j fails at the call, and starts no worker', async (pattern, options, problem) => {

@@ -78,8 +78,13 @@ export function tickInId(id: string | undefined): number | undefined {
   return !Number.isNaN(time) && idOfTick(time) === id ? time : undefined;
 }
 
+/** The zones of the IANA database that have three letters. */
+const shortZones = new Set(['CET', 'EET', 'EST', 'GMT', 'HST', 'MET', 'MST', 'PRC', 'ROC', 'ROK', 'UCT', 'UTC', 'WET']);
+
 function isTimeZone(timeZone: unknown): boolean {
   if (typeof timeZone !== 'string') return false;
+  // The runtime knows further abbreviations, but in its own sense: `BST` is Bangladesh.
+  if (/^[a-z]{3}$/i.test(timeZone)) return shortZones.has(timeZone.toUpperCase());
   try {
     new Intl.DateTimeFormat('en-US', { timeZone });
     return true;
