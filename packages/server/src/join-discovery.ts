@@ -116,10 +116,11 @@ export class Discovery {
     // All servers may be given one list of addresses, which then holds their own.
     if (server === self)
       return disk === (members.disk?.identity ?? '') ? undefined : `that server is also named ${self}`;
-    const found = [...servers];
+    const owner = servers.find((member) => member.address === this.#joiner.address && member.id !== self);
+    // Dialling that member would reach this server itself, which under TLS looks like a wrong certificate.
+    const found = servers.filter((member) => member !== owner);
     if (found.some(({ id }) => id === server)) found.push({ id: server, address });
     if (this.#isNeeded) members.discover(address, found);
-    const owner = servers.find((member) => member.address === this.#joiner.address && member.id !== self);
     if (!owner || this.#hasJoined) return undefined;
     return `${owner.address} still belongs to the member ${owner.id}. If that is gone, remove it: \`synod cluster remove ${owner.id}\`, or \`removeServer\``;
   }

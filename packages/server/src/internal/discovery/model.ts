@@ -38,7 +38,7 @@ export interface Findings {
   /** The most voters that a member of its cluster has reported. */
   readonly mostVoters: number;
   /** See `DiscoveryPorts.notListening`. */
-  readonly notListening: readonly NodeId[];
+  readonly notListening?: readonly NodeId[];
 }
 
 export interface DiscoveryPorts {
