@@ -1,3 +1,25 @@
+/** Shared by all releases. */
+const tokenAdvice = (clientTest = 'packages/client/src/token/token-client.test.ts') => [
+  {
+    file: clientTest,
+    reason: 'Reworded: the error names the next step.',
+    tests: ['a token that is not configured is unknown'],
+  },
+  {
+    file: 'packages/tokens/src/token-manager.test.ts',
+    reason: 'Reworded: the errors name the next step.',
+    tests: [
+      'who may: unknown tokens are unknown everywhere',
+      'is refused before anything is asked: a range that is too long, though its first part is not',
+    ],
+  },
+  {
+    file: 'packages/tokens/src/search-pool.test.ts',
+    reason: 'Reworded: the error names the flag.',
+    tests: ['a range beyond the bound is refused, naming it'],
+  },
+];
+
 /** Shared by the releases from df7de959 on. */
 const refusedWhileBusy = [
   {
@@ -69,6 +91,7 @@ export const repairs = {
  */
 export const differences = {
   d69f717: [
+    ...tokenAdvice('packages/client/src/token-client.test.ts'),
     {
       file: 'apps/cli/src/menu/file-commands.test.ts',
       reason: 'Reworded: the same refusal or result, in plainer words.',
@@ -399,6 +422,7 @@ export const differences = {
     },
   ],
   df7de959: [
+    ...tokenAdvice(),
     ...refusedWhileBusy,
     {
       file: 'packages/replica/src/replica.test.ts',
@@ -461,6 +485,7 @@ export const differences = {
     },
   ],
   a0db18cf: [
+    ...tokenAdvice(),
     ...refusedWhileBusy,
     ...moneyCommands,
     {
@@ -476,6 +501,7 @@ export const differences = {
     },
   ],
   '5a8709b2': [
+    ...tokenAdvice(),
     ...refusedWhileBusy,
     ...moneyCommands,
     {
@@ -484,8 +510,16 @@ export const differences = {
       tests: ['OpenAccount names its account as the ledger does, and refuses an invisible name unless it exists'],
     },
   ],
-  '08a39da3': [],
-  '732965d9': [],
+  '08a39da3': [...tokenAdvice()],
+  '732965d9': [
+    ...tokenAdvice(),
+
+    {
+      file: 'packages/kv/src/client/locks/frozen-store.test.ts',
+      reason: 'Corrected: the short wait refused a free lock, and broke programs of 0.5.0.',
+      tests: ['calls with `timeoutMs: 0` give up on a frozen server long before the time limit of their client'],
+    },
+  ],
 };
 
 /**

@@ -1,3 +1,12 @@
+/** Shared by the releases from a0db18cf on. */
+const addedToOurValues = {
+  reason: 'Only Synod makes these values. The type `TestKv`, which a fake would implement, has `setTime` as optional.',
+  changes: [
+    '@synod/kv/testing startTestKv().setTime: is new and required',
+    '@synod/rpc/etcd AuthService.roleList: is new and required',
+  ],
+};
+
 /**
  * The changes of each release's types that type-changes.mjs finds, and why each is tolerated. Anything else can stop a
  * program from compiling, and must be mended.
@@ -92,6 +101,7 @@ export const reviewedTypeChanges = {
     },
   ],
   a0db18cf: [
+    addedToOurValues,
     {
       reason: 'A part of the protocol that only Synod constructs and calls.',
       changes: ['@synod/rpc PeerLinks.health.beat(0).accept(1).namedTo: is new and required'],
@@ -129,7 +139,7 @@ export const reviewedTypeChanges = {
       ],
     },
   ],
-  '5a8709b2': [],
-  '08a39da3': [],
-  '732965d9': [],
+  '5a8709b2': [addedToOurValues],
+  '08a39da3': [addedToOurValues],
+  '732965d9': [addedToOurValues],
 };
