@@ -128,10 +128,10 @@ describe('--help', () => {
     const { stdout } = await runMain('--help');
     for (const command of [
       'token',
-      'get [options] <key>',
-      'put [options] <key> [value]',
-      'delete [options] <key>',
-      'watch [options] <key>',
+      'get <key>',
+      'put <key> [value]',
+      'delete <key>',
+      'watch <key>',
       'silence',
       'unsilence',
     ]) {
