@@ -44,7 +44,7 @@ async function startService(options: ScheduleOptions = {}) {
   return { store, observer, worker, ran, at, start, stop, runByHand, warnings };
 }
 
-test.each([
+test.each<[unknown, object, string]>([
   ['* * * *', {}, 'five or six fields'],
   ['0 0 6 * * * 2027', {}, 'five or six fields'],
   ['2027 01 01 06:00 Z', {}, 'five or six fields'],

@@ -231,7 +231,7 @@ export function afterSpending({ timeoutMs, signal }: CallOptions, spentMs: numbe
 const waiting = new WeakMap<AbortSignal, Set<() => void>>();
 
 /** Returns the function that removes the listener. */
-function addAbortListener(signal: AbortSignal, listener: () => void): () => void {
+export function addAbortListener(signal: AbortSignal, listener: () => void): () => void {
   const listeners = waiting.get(signal) ?? new Set();
   if (!waiting.has(signal)) {
     waiting.set(signal, listeners);

@@ -15,7 +15,7 @@
 import { SynodError, type Input, type MachineDefinition, type Output } from '@synod/kernel';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import type { MultiProtocol } from '@synod/paxos/multi';
-import { afterSpending } from '../calls/calls.js';
+import { addAbortListener, afterSpending } from '../calls/calls.js';
 import { doubtAtRejoin } from '../comparison/findings.js';
 import type { CallOptions } from '../options.js';
 import type { Settle } from '../ports/ports.js';
@@ -224,11 +224,11 @@ export class ReplicaDriver<Command, Result> {
     const end = (): void => {
       if (!this.#waits.delete(end)) return;
       cancelLimit();
-      signal?.removeEventListener('abort', end);
+      stopListening?.();
       done();
     };
     const cancelLimit = clock.at(clock.now() + ms, end);
-    signal?.addEventListener('abort', end);
+    const stopListening = signal && addAbortListener(signal, end);
     this.#waits.add(end);
     begin(end);
   }
