@@ -26,7 +26,7 @@ test('the commands of the pages on backups, a damaged store, a lost server and a
   const pages = [backups, read('replacing'), lostMajority]
     .join('')
     .replace(/127\.0\.0\.1:700(\d)/g, (_, n: string) => addresses[Number(n) - 1]!)
-    .replace(/127\.0\.0\.1:(23\d\d)/g, (_, port: string) => addresses[3 + Number(port) - 2379]!);
+    .replace(/127\.0\.0\.1:(23\d\d)\b/g, (_, port: string) => addresses[3 + Number(port) - 2379]!);
   writeFileSync(join(folder, 'cluster.yaml'), /^```yaml\n(.*?)^```/ms.exec(pages)![1]!);
   const steps = [...pages.matchAll(/^\$ (.*)\n((?:[^$`].*\n)*)/gm)];
   expect(steps.length).toBeGreaterThan(30);
@@ -35,7 +35,7 @@ test('the commands of the pages on backups, a damaged store, a lost server and a
     const start = /^synod-kv-server (.*) & S(\d)=\$!$/.exec(command);
     if (start) {
       const args = [join(root, 'apps/kv-server/bin/synod-kv-server.js'), ...start[1]!.split(' ')];
-      const child = spawn(process.execPath, args, { cwd: folder, stdio: 'ignore' });
+      const child = spawn(process.execPath, args, { cwd: folder, stdio: ['ignore', 'ignore', 'inherit'] });
       const [address, waits] = [addresses[Number(start[2]) - 1]!, args.includes('--replacement')];
       servers.set(`$S${start[2]}`, { child, closed: once(child, 'close'), address, waits });
       continue;
