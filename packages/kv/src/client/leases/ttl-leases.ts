@@ -40,18 +40,17 @@ export class TtlLeases {
     write: (lease: bigint) => Promise<T>,
     hasWritten: (result: T, lease: bigint) => boolean,
   ): Promise<T> {
-    const { ttl, lease, signal, timeoutMs } = options;
+    const { ttl, lease } = options;
     if (lease !== undefined) throw invalid('ttl', 'not be combined with lease', ttl);
-    const { backend, cleanups } = this.#context;
-    const TTL = BigInt(checkTtl(ttl!));
+    const { clock, cleanups } = this.#context;
+    const seconds = checkTtl(ttl!);
     this.#isUsed = true;
-    let ID = 0n;
-    // An id that exists belongs to a repeat of this grant, or by rare chance to another key.
-    for (let granted: unknown; !granted;) {
-      ID = newLeaseId(this.#random, true);
-      granted = await backend
-        .call('leaseGrant', { ID, TTL }, { signal, timeoutMs, isIdempotent: true })
-        .catch(ignoring('exists'));
+    const askedAt = clock.now();
+    let ID = await this.#grant(seconds, options);
+    // A server that is catching up answers long after the lease has begun, which may then end before the write arrives.
+    if (clock.now() - askedAt > (seconds * 1000) / 2) {
+      void cleanups.revoke(ID);
+      ID = await this.#grant(seconds, options);
     }
     const result = await write(ID).catch(async (error: { readonly definite?: boolean }) => {
       if (error.definite) await cleanups.briefly(cleanups.revoke(ID));
@@ -59,6 +58,17 @@ export class TtlLeases {
     });
     if (!hasWritten(result, ID)) await cleanups.briefly(cleanups.revoke(ID));
     return result;
+  }
+
+  async #grant(seconds: number, { signal, timeoutMs }: CallOptions): Promise<bigint> {
+    for (;;) {
+      const ID = newLeaseId(this.#random, true);
+      // An id that exists belongs to a repeat of this grant, or by rare chance to another key.
+      const granted = await this.#context.backend
+        .call('leaseGrant', { ID, TTL: BigInt(seconds) }, { signal, timeoutMs, isIdempotent: true })
+        .catch(ignoring('exists'));
+      if (granted) return ID;
+    }
   }
 
   /** A write at this revision has replaced or deleted the keys. */
