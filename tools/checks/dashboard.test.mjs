@@ -28,6 +28,7 @@ const timeoutMs = 120_000;
 let workspace;
 let prometheusAddress = '';
 
+// Skipped only where Prometheus is neither installed nor available from Debian's packages.
 (hasPrometheus ? describe : describe.skip)('on a Prometheus that scrapes a store (needs apt-get)', () => {
   beforeAll(async () => {
     workspace = new ServerWorkspace(await newPlace(3), join(repository, 'apps/kv-server/bin/synod-kv-server.js'));

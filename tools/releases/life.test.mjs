@@ -23,7 +23,9 @@ const status = ofUpgrade.find((command) => command.startsWith('synod status'));
 const repair = ofUpgrade.find((command) => command.startsWith('synod cluster repair'));
 
 let release, folder, operator, writer;
-beforeAll(() => void (release = buildRelease(releases.at(-1))), 900_000);
+beforeAll(() => {
+  release = buildRelease(releases.at(-1));
+}, 900_000);
 afterEach(async () => {
   await operator.stop(ids, 'SIGKILL');
   rmSync(folder, { recursive: true });

@@ -31,7 +31,7 @@ export function typing(ui: Ui, action: Action, commands: Commands): Acted {
 
 /** Text from the keyboard. */
 export function typeText(ui: Ui, text: string): Ui {
-  // No command has two digits, so a digit after a refused number begins anew.
+  // No command has two digits, so a digit after a refused number starts a new command.
   const isNewNumber = ui.isRefused && /^\d+$/.test(ui.editor.text) && /^\d$/.test(text);
   if (isNewNumber) return typed(ui, editorOf(text));
   return typed(ui, insert(ui.editor, text));

@@ -23,7 +23,7 @@ export interface RegisterSetup {
   readonly configFile: string;
 }
 
-/** Who starts the rounds for pending transfers. A file plays reproducibly only with `on-request`. */
+/** How rounds for pending transfers are started. A file plays reproducibly only with `on-request`. */
 type QueueRounds = 'automatic' | 'on-request';
 
 /** The running systems: a ledger, registers or both. */

@@ -90,7 +90,7 @@ export function readTransactionFile(text: string, options: TransactionFileOption
     if (byPosition) return byPosition;
   }
   problems.throwIfAny();
-  // The user is told if no name says which way the money goes. A skipped row of three cells was probably meant as a header.
+  // Add a note if no column name shows who pays whom. A skipped row of three cells was probably meant as a header.
   const heading =
     header ??
     records

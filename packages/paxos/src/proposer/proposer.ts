@@ -138,7 +138,7 @@ export class Proposer<T> {
     return attempt;
   }
 
-  /** Counts a promise, if it answers the Prepare that is under way. */
+  /** Counts a promise, if it answers the current Prepare. */
   promised(from: NodeId, message: PromiseMessage<T>, effects: PaxosEffects<T>, now: Time): void {
     this.shared.heard(from, message);
     this.#roundTimeout.heard(from, message, now);
@@ -179,7 +179,7 @@ export class Proposer<T> {
     effects.toAll(members, attempt.request);
   }
 
-  /** Counts a vote, if it answers the Accept that is under way. */
+  /** Counts a vote, if it answers the current Accept. */
   accepted(from: NodeId, message: Accepted, effects: PaxosEffects<T>, now: Time): void {
     this.shared.heard(from, message);
     this.#roundTimeout.heard(from, message, now);

@@ -25,7 +25,7 @@ test('a joiner that nobody answers gives a process warning with the address', as
   ]);
 });
 
-test("a new id at a dead member's address is told to remove that member, then joins, and leaves without an error", async () => {
+test("a new id at a dead member's address gets the advice to remove that member, then joins, and leaves without an error", async () => {
   const [first, , third] = await cluster.startAll();
   await third!.sync();
   await third!.stop();

@@ -136,7 +136,7 @@ export class Player {
     }
   }
 
-  /** @internal The file's pending transfers with their present reasons, which the observer is told too. */
+  /** @internal The file's pending transfers with their current reasons. The observer receives them too. */
   async explainPending(): Promise<TransferRow[]> {
     const rows = await this.#pendingRows(this.#waitingHomes());
     const reasons = new Map(rows.map(({ id, reason }) => [id, reason]));

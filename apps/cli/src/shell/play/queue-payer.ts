@@ -38,7 +38,7 @@ export class QueuePayer {
     this.#others = new OtherPayers(cluster, player);
   }
 
-  /** The look at the queues that is under way, if any. A command that moves money waits for it. */
+  /** The running check of the queues, if any. A command that moves money waits for it. */
   get look(): Promise<void> | undefined {
     return this.#look;
   }
