@@ -72,7 +72,8 @@ export class LayoutFinisher {
     if (!own) return [];
     // Its own report has the addresses at which this node reaches the others.
     const peers = nodesIn(own.layout, own.layout.previous).filter(({ id }) => id !== own.node);
-    const states = await Promise.all(peers.map((peer) => this.#ask(peer, sealed, signal).catch(ignoreFailure)));
+    const learn = { ...sealed, replaced: own.replaced };
+    const states = await Promise.all(peers.map((peer) => this.#ask(peer, learn, signal).catch(ignoreFailure)));
     return [own, ...states.filter((state) => state !== undefined)];
   }
 

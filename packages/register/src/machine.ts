@@ -230,7 +230,7 @@ class RegisterMachine implements Machine<RegisterProtocol> {
       const hasNewLayout = this.#keeper.heard(from, message, effects);
       if (hasNewLayout) this.#relocate(effects, now);
     }
-    if (standing.isPeer(from) || isOfCopying(message)) this.#dispatch(delivery, effects, now);
+    if (standing.isPeer(from) || isOfLayoutChange(message)) this.#dispatch(delivery, effects, now);
   }
 
   #dispatch({ from, message }: Delivery, effects: Effects<RegisterProtocol>, now: Time): void {
@@ -296,7 +296,8 @@ function isOfQuorum({ type }: RegisterMessage): boolean {
   return type === 'read' || type === 'value' || type === 'write' || type === 'ack';
 }
 
-/** In a change of layout, keys also move between nodes that share no replica set. */
-function isOfCopying(message: RegisterMessage): boolean {
+/** Layouts and keys also pass between nodes that share no replica set, and both need the sender's replacements. */
+function isOfLayoutChange(message: RegisterMessage): boolean {
+  if (message.type === 'configuration') return message.layout !== undefined;
   return message.type === 'page' || (message.type === 'copy' && message.onlySealed === true);
 }

@@ -51,6 +51,18 @@ export class LayoutNodes {
     for (const { id: peer } of first.nodes) if (peer !== self) node.step({ kind: 'link', peer, up: true });
   }
 
+  /** Returns a function that gives the node its present disk again, as that disk is then. */
+  keepDisk(self: NodeId): () => void {
+    const node = this.#nodes.get(self)!;
+    return () => void this.#nodes.set(self, node);
+  }
+
+  /** Tells both nodes that their link is new. */
+  connect(a: NodeId, b: NodeId): void {
+    this.#nodes.get(a)!.step({ kind: 'link', peer: b, up: true });
+    this.#nodes.get(b)!.step({ kind: 'link', peer: a, up: true });
+  }
+
   /** Lets time pass. Messages from, to or outside the group are lost. */
   run(group: string, ms = 600): void {
     for (let passed = 0; passed < ms; passed += 20) {

@@ -5,7 +5,8 @@ import type { LayoutReport } from '../protocol.js';
 import { awaitNewRoles, openLayout, spreadLayout } from './finish-layout.js';
 import { gainersOf, nodesIn, numberOf, readdressed, stageOf, successorOf } from './layout.js';
 import type { Layout, LayoutNode, Placement } from './layout.js';
-import { absentFrom, isSame, lackIn, laterThan, showNodes, silenceOf, undisputed, type Polls } from './polls.js';
+import { absentFrom, isSame, lackIn, laterThan, replacedIn, showNodes, silenceOf, undisputed } from './polls.js';
+import type { Polls } from './polls.js';
 
 const startEmptyAdvice = 'start it on an empty data directory, with --replacement';
 
@@ -110,7 +111,7 @@ function* choose(learn: Layout, target: Target, nonce: string): Polls<Layout> {
     const votes = voters(yield { nodes, request: { learn, ballot, proposal } }).filter(
       ({ accepted, disk }) => accepted?.ballot === ballot && promises.some((promise) => promise.disk === disk),
     );
-    if (isQuorum(learn, votes)) return proposal;
+    if (isQuorum(learn, votes)) return { ...proposal, replaced: replacedIn(votes) };
   }
 }
 
@@ -198,8 +199,7 @@ function admissionOf(
 }
 
 function lastReplacementOf(id: NodeId, reports: readonly LayoutReport[]): LayoutNode | undefined {
-  const known = reports.flatMap(({ replaced = [] }) => replaced.filter((node) => node.id === id));
-  return known.sort((a, b) => b.version! - a.version!)[0];
+  return replacedIn(reports).find((node) => node.id === id);
 }
 
 function refuseForeign({ node, isEmpty, layout }: LayoutReport, current: Layout): void {

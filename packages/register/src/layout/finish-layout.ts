@@ -1,7 +1,7 @@
 // The steps that follow the choice of a layout. They decide nothing, so any number of callers may take them at once.
 import type { LayoutReport } from '../protocol.js';
 import { nodesIn, numberOf, type Layout, type LayoutNode } from './layout.js';
-import { absentFrom, isLater, isSame, lackIn, laterThan, silenceOf, undisputed } from './polls.js';
+import { absentFrom, isLater, isSame, lackIn, laterThan, replacedIn, silenceOf, undisputed } from './polls.js';
 import type { CopyProgress, Poll, Polls } from './polls.js';
 
 type Obstacle = Pick<Poll, 'problem' | 'copies'>;
@@ -27,8 +27,12 @@ export function stepAfterSeal(sealed: Layout, reports: readonly LayoutReport[]):
   const later = laterThan(sealed, reports);
   if (later) return { next: later };
   const copied = undisputed(reports).filter(({ layout, hasCopied }) => hasCopied && isSame(layout, sealed));
-  const lack = lackIn([sealed], copied, 'has copied its keys');
-  if (!lack) return { next: { ...sealed, previous: undefined } };
+  // A replacement from before the seal has shut its former disk out of the old sets only. One of these nodes knows of it.
+  const replaced = replacedIn([sealed, ...reports.filter(({ layout }) => isSame(layout, sealed))]);
+  const isCurrentDisk = ({ node, disk }: LayoutReport): boolean =>
+    replaced.every((latest) => latest.id !== node || latest.disk === disk);
+  const lack = lackIn([sealed], copied.filter(isCurrentDisk), 'has copied its keys');
+  if (!lack) return { next: { ...sealed, previous: undefined, replaced } };
   const copies = copiesOf(reports.filter(({ hasCopied }) => !hasCopied));
   // The copy needs a majority of each old set to read from, and one of each new set to hold the keys.
   const isBlocked = lackIn([sealed, sealed.previous!], reports, 'answers') !== undefined;

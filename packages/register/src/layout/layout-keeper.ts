@@ -4,7 +4,7 @@ import type { ConfigurationMessage, Page } from '../messages.js';
 import type { RegisterOptions } from '../options.js';
 import type { LayoutCommand, LayoutReport, RegisterProtocol, RegisterResult, RegisterStatus } from '../protocol.js';
 import { Handover, type HandoverParts } from './handover.js';
-import { numberOf, stageOf, validateLayout, type Layout } from './layout.js';
+import { numberOf, stageOf, validateLayout, type Layout, type LayoutNode } from './layout.js';
 import type { Vote } from './vote.js';
 
 interface KeeperParts extends HandoverParts {
@@ -53,7 +53,8 @@ export class LayoutKeeper {
 
   /** The first effects of an incarnation. */
   begin(effects: Effects<RegisterProtocol>): void {
-    if (this.#parts.configuration.layout) this.#store(effects);
+    const { configuration, layouts } = this.#parts;
+    if (configuration.layout) this.#store(layouts?.fetched?.replaced, effects);
   }
 
   link(peer: NodeId, up: boolean, effects: Effects<RegisterProtocol>): void {
@@ -138,11 +139,18 @@ export class LayoutKeeper {
   get #report(): LayoutReport {
     const { self, configuration, membership, registers, vote } = this.#parts;
     const layout = this.#layout;
+    const replaced = configuration.replacements.map(({ node, address, disk, version, isClaim }) => ({
+      id: node,
+      address,
+      disk,
+      version,
+      ...(isClaim && { isClaim }),
+    }));
     return {
       node: self,
       disk: membership.standing.diskOf(self)!,
       peers: membership.registration.peers,
-      layout,
+      layout: { ...layout, replaced },
       isEmpty: this.#isEmpty,
       isReady: membership.standing.isReady,
       hasCopied: layout.previous !== undefined && this.#handover!.isComplete,
@@ -150,24 +158,20 @@ export class LayoutKeeper {
       cells: registers.size,
       copyPosition: this.#handover?.position ?? 0,
       unlinked: membership.registration.status.flatMap(({ node, linked }) => (linked ? [] : node)),
-      replaced: configuration.replacements.map(({ node, address, disk, version, isClaim }) => ({
-        id: node,
-        address,
-        disk,
-        version,
-        ...(isClaim && { isClaim }),
-      })),
+      replaced,
       ...vote.after(numberOf(layout)),
     };
   }
 
   #take(layout: Layout, isInHistory: boolean, effects: Effects<RegisterProtocol>): void {
     this.#use(layout, isInHistory);
-    this.#store(effects);
+    this.#store(layout.replaced, effects);
     if (isInHistory) effects.toAll(this.#linked, this.#parts.configuration.message);
   }
 
-  #use(layout: Layout, isInHistory: boolean): void {
+  #use(received: Layout, isInHistory: boolean): void {
+    // Replacements have their own records, which `#store` writes.
+    const { replaced: _replaced, ...layout } = received;
     const { configuration, membership, registers, layouts } = this.#parts;
     configuration.setLayout(layout, isInHistory);
     registers.setLayout(layout);
@@ -176,12 +180,12 @@ export class LayoutKeeper {
     layouts?.onLayout?.(layout);
   }
 
-  #store(effects: Effects<RegisterProtocol>): void {
+  #store(replaced: readonly LayoutNode[] | undefined, effects: Effects<RegisterProtocol>): void {
     const { configuration, membership } = this.#parts;
     const isNew = configuration.layoutNumber > this.#storedNumber;
     this.#storedNumber = configuration.layoutNumber;
     membership.save(effects);
-    membership.meetLayout(this.#layout, isNew, this.#linked, effects);
+    membership.meetLayout({ ...this.#layout, replaced }, isNew, this.#linked, effects);
     this.#noteCopy(effects);
   }
 

@@ -46,6 +46,11 @@ export interface Layout extends Placement {
   readonly fingerprints: readonly string[];
   /** The placement before it, while the keys that move are sealed. */
   readonly previous?: Placement | undefined;
+  /**
+   * The latest replacement of each node, as far as the sender of this layout knows them. They are not part of what was chosen.
+   * They travel with a layout outside the links, so that no node can learn a new replica set and still count a former disk in it.
+   */
+  readonly replaced?: readonly LayoutNode[] | undefined;
 }
 
 /** Keys that share a pattern in each of two placements. */
@@ -152,16 +157,22 @@ export function successorOf(current: Layout, target: Placement, fingerprint: str
 export function validateLayout(layout: Layout): SynodError | undefined {
   const wrong = (what: string): SynodError => new SynodError('invalid_argument', `layout: ${what}`);
   if (stageOf(layout) < 0) return wrong('it needs one fingerprint for each layout so far');
-  if (Buffer.byteLength(JSON.stringify(layout)) > maxLayoutBytes) return wrong(`it exceeds ${maxLayoutBytes} bytes`);
+  const { replaced = [], ...chosen } = layout;
+  if (Buffer.byteLength(JSON.stringify(chosen)) > maxLayoutBytes) return wrong(`it exceeds ${maxLayoutBytes} bytes`);
+  const isReplacement = (node: LayoutNode): boolean => node.id !== '' && node.address !== '' && hasVersionAndDisk(node);
+  if (!replaced.every(isReplacement)) return wrong('a replacement needs a node, an address, a version and a disk');
   for (const placement of layout.previous ? [layout, layout.previous] : [layout]) {
     const ids = new Set(placement.nodes.map(({ id }) => id));
     if (ids.size < placement.nodes.length || ids.has('any') || ids.has('')) return wrong('a node has an invalid name');
-    const isAdmitted = ({ version, disk = '' }: LayoutNode): boolean =>
-      version === undefined || (version >= 1 && /^[0-9a-f]{16}$/.test(disk));
+    const isAdmitted = (node: LayoutNode): boolean => node.version === undefined || hasVersionAndDisk(node);
     if (!placement.nodes.every(isAdmitted)) return wrong('a node with a version needs a disk');
     const isHeld = (set: Replication): boolean => set.replicas.length > 0 && replicasOf(set).every((id) => ids.has(id));
     const unheld = setsIn(placement).find((set) => !isHeld(set));
     if (unheld) return wrong(`the replicas of ${JSON.stringify(unheld.key)} must be among its nodes`);
   }
   return undefined;
+}
+
+function hasVersionAndDisk({ version = 0, disk = '' }: LayoutNode): boolean {
+  return version >= 1 && /^[0-9a-f]{16}$/.test(disk);
 }

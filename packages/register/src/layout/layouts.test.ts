@@ -3,6 +3,7 @@ import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { LayoutNodes, placement } from '../../test/layout-nodes.js';
 import { incarnationOf, LoneNode } from '../../test/lone-node.js';
 import type { LayoutReport } from '../protocol.js';
+import { stepAfterSeal } from './finish-layout.js';
 import { movesBetween, patternsIn, successorOf, type Layout } from './layout.js';
 import type { Poll } from './polls.js';
 
@@ -324,4 +325,76 @@ describe('a layout that names two superseded disks', () => {
     expect(nodes.drive(nodes.command(target, 'next'), nodes.all)).toMatchObject(applied('next'));
     expect(nodes.read('D', 'x', 'ABD')).toBe('last');
   });
+});
+
+describe('a disk that is superseded between the choice of a layout and its seal', () => {
+  /** The layout names the former disk of A, and only A, B and C know that it has a successor. */
+  function superseded(from: string, to: string) {
+    const nodes = new LayoutNodes(placement(from));
+    nodes.write(from[0]!, 'x', 'old', from);
+    const command = nodes.command(placement(to), 'next');
+    const seal = nodes.drive(command, nodes.all, isSeal) as Poll;
+    const mountFormer = nodes.keepDisk('A');
+    nodes.startEmpty('A');
+    nodes.run('ABC', 2000);
+    return { nodes, command, seal, mountFormer };
+  }
+
+  /** The layout has opened without D, which is to hold `x` with A and B. */
+  function openedWithoutD() {
+    const { nodes, command, seal, mountFormer } = superseded('ABC', 'BAD');
+    const opening = nodes.drive(command, 'ABC', (poll) => !isSeal(poll), nodes.poll(seal, 'ABC')) as Poll;
+    nodes.poll(opening, 'ABC');
+    expect(nodes.write('B', 'x', 'new', 'AB')).toBe('written');
+    return { nodes, opening, mountFormer };
+  }
+
+  const waysToLearn: Record<string, (nodes: LayoutNodes, opening: Poll) => unknown> = {
+    'the command that opens it': (nodes, opening) => nodes.poll(opening, 'D'),
+    "a peer's report": (nodes) => nodes.ask('D', { type: 'layout', learn: nodes.layoutAt('B') }, ''),
+    'a node that shares no keys with it': (nodes) => {
+      nodes.connect('C', 'D');
+      nodes.run('CD');
+    },
+    'the seal of the next layout': (nodes) => {
+      const next = nodes.command(placement('BAD'), 'third');
+      nodes.poll(nodes.drive(next, 'ABC', isSeal) as Poll, 'D');
+    },
+  };
+
+  test.each(Object.entries(waysToLearn))('is stopped by a new replica that has the layout from %s', (_, learn) => {
+    const { nodes, opening, mountFormer } = openedWithoutD();
+    learn(nodes, opening);
+    mountFormer();
+    nodes.connect('A', 'D');
+    expect(() => nodes.read('D', 'x', 'AD')).toThrow(expect.objectContaining({ code: 'replaced' }));
+  });
+
+  test('is known as superseded to a node that fetches the layout before it starts', () => {
+    const { nodes } = openedWithoutD();
+    nodes.startEmpty('D', nodes.layoutAt('B'));
+    expect(nodes.layoutAt('D').replaced).toMatchObject([{ id: 'A', version: 1 }]);
+  });
+
+  test('does not count for the opening, even if only nodes that share no keys with it say that it is superseded', () => {
+    const { nodes, seal, mountFormer } = superseded('DE', 'AD');
+    mountFormer();
+    nodes.poll(seal, nodes.all);
+    nodes.run('ADE');
+    const reports = nodes.poll(seal, nodes.all).map((report) => ({ ...report, peers: [] }));
+    expect(reports.filter(({ hasCopied }) => !hasCopied)).toEqual([]);
+    expect(stepAfterSeal(seal.request.learn!, reports).problem).toMatch(/has copied its keys \(missing: A\)/);
+  });
+
+  test('does not keep keys from moving to nodes that share none with their holders', () => {
+    const { nodes, command, seal } = superseded('ABC', 'DE');
+    expect(nodes.drive(command, nodes.all, undefined, nodes.poll(seal, nodes.all))).toMatchObject(applied('next'));
+    expect(nodes.read('D', 'x', 'DE')).toBe('old');
+  });
+});
+
+test('a layout that comes with a replacement without a disk is refused', () => {
+  const nodes = new LayoutNodes(placement('ABC'));
+  const learn = { ...placement('ABC'), ...applied('next'), replaced: [{ id: 'B', address: 'B', version: 1 }] };
+  expect(nodes.ask('A', { type: 'layout', learn }, '')).toMatchObject({ error: { code: 'invalid_argument' } });
 });

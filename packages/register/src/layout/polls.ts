@@ -33,6 +33,14 @@ export function undisputed(reports: readonly LayoutReport[]): LayoutReport[] {
   return reports.filter(({ node, disk }) => named.every((peer) => peer.node !== node || peer.identity === disk));
 }
 
+/** The latest replacement of each node that any of these reports or layouts knows, in the order of `Configuration.merge`. */
+export function replacedIn(sources: readonly (LayoutReport | Layout)[]): LayoutNode[] {
+  const known = sources.flatMap(({ replaced = [] }) => replaced);
+  known.sort((a, b) => a.version! - b.version! || (a.disk! < b.disk! ? -1 : 1));
+  const latest = new Map(known.map((node) => [node.id, node]));
+  return [...latest.values()];
+}
+
 /** Describes the first replica set of which these nodes are no majority. */
 export function lackIn(
   placements: readonly Placement[],

@@ -1,5 +1,5 @@
 import { compareNatural, invariant, type NodeId } from '@synod/kernel';
-import { numberOf, stageOf, type Layout } from '../layout/layout.js';
+import { nodesIn, numberOf, stageOf, type Layout } from '../layout/layout.js';
 import type { StoredVote } from '../layout/vote.js';
 import type { Incarnation } from './incarnation.js';
 
@@ -47,6 +47,20 @@ export function admissionsIn({ nodes }: Layout): Replacement[] {
   return nodes.flatMap(({ id, version, disk, address, isClaim }) =>
     version === undefined ? [] : [{ node: id, version, disk: disk!, address, done: true, ...(isClaim && { isClaim }) }],
   );
+}
+
+/** The replacements of its nodes that have come with a layout. Only peers can say whether they are done. See `Layout.replaced`. */
+export function replacementsSentWith(layout: Layout): Replacement[] {
+  const listed = new Set(nodesIn(layout, layout.previous).map(({ id }) => id));
+  const replaced = layout.replaced?.filter(({ id }) => listed.has(id)) ?? [];
+  return replaced.map(({ id, version, disk, address, isClaim }) => ({
+    node: id,
+    version: version!,
+    disk: disk!,
+    address,
+    done: false,
+    ...(isClaim && { isClaim }),
+  }));
 }
 
 /** Names what quorums consist of: two configurations have the same mark only with the same disks and stage of layout. */

@@ -5,7 +5,8 @@ import { nodesIn, type Layout } from '../layout/layout.js';
 import type { Acquainted, ConfigurationMessage, Copy, Introduce, Page } from '../messages.js';
 import type { RegisterProtocol, ReplaceCommand } from '../protocol.js';
 import { registerKeys, type MemberState } from '../replica/records.js';
-import { admissionsIn, initialConfigId, type ConfigId, type Configuration, type Replacement } from './configuration.js';
+import { admissionsIn, initialConfigId, replacementsSentWith } from './configuration.js';
+import type { ConfigId, Configuration, Replacement } from './configuration.js';
 import { DiskRegistration } from './disk-registration.js';
 import { noDisk, type Incarnation } from './incarnation.js';
 import type { MembershipOptions } from './membership-options.js';
@@ -77,7 +78,7 @@ export class Membership {
     this.registration.meet(nodesIn(layout, layout.previous), linked, effects);
     const admissions = admissionsIn(layout);
     const isNews = ({ node, version }: Replacement): boolean => version > (this.#configuration.of(node)?.version ?? 0);
-    this.#take(admissions.filter(isNews), effects);
+    this.#take([...admissions.filter(isNews), ...replacementsSentWith(layout)], effects);
     this.registration.renew(this.#configuration.replacements, this.standing.otherReplicas, effects);
     // A disk that is to replace another goes on waiting, unless the layout itself names it.
     const isAdded = this.standing.isNamed || !this.#options.replacement;

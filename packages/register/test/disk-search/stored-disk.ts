@@ -1,9 +1,9 @@
 // What the search reads from the records of a register node's disk.
 import type { NodeId } from '@synod/kernel';
 import type { Records } from '@synod/simulator/internal/testing/disk-search';
-import { stageOf, type Layout } from '../../src/layout/layout.js';
+import { stageOf, type Layout, type LayoutNode } from '../../src/layout/layout.js';
 import type { StoredLayouts } from '../../src/membership/configuration.js';
-import { liveKeys, registerKeys, registerRecordCodec } from '../../src/replica/records.js';
+import { liveKeys, nameInKey, registerKeys, registerRecordCodec } from '../../src/replica/records.js';
 import type { NodeRecord, RegisterRecord } from '../../src/replica/records.js';
 
 /** The only register. */
@@ -29,11 +29,21 @@ export function valueIn(records: Records): number {
   return record?.kind === 'cell' ? record.value![0]! : 0;
 }
 
-/** The latest layout that any of these disks holds as part of the cluster's history. */
+/** The latest layout that any of these disks holds as part of the cluster's history, as its node would report it. */
 export function latestLayoutIn(disks: readonly Records[]): Layout | undefined {
-  const stored = disks.map((records) => nodeIn(records)?.layouts);
-  const layouts = stored.flatMap((each) => (each?.isInHistory && each.layout ? [each.layout] : []));
+  const layouts = disks.flatMap((records) => {
+    const stored = nodeIn(records)?.layouts;
+    return stored?.isInHistory && stored.layout ? [{ ...stored.layout, replaced: replacementsIn(records) }] : [];
+  });
   return layouts.sort((a, b) => stageOf(b) - stageOf(a))[0];
+}
+
+function replacementsIn(records: Records): LayoutNode[] {
+  const keys = [...records.keys()].filter((each) => each.startsWith(registerKeys.replacement('')));
+  return keys.flatMap((each) => {
+    const record = recordIn(records, each);
+    return record?.kind === 'replacement' ? [{ ...record, id: nameInKey(each) }] : [];
+  });
 }
 
 export function membersOf({ nodes }: Pick<Layout, 'nodes'>): NodeId[] {

@@ -14,20 +14,21 @@ export type LayoutStep = Omit<LayoutCommand, 'type'>;
 
 export function writeNumbered(layout: Layout | undefined): wire.NumberedLayout | undefined {
   if (!layout) return undefined;
-  const { fingerprints, previous, ...placement } = layout;
+  const { fingerprints, previous, replaced = [], ...placement } = layout;
   return {
     placement: placement as wire.Placement,
     fingerprints: [...fingerprints],
     previous: previous as wire.Placement | undefined,
+    replaced: [...replaced],
   };
 }
 
 /** Throws `SynodError` `invalid_argument`. */
 export function readNumbered(from: wire.NumberedLayout | undefined): Layout | undefined {
   if (!from) return undefined;
-  const { fingerprints, previous } = from;
+  const { fingerprints, previous, replaced } = from;
   const placement: Placement = required(from.placement, 'layout.placement');
-  return { ...placement, fingerprints, previous };
+  return { ...placement, fingerprints, previous, ...(replaced.length > 0 && { replaced }) };
 }
 
 export function writeStep({ learn, ballot, proposal }: LayoutStep): wire.ChangeLayoutRequest {
