@@ -49,7 +49,7 @@ const schema = z.object({
 
 export type ReadTransfer = z.infer<typeof transfer>;
 
-/** A ledger dump as it is exchanged (docs/internals/tool-formats.md). */
+/** A ledger dump as it is exchanged (docs/reference/tool-formats.md). */
 export type ReadDump = z.infer<typeof schema>;
 
 /** Throws `SynodError` `invalid_argument`, naming the first field that is wrong. */

@@ -22,7 +22,7 @@ import { Incarnations } from './incarnations.js';
 export type PackedMessage = ReadMessage | ValueMessage | WriteMessage | AckMessage;
 
 /*
- * One byte for the type, then its fields, as docs/reference/formats.md has them. No Protobuf message begins with such
+ * One byte for the type, then its fields, as in docs/internals/stored-formats.md. No Protobuf message begins with such
  * a byte: the lowest three bits of a Protobuf tag are never all set. As Protobuf these messages cost four times the CPU
  * time.
  */
