@@ -1,5 +1,7 @@
-import { existsSync } from 'node:fs';
-import { expect, test } from '@jest/globals';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, jest, test } from '@jest/globals';
 import { openLog } from './log.js';
 
 const fullDisk = '/dev/full'; // of Linux: it takes nothing, as a disk without room
@@ -9,4 +11,23 @@ const fullDisk = '/dev/full'; // of Linux: it takes nothing, as a disk without r
   expect(() => log.logger.info('a line')).not.toThrow();
   expect(() => log.logger.info('another')).not.toThrow();
   log.close();
+});
+
+test('a line is in the file by the time that the console gets it', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'synod-log-'));
+  const file = join(folder, 'server.log');
+  const log = openLog({ file, console: true });
+  let inFile = '';
+  const print = jest.spyOn(process.stdout, 'write').mockImplementation(() => {
+    inFile = readFileSync(file, 'utf8');
+    return true;
+  });
+  try {
+    log.logger.info('a line');
+    expect(inFile).toContain('a line');
+  } finally {
+    print.mockRestore();
+    log.close();
+    rmSync(folder, { recursive: true });
+  }
 });

@@ -36,7 +36,12 @@ export interface Log {
  */
 export function openLog({ level = 'info', console = false, ...options }: LogOptions): Log {
   const destination = openFile(options);
-  const destinations = console ? [destination, standardOutput()] : [destination];
+  const output = console ? standardOutput() : undefined;
+  // The file comes first, so that whoever has seen a line on the console finds it there.
+  const write = (line: string): void => {
+    destination.write(line);
+    output?.write(line);
+  };
   const logger = pino(
     {
       level,
@@ -45,7 +50,7 @@ export function openLog({ level = 'info', console = false, ...options }: LogOpti
       hooks: { streamWrite: escapeControls },
       formatters: { level: (label) => ({ level: label }) },
     },
-    pino.multistream(destinations.map((stream) => ({ level: 'debug', stream }))),
+    { write },
   );
   return { logger, close: () => destination.close() };
 }
