@@ -6,6 +6,28 @@
 
 export { SynodError, type ErrorCode } from '@synod/kernel';
 export type {
+  AccessConfig,
+  CallOptions,
+  ClientAccess,
+  Discover,
+  DiskIo,
+  Divergence,
+  EventLevel,
+  InstanceOptions,
+  Logger,
+  LogLevel,
+  MemberStatus,
+  NewServer,
+  NodeId,
+  Replica,
+  ReplicaEventName,
+  ReplicaOptions,
+  ReplicaStatus,
+  ServerCertificates,
+  ServerTlsOptions,
+  SubmitOptions,
+} from '@synod/replica';
+export type {
   CloseOptions,
   Condition,
   DeleteOptions,
@@ -44,6 +66,7 @@ export type {
   KvInstanceOptions,
   MemoryOptions,
   RemoteOptions,
+  SharedOptions,
 } from './options.js';
 export { runOnce } from './run-once.js';
 export { scheduleJob } from './schedule-job.js';

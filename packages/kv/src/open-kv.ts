@@ -23,7 +23,30 @@ type ServerOptions =
   | TlsMayBeOff<KvInstanceOptions>
   | TlsMayBeOff<AloneOptions>
   | MemoryOptions;
-type MayBeShared = { readonly shared?: unknown };
+type MayBeShared = { readonly [Name in keyof SharedOptions]?: unknown };
+
+// The next three types let no further value through. They decide what an editor offers, and which option an error names.
+
+/** In a valid call, an editor offers only the options of the overload that matches, so each one must name `shared`. */
+type NotShared<O> = O | (O & { readonly [Name in keyof SharedOptions]?: undefined });
+
+/**
+ * In an unfinished call, an editor merges the overloads, and drops each type that only adds options to another one.
+ * This type adds to none. No value has it, because the symbol does not exist.
+ */
+type Unfinished = Partial<SharedOptions> & { readonly [unfinished]: never };
+declare const unfinished: unique symbol;
+
+/**
+ * The compiler reports the first option that the last overload does not know, so that one must know them all. It cannot
+ * accept them all, because programs also read it as `Parameters<typeof openKv>`.
+ */
+type OpenKvOptions = MayBeShared &
+  (
+    | TlsMayBeOff<RemoteOptions>
+    | TlsMayBeOff<EmbeddedOptions>
+    | (EmbeddedOptions & Partial<KvInstanceOptions & MemoryOptions>)
+  );
 
 /**
  * Opens the store. With `endpoints`, it is a client of Synod's servers or of etcd, and connects at the first request.
@@ -43,13 +66,15 @@ type MayBeShared = { readonly shared?: unknown };
  * ```
  */
 export async function openKv(options: Exclude<ServerOptions, MemoryOptions> & SharedOptions): Promise<FullKv>;
-export async function openKv(options: TlsMayBeOff<EmbeddedOptions>): Promise<EmbeddedKv>;
-export async function openKv(options: ServerOptions): Promise<KvInstance>;
-export async function openKv(options: TlsMayBeOff<RemoteOptions> | (ServerOptions & MayBeShared)): Promise<FullKv>;
-export async function openKv(options: TlsMayBeOff<RemoteOptions> | TlsMayBeOff<EmbeddedOptions>): Promise<FullKv>;
-export async function openKv(given: TlsMayBeOff<RemoteOptions> | ServerOptions): Promise<FullKv> {
+export async function openKv(options: NotShared<TlsMayBeOff<EmbeddedOptions>>): Promise<EmbeddedKv>;
+export async function openKv(options: NotShared<ServerOptions>): Promise<KvInstance>;
+export async function openKv(
+  options: TlsMayBeOff<RemoteOptions> | (ServerOptions & MayBeShared) | Unfinished,
+): Promise<FullKv>;
+export async function openKv(options: OpenKvOptions): Promise<FullKv>;
+export async function openKv(given: object): Promise<FullKv> {
   try {
-    return await open(given);
+    return await open(given as TlsMayBeOff<RemoteOptions> | ServerOptions);
   } catch (error) {
     if (!(error instanceof SynodError && error.code === 'config')) throw error;
     // A warning would come too late, because the error ends most programs first.

@@ -7,14 +7,22 @@
 
 // The stable front.
 export type { AccessConfig, ClientAccess } from '@synod/cluster';
-export { SynodError, type ErrorCode } from '@synod/kernel';
-export { DataDirectoryError, type Logger, type ServerCertificates, type ServerTlsOptions } from '@synod/server/embed';
+export { SynodError, type ErrorCode, type EventLevel, type NodeId } from '@synod/kernel';
+export {
+  DataDirectoryError,
+  type DiskIo,
+  type Logger,
+  type LogLevel,
+  type ServerCertificates,
+  type ServerTlsOptions,
+} from '@synod/server/embed';
 export { structuredCodec } from './encoding/commands.js';
 export { HaltError } from './halt-error.js';
 export type {
   CallOptions,
   InstanceOptions,
   Codec,
+  Discover,
   FullPosition,
   Position,
   ReplicaOptions,

@@ -34,7 +34,8 @@ import { ReplicaServer } from './server/replica-server.js';
  * ```
  */
 export function startReplica<Command, Result>(
-  options: GivenInstanceOptions<Command, Result>,
+  // In an unfinished call, an editor offers the options of the first overload only.
+  options: GivenInstanceOptions<Command, Result> | GivenReplicaOptions<Command, Result>,
 ): Promise<Replica<Command, Result>>;
 export function startReplica<Command, Result>(
   options: GivenReplicaOptions<Command, Result>,
