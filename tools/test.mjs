@@ -14,6 +14,7 @@ import { resultsFile, resultsFolder, resultsOptions } from './jest/results.mjs';
 import { filesOf, namesOf, projects, tiers } from './jest/suites.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
+const nx = `${root}node_modules/nx/dist/bin/nx.js`;
 const totalsFile = `${root}.nx/totals.json`;
 const recordFile = `${root}.nx/long-tier.json`;
 const [tier, ...names] = process.argv.slice(2);
@@ -26,13 +27,12 @@ if (tier === '--long') {
 } else if (tier === '--ci') {
   Object.assign(totals, readJson(totalsFile) ?? { failures: ['npm test left no totals'] });
   // These suites often wait for their servers, so there are two lanes. One of them begins with the static checks.
-  const staticChecks = ['oxlint', 'types', 'tool-types', 'boundaries', 'format', 'knip'];
   const queue = queueOf(tiers.ci);
-  const checked = runTargets(staticChecks, ['--excludeTaskDependencies', '--parallel=1']);
+  const checked = runStaticChecks();
   await Promise.all([checked.then(() => runQueue(queue)), runQueue(queue)]);
 } else {
   for (const path of [totalsFile, resultsFolder]) rmSync(path, { recursive: true, force: true });
-  await runTargets(['compile', 'longest-test', 'test'], process.argv.slice(2));
+  await runQuick(process.argv.slice(2));
   writeFileSync(totalsFile, JSON.stringify(totals));
 }
 
@@ -76,35 +76,46 @@ async function runLong(args) {
   console.log(`\n${describeResults(suites, readResults(recordFile))}`);
 }
 
-/** Runs Nx tasks, which are cached and run side by side. */
-async function runTargets(targets, options = []) {
-  const planFile = `${root}.nx/plan.json`;
-  const runFile = `${root}.nx/cache/run.json`;
-  const runMany = ['node_modules/nx/dist/bin/nx.js', 'run-many', '-t', ...targets, ...options];
+/** Builds, and then runs the quick tests as Nx tasks, which are cached and run side by side. */
+async function runQuick(options) {
+  const planned = await projectsToTest(options);
+  if (planned.length === 0) {
+    totals.failures.push('there was nothing to run');
+    return;
+  }
+  if ((await runNx('run', 'tools:compile')) !== 0) {
+    totals.failures.push('tools:compile failed', ...planned.map((project) => `${project}:test did not run`));
+    return;
+  }
+  const exitCode = await runNx('run-many', '-t', 'longest-test', 'test', '--excludeTaskDependencies', ...options);
+  // Nx has one exit code for all tasks. Each task leaves Jest's results, also when it comes from the cache.
+  for (const project of planned) count(project, 'test');
+  if (exitCode !== 0 && totals.failures.length === 0) totals.failures.push('nx failed');
+}
 
-  for (const path of [planFile, runFile]) rmSync(path, { force: true });
-  await runNode([...runMany, `--graph=${planFile}`], root, ['ignore', 'ignore', 'inherit']);
-  const exitCode = await runNode([...runMany, '--outputStyle=static-failures-only'], root, [
+/** The projects that Nx selects with these options. */
+async function projectsToTest(options) {
+  const planFile = `${root}.nx/plan.json`;
+  rmSync(planFile, { force: true });
+  await runNode([nx, 'run-many', '-t', 'test', `--graph=${planFile}`, ...options], root, [
+    'ignore',
     'ignore',
     'inherit',
-    'inherit',
   ]);
+  const targets = Object.values(readJson(planFile)?.tasks.tasks ?? {}).map(({ target }) => target);
+  return targets.filter(({ target }) => target === 'test').map(({ project }) => project);
+}
 
-  const failedBefore = totals.failures.length;
-  const tasks = Object.values(readJson(planFile)?.tasks.tasks ?? {});
-  const statuses = new Map((readJson(runFile)?.tasks ?? []).map(({ taskId, status }) => [taskId, status]));
-  // The plan lists dependencies even if they are excluded, and `longest-test` does nothing.
-  const planned = tasks.filter(
-    ({ id, target: { target } }) => target !== 'longest-test' && (targets.includes(target) || statuses.has(id)),
-  );
-  for (const { id, target } of planned) {
-    const status = statuses.get(id);
-    if (status === undefined) totals.failures.push(`${id} did not run`);
-    else if (target.target === 'test') count(target.project, 'test', status);
-    else if (status !== 0) totals.failures.push(`${id} failed`);
+/** Runs one check at a time on the existing build, so that each has its own exit code. */
+async function runStaticChecks() {
+  for (const check of ['oxlint', 'types', 'tool-types', 'boundaries', 'format', 'knip']) {
+    const exitCode = await runNx('run', `tools:${check}`, '--excludeTaskDependencies');
+    if (exitCode !== 0) totals.failures.push(`tools:${check} failed`);
   }
-  if (planned.length === 0) totals.failures.push('there was nothing to run');
-  else if (exitCode !== 0 && totals.failures.length === failedBefore) totals.failures.push('nx failed');
+}
+
+function runNx(command, ...args) {
+  return runNode([nx, command, ...args, '--outputStyle=static-failures-only'], root, ['ignore', 'inherit', 'inherit']);
 }
 
 function requireKnown(suites) {
@@ -141,7 +152,7 @@ async function runQueue(queue) {
 }
 
 /** Adds one run of Jest to the totals: a line for each failed or skipped test, and for each file that failed as a whole. */
-function count(project, suite, exitCode) {
+function count(project, suite, exitCode = 0) {
   const results = readJson(resultsFile(project, suite));
   const failures = [];
   for (const { status, name, assertionResults } of results?.testResults ?? []) {
@@ -153,7 +164,8 @@ function count(project, suite, exitCode) {
     failures.push(...those('failed'));
     if (status === 'failed' && those('failed').length === 0) failures.push(`${file} did not run`);
   }
-  if (exitCode !== 0 && failures.length === 0) failures.push(`${project}:${suite} failed`);
+  const hasFailed = exitCode !== 0 || results?.success === false;
+  if (hasFailed && failures.length === 0) failures.push(`${project}:${suite} failed`);
   else if (!results) failures.push(`${project}:${suite} left no results`);
   totals.failures.push(...failures);
 }
