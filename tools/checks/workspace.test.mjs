@@ -23,6 +23,14 @@ test('what is generated from proto/ is there before anything builds, lints or ty
   expect(early.map(({ id }) => id)).toEqual([]);
 });
 
+test('the build and the tests of every package wait for the quick build, whose files no cache replaces', () => {
+  const { tasks } = plan('build', 'test');
+  const users = Object.values(tasks.tasks).filter(({ target }) => ['build', 'test'].includes(target.target));
+  expect(users.map(({ id }) => id)).toContain('@synod/kv:build');
+  expect(users.filter(({ id }) => !tasks.dependencies[id].includes('tools:compile'))).toEqual([]);
+  expect(users.flatMap(({ outputs }) => outputs).filter((path) => path.includes('dist'))).toEqual([]);
+});
+
 test('every test file is run by exactly one tier, and every suite has files', () => {
   const { graph, tasks } = plan('test');
   const quick = Object.values(tasks.tasks)

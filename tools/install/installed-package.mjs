@@ -17,7 +17,7 @@ import { afterAll, expect } from '@jest/globals';
 import { onFreePorts } from '../docs/example-on-free-ports.mjs';
 import { repository, shippedWorkspaces } from '../build/shipped.mjs';
 
-/** @typedef {Record<string, string>} Environment */
+/** @typedef {Record<string, string | undefined>} Environment */
 
 /** For one installation. One from git builds the whole project. */
 export const installTimeoutMs = 20 * 60_000;
@@ -237,7 +237,8 @@ export function run(command, args, cwd, more) {
   const downloads = ['npm', 'pnpm', 'yarn'].includes(command);
   const env = { ...process.env, NODE_EXTRA_CA_CERTS: downloads ? certificates : undefined, ...more };
   return new Promise((resolve, reject) => {
-    const child = execFile(command, args, { cwd, env, timeout: installTimeoutMs * 0.8 }, (error, stdout, stderr) => {
+    const options = { cwd, env, timeout: installTimeoutMs * 0.8, maxBuffer: 64 * 2 ** 20 };
+    const child = execFile(command, args, options, (error, stdout, stderr) => {
       if (!error && !stderr.includes('SYNOD_UNKNOWN_OPTION')) resolve(stdout);
       else reject(new Error(`${command} ${args.join(' ')} ended with ${error?.code}:\n${stdout}${stderr}`));
     });

@@ -6,6 +6,7 @@ import { repository } from '../build/shipped.mjs';
 /** Suites of the long tier whose files are in tools/. Either a folder or the files are named after the suite. */
 const toolSuites = [
   'releases',
+  'fresh-clone',
   'install',
   'publish',
   'toolchains',
