@@ -17,6 +17,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { writeEntryFiles } from './entry-files.mjs';
+import { packedPagesOfRoot, withRootImports } from './packed-pages.mjs';
+import { replaceFiles, restoreFiles } from './replaced-files.mjs';
 import { repository, shippedWorkspaces } from './shipped.mjs';
 
 const { env } = process;
@@ -24,19 +26,24 @@ const dist = join(repository, 'dist');
 /** The package is assembled here, because programs in the clone import from `dist` meanwhile. */
 const staged = join(repository, '.nx', 'staged-dist');
 /** Sources and maps would be a sixth of the installed size. "Go to definition" ends at the declarations, which have the comments. */
-const onlyForReaders = /^src\/|\.map$|^README\.md$/;
+const onlyForReaders = /^(src|docs)\/|\.map$|^README\.md$/;
 const isWindows = process.platform === 'win32';
 const isOwnProject = realpathSync(env.npm_config_local_prefix ?? repository) === repository;
 const isGlobal = env.npm_config_global === 'true' || env.npm_config_location === 'global';
 
-if (isOwnProject && isGlobal && env._PACOTE_NO_PREPARE_) removeLinkToClone();
-else if (isNeeded()) {
+/** For a git URL, npm runs `npm install` in a temporary clone, and then packs that without `prepack`. */
+const isTemporaryClone = isOwnProject && Boolean(env._PACOTE_NO_PREPARE_);
+
+if (isTemporaryClone) {
+  replaceFiles('', packedPagesOfRoot());
+  if (isGlobal) removeLinkToClone();
+} else if (isNeeded()) {
+  // `prepack` may have replaced the pages. They must not stay so if the build fails or is interrupted.
+  const hadPackedPages = restoreFiles('');
   if (!env.SYNOD_SKIP_BUILD) build();
-  assemble(staged);
-  // Imported only now, because it needs esbuild, which `build` installs.
-  const { addCommonJs } = await import('./commonjs.mjs');
-  await addCommonJs(staged);
+  await assemble(staged);
   replaceDist();
+  if (hadPackedPages) replaceFiles('', packedPagesOfRoot());
 }
 
 function isNeeded() {
@@ -63,13 +70,14 @@ function removeLinkToClone() {
 function build() {
   const tsc = join(repository, 'node_modules', '@typescript', 'native', 'bin', 'tsc');
   if (!existsSync(tsc)) run('npm', ['ci', '--include=dev', '--include=optional', '--prefer-offline']);
-  run('npm', ['run', 'codegen', '--workspaces', '--if-present']);
-  run(process.execPath, [tsc, '-b', 'tsconfig.build.json', '--noCheck']);
-  run(process.execPath, [join(repository, 'tools', 'build', 'playground.mjs')]);
+  run(process.execPath, [join(repository, 'tools', 'build', 'compile.mjs')]);
 }
 
 /** @param {string} target */
-function assemble(target) {
+async function assemble(target) {
+  // Imported only now, because they need packages that `build` installs.
+  const { addCommonJs } = await import('./commonjs.mjs');
+  const { withoutInternalMembers } = await import('./packed-declarations.mjs');
   rmSync(target, { recursive: true, force: true });
   /** @type {{ name: string, files: { path: string }[] }[]} */
   const packed = Object.values(
@@ -79,21 +87,39 @@ function assemble(target) {
     const report = packed.find(({ name }) => name === manifest.name);
     if (!report) throw new Error(`npm pack did not list ${manifest.name}`);
     const shipped = report.files.filter(({ path }) => !onlyForReaders.test(path));
-    for (const { path } of shipped) copy(join(folder, path), join(target, 'node_modules', manifest.name, path));
+    for (const { path } of shipped) {
+      const copy = join(target, 'node_modules', manifest.name, path);
+      cpSync(join(folder, path), copy);
+      if (path.endsWith('.js')) edit(copy, withoutMapReference);
+      if (path.endsWith('.d.ts')) edit(copy, withoutMapReference, withoutInternalMembers, withRootImportsInComments);
+    }
   }
   writeEntryFiles(target);
+  await addCommonJs(target);
 }
 
 /**
- * Leaves out a module's reference to its map.
- *
- * @param {string} from
- * @param {string} to
+ * @param {string} file
+ * @param {((text: string) => string)[]} changes
  */
-function copy(from, to) {
-  cpSync(from, to);
-  if (!/\.(js|d\.ts)$/.test(to)) return;
-  writeFileSync(to, readFileSync(to, 'utf8').replace(/^\/\/# sourceMappingURL=.*$/m, ''));
+function edit(file, ...changes) {
+  let text = readFileSync(file, 'utf8');
+  for (const change of changes) text = change(text);
+  writeFileSync(file, text);
+}
+
+/** @param {string} code */
+function withoutMapReference(code) {
+  return code.replace(/^\/\/# sourceMappingURL=.*$/m, '');
+}
+
+/**
+ * An editor shows these comments. The imports of the declarations themselves still lead to dist/node_modules.
+ *
+ * @param {string} declarations
+ */
+function withRootImportsInComments(declarations) {
+  return declarations.replaceAll(/^ *\/\*\*.*?\*\//gms, (comment) => withRootImports(comment));
 }
 
 function replaceDist() {

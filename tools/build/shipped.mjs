@@ -1,5 +1,5 @@
 // The workspaces that the root package `synod` carries.
-import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -31,4 +31,17 @@ export function shippedWorkspaces() {
       };
     })
     .filter(({ manifest }) => !leftOut.includes(manifest.name));
+}
+
+/**
+ * The files at or below a path, if it exists. All paths are relative to the repository, and have forward slashes.
+ *
+ * @param {string} path
+ * @returns {string[]}
+ */
+export function filesAt(path) {
+  const found = statSync(join(repository, path), { throwIfNoEntry: false });
+  if (!found) return [];
+  if (!found.isDirectory()) return [path];
+  return readdirSync(join(repository, path)).flatMap((name) => filesAt(`${path}/${name}`));
 }

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from '@jest/globals';
 import { openKv } from '@synod/kv';
-import { packedReadme } from '../build/packed-readme.mjs';
 import { repository, shippedWorkspaces } from '../build/shipped.mjs';
 
 const loadedBy = (name) => loadedFor(`await import('${name}')`);
@@ -89,16 +88,4 @@ test('a process that does not own a shared store loads no server', async () => {
     await owner.close();
     rmSync(options.dataDirectory, { recursive: true });
   }
-});
-
-test.each([
-  [undefined, 'a guide (`docs/a.md` in the repository), [here](#x), [a site](https://example.org)'],
-  [
-    'https://example.org/v1/',
-    '[a guide](https://example.org/v1/docs/a.md#b), [here](#x), [a site](https://example.org)',
-  ],
-])('with the sources at %s, a packed README has no relative link outside its code', (sourceUrl, expected) => {
-  const code = '\n```js\nlist[0](argument);\n```';
-  const readme = '[a guide](../../docs/a.md#b), [here](#x), [a site](https://example.org)';
-  expect(packedReadme(readme + code, 'packages/kv', sourceUrl)).toBe(expected + code);
 });

@@ -1,4 +1,5 @@
 // The root package, installed from a git URL. Each test builds the whole project.
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, expect, jest, test } from '@jest/globals';
 import { condaPrograms, hasMicromamba } from './conda.mjs';
@@ -15,6 +16,7 @@ import {
   tryCommands,
   tryProject,
 } from './installed-package.mjs';
+import { danglingReferences } from './installed-pages.mjs';
 import { isBeforeRelease } from '../jest/suites.mjs';
 
 jest.setTimeout(installTimeoutMs);
@@ -27,7 +29,9 @@ beforeAll(async () => {
 });
 
 test('the npm of this machine installs libraries and commands that work', async () => {
-  await tryProject(await npmInstall(['--allow-git=root', url]));
+  const project = await npmInstall(['--allow-git=root', url]);
+  expect(danglingReferences(join(project, 'node_modules', 'synod'))).toEqual([]);
+  await tryProject(project);
 });
 
 if (isBeforeRelease) {

@@ -18,6 +18,8 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
 import { exampleIn, onFreePorts } from '../docs/example-on-free-ports.mjs';
+import { Editor } from './editor.mjs';
+import { danglingReferences } from './installed-pages.mjs';
 
 const repository = fileURLToPath(new URL('../..', import.meta.url));
 const readJson = (file) => JSON.parse(readFileSync(file, 'utf8'));
@@ -92,7 +94,7 @@ beforeAll(async () => {
     encoding: 'utf8',
   });
   compilerOutput = compiler.stdout.split('\n');
-}, 120_000);
+}, 480_000);
 
 afterAll(() => rmSync(consumer, { recursive: true, force: true }));
 
@@ -104,6 +106,10 @@ describe.each(packages)('$name', ({ name, directory, manifest }) => {
     expect(files).toEqual(expect.arrayContaining([...paths, 'LICENSE', 'README.md']));
     const unwanted = manifest.exports['./testing'] ? /\.test\.|tsbuildinfo/ : /\.test\.|tsbuildinfo|\/testing\//;
     expect(files.filter((file) => unwanted.test(file))).toEqual([]);
+  });
+
+  test('has every page that it cites or links to', () => {
+    expect(danglingReferences(join(consumer, 'node_modules', name))).toEqual([]);
   });
 
   test('is publishable in the eyes of publint', async () => {
@@ -138,6 +144,13 @@ test('the declarations of every entry point compile together, and every entry po
   run(process.execPath, [join('out', 'all.js')], consumer);
 });
 
+test('an editor offers no internal member of a replica', () => {
+  const program = "declare const replica: import('@synod/replica').Replica<1, 1>; replica.‸";
+  const offered = new Editor(consumer).completions(program);
+  expect(offered).toContain('submit');
+  expect(offered).not.toContain('additions');
+});
+
 test.each(commands)('the installed command %s answers', (command) => {
   expect(run(join(consumer, 'node_modules', '.bin', command), ['--help'], consumer)).toContain('Usage');
 });
@@ -156,13 +169,13 @@ function targetsOf(entry, directory) {
   return modules.flatMap((module) => targets.map((target) => target.replace('*', module)));
 }
 
-/** Runs a command to its end, at most a minute, and returns what it printed; throws with all of that if it fails. */
+/** Runs a command to its end, at most three minutes, and returns what it printed; throws with all of that if it fails. */
 function run(command, args, cwd) {
   const { status, signal, stdout, stderr, error } = spawnSync(command, args, {
     cwd,
     env: { ...process.env, NODE_EXTRA_CA_CERTS: command === 'npm' ? process.env.CA_CERTS_FOR_NPM : undefined },
     encoding: 'utf8',
-    timeout: 60_000,
+    timeout: 180_000,
   });
   if (error ?? status !== 0) {
     throw new Error(

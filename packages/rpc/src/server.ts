@@ -26,7 +26,7 @@ export type { DiskIdentity, LinkIdentity } from './peer/handshake.js';
 export type { LinkEvent, MissingPeer, PeerState } from './peer/link-event.js';
 export { defaultLinkLimits, type LinkLimits } from './peer/link-limits.js';
 export type { NodeBackend, NodeDescription, PerformanceOptions, ServerAddress } from './node/node-backend.js';
-export type { NodeStatus } from './node/node-backend.js';
+export type { InstanceDescription, NodeStatus } from './node/node-backend.js';
 export { nodeService } from './node/node-service.js';
 export type { ReportChange, ReportSource } from './node/report-source.js';
 export type { LinkMember } from './peer/link-members.js';

@@ -37,7 +37,7 @@ export interface NodeDescription {
   readonly instance?: InstanceDescription | undefined;
 }
 
-/** What identical instances must know of each other before they link. */
+/** @internal What identical instances must know of each other before they link. */
 export interface InstanceDescription {
   /** Names this start of the server. A later start sorts after an earlier one, as far as the clocks agree. */
   readonly run: string;

@@ -41,7 +41,8 @@ const wireLevel: Readonly<Record<EventLevel, wire.EventLevel>> = {
   error: wire.EventLevel.ERROR,
 };
 
-export function writeMessage({ contents = [], ...rest }: TracedMessage): wire.TracedMessage {
+export function writeMessage(message: TracedMessage): wire.TracedMessage {
+  const { contents = [], ...rest } = message;
   return { ...rest, contents: [...contents] };
 }
 

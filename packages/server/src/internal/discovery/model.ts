@@ -1,10 +1,10 @@
 // What the discovery of identical instances works with. Servers and the simulator each provide the ports.
 import { historyRecord, type Clock, type NodeId } from '@synod/kernel';
-import type { NodeDescription, ServerAddress } from '@synod/rpc/server';
+import type { InstanceDescription, NodeDescription, ServerAddress } from '@synod/rpc/server';
 
 /** What a server says about itself to an instance that has discovered it. */
 export type Profile = Pick<NodeDescription, 'cluster' | 'server' | 'disk' | 'servers'> & InstanceDescription;
-export type InstanceDescription = NonNullable<NodeDescription['instance']>;
+export type { InstanceDescription };
 
 /** The outcome of one question to an address. */
 export type Reply =

@@ -1,0 +1,40 @@
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { expect, test } from '@jest/globals';
+import { packedPagesOfWorkspace, relinked } from './packed-pages.mjs';
+import { replaceFiles, restoreFiles } from './replaced-files.mjs';
+import { repository } from './shipped.mjs';
+
+test.each([
+  [new Map(), undefined, 'a `guide` (`docs/a.md` in the repository)'],
+  [new Map(), 'https://example.org/v1/', '[a `guide`](https://example.org/v1/docs/a.md#b)'],
+  [new Map([['docs/a.md', 'packages/kv/docs/a.md']]), undefined, '[a `guide`](docs/a.md#b)'],
+])('with the files %p and the sources at %s, a link becomes %s', (places, url, expected) => {
+  const unchanged = ', [here](#x), [a site](https://example.org), `a[0](b)`\n```js\nlist[0](argument);\n```';
+  const readme = '[a `guide`](../../docs/a.md#b)';
+  expect(relinked(readme + unchanged, 'packages/kv/README.md', places, url)).toBe(expected + unchanged);
+});
+
+test("the store's package has the page that an error of the replica cites", () => {
+  expect([...packedPagesOfWorkspace('packages/kv').keys()]).toContain('packages/kv/docs/operating/divergence.md');
+});
+
+test('after two packings that overlap, the files are as before, unless they were edited meanwhile', () => {
+  mkdirSync(join(repository, '.nx'), { recursive: true });
+  const folder = mkdtempSync(join(repository, '.nx', 'packing-'));
+  const owners = [`${folder} first`, `${folder} second`];
+  try {
+    writeFileSync(join(folder, 'kept.md'), 'original');
+    writeFileSync(join(folder, 'edited.md'), 'original');
+    const paths = ['kept.md', 'edited.md', 'docs/added.md'].map((name) => `.nx/${basename(folder)}/${name}`);
+    for (const owner of owners) replaceFiles(owner, new Map(paths.map((path) => [path, owner])));
+    expect(readFileSync(join(folder, 'docs/added.md'), 'utf8')).toBe(owners[1]);
+    writeFileSync(join(folder, 'edited.md'), 'edited');
+    for (const owner of owners) restoreFiles(owner);
+    expect(readFileSync(join(folder, 'kept.md'), 'utf8')).toBe('original');
+    expect(readFileSync(join(folder, 'edited.md'), 'utf8')).toBe('edited');
+    expect(existsSync(join(folder, 'docs'))).toBe(false);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+});
