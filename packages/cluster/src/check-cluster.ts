@@ -1,11 +1,11 @@
 import { dirname, resolve } from 'node:path';
 import { compareNatural, type NodeId } from '@synod/kernel';
-import type { z } from 'zod';
 import { checkRoles } from './check-access.js';
 import type { AccessConfig, AccountConfig, Cluster, RegisterConfig } from './cluster.js';
 import { configError, quote, type FieldPath } from './config-error.js';
 import { genesis } from './fingerprint.js';
 import { accessSchema, clusterSchema, maxBalance, type WrittenCluster } from './schema.js';
+import type { Problem, Shape } from './shapes.js';
 
 const defaultInitial = 100n;
 const needsTls = 'needs tls, because callers are known by their certificates';
@@ -54,13 +54,13 @@ export function checkAccess(
   return access;
 }
 
-function parse<S extends z.ZodType>(schema: S, written: unknown, refuse: Refuse): z.output<S> {
-  const parsed = schema.safeParse(written);
-  if (parsed.success) return parsed.data;
+function parse<T>(schema: Shape<T>, written: unknown, refuse: Refuse): T {
+  const problems: Problem[] = [];
+  const parsed = schema.read(written, [], problems);
   // A misspelt key is also a missing one: the misspelling says more.
-  const { issues } = parsed.error;
-  const issue = issues.find(({ code }) => code === 'unrecognized_keys') ?? issues[0]!;
-  throw refuse(issue.path, issue.message);
+  const problem = problems.find(({ isUnknownKey }) => isUnknownKey) ?? problems[0];
+  if (problem) throw refuse(problem.path, problem.message);
+  return parsed;
 }
 
 type Refuse = (path: FieldPath, what: string) => Error;
