@@ -8,6 +8,7 @@ import { repository } from './shipped.mjs';
 
 if (!process.argv.includes('--after-codegen')) runNode('tools/build/codegen.mjs');
 runNode('node_modules/@typescript/native/bin/tsc', '-b', 'tsconfig.build.json', '--noCheck');
+runNode('tools/build/join-modules.mjs');
 runNode('tools/build/playground.mjs');
 linkWorkspaces();
 

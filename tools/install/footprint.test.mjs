@@ -1,8 +1,8 @@
 // What a program pays for importing the replica or the client: the packages it installs and the modules it loads.
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from '@jest/globals';
 import { openKv } from '@synod/kv';
@@ -10,7 +10,7 @@ import { repository, shippedWorkspaces } from '../build/shipped.mjs';
 
 const loadedBy = (name) => loadedFor(`await import('${name}')`);
 
-/** The files that a fresh process loads for some statements, relative to the repository. */
+/** The modules that a fresh process loads for some statements, relative to the repository. */
 function loadedFor(statements) {
   const program = `
     import { Session } from 'node:inspector';
@@ -26,7 +26,17 @@ function loadedFor(statements) {
   return execFileSync(process.execPath, ['--input-type=module', '-e', program], { cwd: repository, encoding: 'utf8' })
     .split('\n')
     .filter((url) => url.startsWith(root))
-    .map((url) => url.slice(root.length));
+    .map((url) => url.slice(root.length))
+    .flatMap(modulesIn);
+}
+
+/** A file, and the modules that the build has joined into it, each under the name that it would have by itself. */
+function modulesIn(file) {
+  if (!file.startsWith('packages/')) return [file];
+  const { sources } = JSON.parse(readFileSync(join(repository, `${file}.map`), 'utf8'));
+  const paths = sources.map((source) => posix.join(posix.dirname(file), source));
+  const modules = paths.map((path) => path.replace(/\/src\/(.*)\.ts$/, '/dist/$1.js'));
+  return file.includes('/chunks/') ? modules : [...new Set([file, ...modules])];
 }
 
 test('the replica installs no application', () => {

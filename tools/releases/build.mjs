@@ -27,6 +27,9 @@ export function buildRelease(commit) {
   npm('ci', '--prefer-offline');
   npm('run', 'codegen', '--workspaces', '--if-present');
   npm('exec', '--', 'tsc', '-b', '--noCheck');
+  // Releases up to 0.6.0 lack this step.
+  const joinModules = join(folder, 'tools', 'build', 'join-modules.mjs');
+  if (existsSync(joinModules)) execFileSync(process.execPath, [joinModules]);
   writeFileSync(stamp, '');
   return folder;
 }

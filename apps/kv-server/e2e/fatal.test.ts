@@ -25,10 +25,11 @@ async function startAfter(servers: Servers, command: string) {
 test('an error in serving a request ends only that request, but a broken invariant ends the server', async () => {
   const servers = opened(await Servers.make(1));
   const faults = join(servers.directory, 'faults.mjs');
+  // No entry point exports `KvNode`, so it comes from the file into which the build has joined it.
   await writeFile(
     faults,
     `import { invariant } from ${built('kernel/dist/index.js')};
-     import { KvNode } from ${built('kv/dist/node/kv-node.js')};
+     import { KvNode } from ${built('kv/dist/chunks/etcd-services.js')};
      const { call } = KvNode.prototype;
      KvNode.prototype.call = function (method, request, options) {
        if (String(request.key) === 'bug') throw new TypeError('a bug');

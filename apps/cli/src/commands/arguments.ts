@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander';
-import { parseUint64 } from '@synod/tokens/vocabulary';
+import { parseUint64 } from '@synod/tokens/internal/uint64';
 
 /** Parses a non-negative integer. */
 export function wholeNumber(text: string): number {

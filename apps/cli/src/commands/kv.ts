@@ -3,7 +3,7 @@ import { SynodError } from '@synod/kernel';
 import type { RemoteOptions } from '@synod/kv';
 import { importStore, type Imported, type OnProgress } from '@synod/kv/internal/import';
 import { tlsOptionsOf, useTls } from '@synod/transport/internal/client-tls';
-import { counted } from '@synod/server/internal/backup';
+import { counted } from '@synod/kernel/internal/narrator';
 import type { ExitCode } from '../exit-codes.js';
 import { credentialsOf, sourceUser } from './etcd-user.js';
 import { addJobCommands } from './kv-jobs.js';

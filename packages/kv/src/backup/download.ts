@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { status, type Metadata, type ServiceError } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
-import { Connection } from '@synod/rpc/client';
+import { Connection } from '@synod/rpc/internal/etcd-connection';
 import { isEtcdSnapshot } from '@synod/server/internal/backup-file';
 import { sleepUnless } from '../client/signals.js';
 import { connectMs, needsLeader, translated } from '../client/remote/transport.js';

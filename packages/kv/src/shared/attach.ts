@@ -1,5 +1,5 @@
 // Reaches a shared store that other processes run, for the command `synod`. It creates no file, and never takes over.
-import { Connection } from '@synod/rpc/client';
+import { Connection } from '@synod/rpc/internal/etcd-connection';
 import { alone } from '@synod/server/internal/alone';
 import { SharedDirectory } from '@synod/server/internal/shared-directory';
 import type { FullKv } from '../api.js';

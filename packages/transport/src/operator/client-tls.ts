@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { SynodError } from '@synod/kernel';
-import { checkTls, setDefaultTls, type TlsOptions } from '../client/index.js';
+import { setDefaultTls } from '@synod/rpc/internal/connection/call-options';
+import { checkTls, type TlsOptions } from '@synod/rpc/internal/tls/tls-source';
 
 /** Paths of the PEM files with which `synod` connects. */
 export interface TlsFiles {

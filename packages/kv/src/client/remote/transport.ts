@@ -1,7 +1,7 @@
 import { Metadata, status, type ServiceError, type StatusObject } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { restate } from '@synod/kernel/internal/error-fields';
-import { Connection, fromServiceError } from '@synod/rpc/client';
+import { Connection, fromServiceError } from '@synod/rpc/internal/etcd-connection';
 import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { wireOf } from '../../wire.js';
 import { realClock } from '../../clock.js';
