@@ -202,6 +202,8 @@ export class Healing {
     if (!isWhole || this.#cluster.mustLast(node)) return false;
     if (simulation.isUp(this.#cluster.placeOf(node))) simulation.crash(this.#cluster.placeOf(node));
     simulation.run({ for: 2000 });
+    // A replaced server that still runs must stop at its first request, and so owes no answer.
+    this.#moves.endFormer();
     this.#demandService([node, ...this.#cluster.nodes.filter((other) => this.#cluster.isRecovering(other))]);
     this.#replaceLost(node, this.#cluster.nodes);
     invariant(this.heal().length === 0, `${node} can be replaced after healing`);

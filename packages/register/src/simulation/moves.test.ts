@@ -59,3 +59,21 @@ const answered: Schedule<RegisterOperation> = {
 test('a disk that waits to replace another takes no answer to what that one said', () => {
   expect(violationOf(registerSystem, answered)).toBeUndefined();
 });
+
+test('a replaced server that still runs while another node is abandoned must stop, and its successor must answer', () => {
+  const schedule: Schedule<RegisterOperation> = {
+    system: 'register',
+    seed: 802_787_295,
+    nodes: ['S1', 'S2', 'S3'],
+    network: { delayMs: [0.2, 2] },
+    disk: { writeMs: [0.2, 2] },
+    limits: { pageCells: 1 },
+    forMs: 30_000,
+    faults: [{ at: 26_349, kind: 'partition', forMs: 4787, groups: [['S3'], ['S1', 'S2', "S3'"]] }],
+    operations: [
+      { at: 26_378, type: 'replace', node: 'S3', by: 'S2', former: 'back' },
+      { at: 26_535, type: 'write', key: 'any', node: 'S3' },
+    ],
+  };
+  expect(violationOf(registerSystem, schedule)).toBeUndefined();
+});
