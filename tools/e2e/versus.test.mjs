@@ -10,12 +10,12 @@ import { measure, whyMissing } from '../versus/contenders.mjs';
 import { firstSuccess } from '../versus/failover.mjs';
 import { verified } from '../versus/kv-load.mjs';
 import { pagesOf, pageWith, readReport, tables } from '../versus/publish.mjs';
-import { kvRows, replicaRows, rows, tlsRows } from '../versus/rows.mjs';
+import { kvRows, replicaRows, rows, sharedRows, tlsRows } from '../versus/rows.mjs';
 import { markdownTable, median, summarise } from '../versus/summary.mjs';
 import { inTurns, onClusters } from '../versus/turns.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const allRows = [...rows, ...kvRows, ...replicaRows, ...tlsRows];
+const allRows = [...rows, ...sharedRows, ...kvRows, ...replicaRows, ...tlsRows];
 const run = (perSecond, p99) => ({ perSecond, p50: 1, p99, notes: [] });
 
 describe('what is said of pairs of runs', () => {
@@ -203,6 +203,9 @@ describe('whoever is installed is measured, and leaves nothing', () => {
     ['locks on etcd by etcd3', { system: 'kv-etcd', work: 'lock', via: 'etcd3', servers: 1, inFlight: 1 }],
     ['hand-overs', { system: 'kv-server', work: 'hand-over', via: '@synod/kv', servers: 1, inFlight: 4 }],
     ['redlock', { system: 'redlock', servers: 3, inFlight: 4 }],
+    ['locks on a shared store', { system: 'shared', work: 'lock', inFlight: 4 }],
+    ['runs on a shared store', { system: 'shared', work: 'run', inFlight: 1 }],
+    ['BullMQ', { system: 'bullmq', inFlight: 1 }],
     ['hashicorp/raft', { system: 'raft', servers: 1, inFlight: 8 }],
   ];
   for (const [name, contender] of contenders) {
@@ -210,6 +213,15 @@ describe('whoever is installed is measured, and leaves nothing', () => {
     if (missing) test.skip(`${name}: ${missing}`, () => {});
     else test(name, () => isMeasured(contender));
   }
+
+  test.each(['script', 'worker', 'jobs', 'ledger', 'bullmq', 'node'])(
+    'the start of the program %s',
+    async (program) => {
+      const { startMs } = await measure({ system: 'starts', program }, { parent, seconds: 0.1 });
+      expect(startMs).toBeGreaterThan(0);
+      expect(readdirSync(parent)).toEqual([]);
+    },
+  );
 
   for (const system of ['replica', 'etcd']) {
     const contender = { system, work: 'failover', servers: 3 };

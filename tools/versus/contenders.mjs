@@ -6,7 +6,9 @@ import { withChecker } from './checker.mjs';
 import { hasGoLibrary, withRaft, withReplica } from './embedded.mjs';
 import { withEtcd } from './etcd.mjs';
 import { withKvOnEtcd, withKvServers } from './kv.mjs';
+import { withBullMq, withSharedStore } from './one-host.mjs';
 import { withRedlock } from './redlock.mjs';
+import { withStarts } from './starts.mjs';
 import { withSynod, withSynodUnary } from './synod.mjs';
 
 const contenders = {
@@ -18,6 +20,9 @@ const contenders = {
   'kv-server': { start: withKvServers, needs: ['setpriv'] },
   'kv-etcd': { start: withKvOnEtcd, needs: ['etcd', 'setpriv'] },
   redlock: { start: withRedlock, needs: ['redis-server', 'setpriv'] },
+  shared: { start: withSharedStore, needs: ['setpriv'] },
+  bullmq: { start: withBullMq, needs: ['redis-server', 'setpriv'] },
+  starts: { start: withStarts, needs: ['setpriv'] },
   checker: { start: withChecker, needs: [] },
   constant: { start: ({ perSecond }, _, use) => use(async () => ({ perSecond, p50: NaN, p99: NaN })), needs: [] },
 };

@@ -1,7 +1,7 @@
 // Servers of etcd's protocol, Synod's and etcd's own, under load from the same clients. No process is pinned to a core.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { fileURLToPath } from 'node:url';
 import { freeAddresses } from '@synod/cluster';
 import { Subprocess } from '@synod/server/internal/subprocess';
 import { Etcd3 } from 'etcd3';
@@ -9,6 +9,7 @@ import { keyCount, randomValue } from './closed-loop.mjs';
 import { driveByH2load, launchEtcd, untilLeader } from './etcd.mjs';
 import { kvLoad, verified } from './kv-load.mjs';
 import { scenarios } from './kv-scenarios.mjs';
+import { kvUrlOf } from './one-host.mjs';
 
 /**
  * @typedef {import('./embedded.mjs').Use} Use
@@ -86,7 +87,7 @@ async function withLoad(cluster, { via, work, inFlight, scenario, checkout = roo
 }
 
 /** @type {(checkout: string) => Promise<typeof import('@synod/kv')>} */
-const kvOf = (checkout) => import(pathToFileURL(join(checkout, 'packages/kv/dist/index.js')).href);
+const kvOf = (checkout) => import(kvUrlOf(checkout));
 
 /**
  * With h2load, etcd3 only fills the store and reads the revision.

@@ -10,7 +10,7 @@ const path = (file) => fileURLToPath(new URL(file, root));
 const kept = (table) => path(`docs/samples/${table}.json`);
 
 /** Each table has its own report and its own part of the page. */
-export const tables = ['versus', 'versus-kv', 'versus-replica', 'versus-tls'];
+export const tables = ['versus', 'versus-shared', 'versus-kv', 'versus-replica', 'versus-tls'];
 
 /** The rows of the key-value store that help to choose a product. The others are for maintainers. */
 const headlines = [

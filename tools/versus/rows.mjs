@@ -210,6 +210,33 @@ const largeValueRows = [
   ]),
 );
 
+const sharedRow = (name, work, against, system, load) => ({
+  ...row(name, work, against, [
+    { system: 'shared', ...load },
+    { system, servers: 1, ...load },
+  ]),
+  warmUps: 1,
+});
+
+const startRow = (program, work, against, theirProgram) => {
+  const sides = [program, theirProgram].map((each) => ({ system: 'starts', program: each }));
+  return { ...row(`start-${program}`, work, against, sides, 'startMs'), warmUps: 0 };
+};
+
+/** The table of `--shared`. */
+export const sharedRows = [
+  sharedRow('shared-lock-1', 'locks, one at a time', 'redlock on one Redis', 'redlock', { work: 'lock', inFlight: 1 }),
+  sharedRow('shared-lock-64', 'locks, 64 at once', 'redlock on one Redis', 'redlock', { work: 'lock', inFlight: 64 }),
+  sharedRow('shared-run', 'runs of a job, one at a time', 'BullMQ on one Redis', 'bullmq', {
+    work: 'run',
+    inFlight: 1,
+  }),
+  startRow('script', 'a script opens the store, finds its run done, and ends', 'only loading BullMQ', 'bullmq'),
+  startRow('worker', 'the same while another process owns the store', 'only loading BullMQ', 'bullmq'),
+  startRow('jobs', '`synod kv jobs`', 'an empty Node program', 'node'),
+  startRow('ledger', 'a ledger server, until it is ready', 'an empty Node program', 'node'),
+];
+
 /** The table of `--kv`. */
 export const kvRows = [
   ...[256, 1].map((inFlight) =>
