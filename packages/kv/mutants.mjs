@@ -1757,6 +1757,14 @@ export const mutants = [
     killedBy: { file: 'src/jobs/closing.test.ts', test: 'a job can call lock' },
   },
   {
+    name: 'a start on top of an attempt that the watch has not shown',
+    rule: 'every attempt counts',
+    file: 'src/jobs/queued-run.ts',
+    find: ' && !hasLaterAttempt;',
+    replace: ' && !(hasLaterAttempt && attemptOf(before, held.token));',
+    killedBy: { file: 'src/jobs/requests.test.ts', test: 'counts towards 1 attempts' },
+  },
+  {
     name: 'a tick that overtakes an earlier one',
     rule: 'ticks are queued in order',
     file: 'src/jobs/run-call.ts',

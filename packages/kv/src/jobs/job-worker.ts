@@ -43,8 +43,8 @@ export class JobWorker<T> {
   /** The latest run that this worker has queued without a caller. */
   #queuedId: string | undefined;
   #hasEndedAttempt = false;
-  /** Fires when there may be something new to do. */
-  #news = new AbortController();
+  /** Ends the worker's wait, because there may be something new to do. */
+  #announce = (): void => {};
   #cancelBacklogWarning = (): void => {};
 
   constructor(store: RecordStore, job: Definition<T>, order: TickOrder) {
@@ -111,7 +111,7 @@ export class JobWorker<T> {
         continue;
       }
       const deferMs = this.#hasAskedForRun ? 0 : run.seenAt + timing.deferMs - clock.now();
-      if (deferMs >= 1) await sleepUnless(clock, deferMs, this.#news.signal, draining);
+      if (deferMs >= 1) await this.#untilNews(deferMs);
       else await this.#attempt(run);
     }
     this.#cancelBacklogWarning();
@@ -172,14 +172,13 @@ export class JobWorker<T> {
     this.#cancelBacklogWarning = after(clock, leftMs, warn, { background: true });
   }
 
-  #announce(): void {
-    this.#news.abort('news');
-    this.#news = new AbortController();
-  }
-
-  async #untilNews(): Promise<void> {
-    let unfollow = (): void => {};
-    await new Promise((abort) => (unfollow = follow({ abort }, this.#news.signal, this.#store.context.draining)));
+  async #untilNews(mostMs = Infinity): Promise<void> {
+    const { clock, draining } = this.#store.context;
+    const news = new Promise<void>((resolve) => (this.#announce = resolve));
+    const cancelTimer = mostMs < Infinity ? after(clock, mostMs, this.#announce) : undefined;
+    const unfollow = follow({ abort: this.#announce }, draining);
+    await news;
+    cancelTimer?.();
     unfollow();
   }
 }

@@ -19,7 +19,7 @@ import { uncalledEnding, withStart, type Ending, type RunRecord } from './attemp
 import { checkIsObject, checkName, checkRunOptions, defaultKeep, maxKeep } from './checks.js';
 import { GuardedRecord } from './guarded-record.js';
 import { oncePrefixes } from './keys.js';
-import type { RecordStore } from './record-store.js';
+import type { RecordStore, Try } from './record-store.js';
 import { TimeLimit } from './time-limit.js';
 
 /** A task that loses every lock must not be repeated for ever. */
@@ -261,7 +261,7 @@ export class OnceCall<T> implements Run<T> {
     const withOwn = this.#completion ? withEnding(record.record, this.#completion.ending) : record.record;
     // Somebody may delete the record of completion, and the task must then run again.
     const ended = { ...withoutRunner(withOwn, this.#store.now), completedBy: undefined };
-    const write = (limits: CallOptions): Promise<(KeyValue | undefined)[]> => {
+    const write: Try<(KeyValue | undefined)[]> = (limits, isFirst) => {
       // A client that closes does not wait for the store for longer than its lock lasts.
       const hasOutlastedDoubt = contender.isLost && contender.isKept;
       if (held.signal.aborted && !hasOutlastedDoubt) this.#throwIfCancelled();
@@ -273,6 +273,7 @@ export class OnceCall<T> implements Run<T> {
             { put: record.key, value: ended, lease },
           ],
           keep: this.#keep,
+          token: isFirst ? held.token : undefined,
           reads: [key, record.key],
         },
         limits,
@@ -290,7 +291,7 @@ export class OnceCall<T> implements Run<T> {
     });
   }
 
-  #throughOutages<R>(signal: AbortSignal | undefined, request: (limits: CallOptions) => Promise<R>): Promise<R> {
+  #throughOutages<R>(signal: AbortSignal | undefined, request: Try<R>): Promise<R> {
     const patience = this.#limit.patienceFor({ kind: 'runOnce for', key: this.#key, signal });
     return this.#store.throughOutages(patience, request);
   }

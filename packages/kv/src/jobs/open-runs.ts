@@ -14,6 +14,8 @@ export interface OpenRun {
   readonly place: number;
   /** When this process has first seen it. */
   readonly seenAt: number;
+  /** Its key, as the watch has last shown it. */
+  stored: KeyValue;
 }
 
 export interface OpenRunsListener {
@@ -102,11 +104,14 @@ export class OpenRuns {
     return false;
   }
 
-  /** Returns the known object if the run has kept its place. */
-  #runOf({ key, createRevision }: KeyValue): OpenRun {
+  /** Returns the known object, brought up to date, if the run has kept its place. */
+  #runOf(stored: KeyValue): OpenRun {
+    const { key, createRevision } = stored;
     const id = key.toString().slice(this.#prefix.length);
     const place = Number(createRevision);
     const known = this.#runs.get(id);
-    return known?.place === place ? known : { id, place, seenAt: this.#context.clock.now() };
+    if (known?.place !== place) return { id, place, seenAt: this.#context.clock.now(), stored };
+    known.stored = stored;
+    return known;
   }
 }

@@ -16,7 +16,7 @@ import { subjectOf, type Definition } from './definition.js';
 import { GuardedRecord } from './guarded-record.js';
 import type { JobWarnings } from './job-warnings.js';
 import type { OpenRun } from './open-runs.js';
-import type { RecordStore } from './record-store.js';
+import type { RecordStore, Try } from './record-store.js';
 
 const longestPauseMs = 300_000;
 /** An attempt without `limitMs` is reported as stuck after this time. Its signal does not fire. */
@@ -56,6 +56,7 @@ export class QueuedRun<T> implements Run<T> {
   readonly #warnings: JobWarnings;
   /** That of the latest attempt. It ends the wait for the lock, and later fires the task's signal. */
   #controller = new AbortController();
+  #hasHeldLock = false;
 
   constructor({ store, job, listener, warnings }: RunParts<T>, open: OpenRun) {
     this.open = open;
@@ -135,7 +136,13 @@ export class QueuedRun<T> implements Run<T> {
   }
 
   async read(hold: Hold): Promise<boolean> {
-    await this.#request(hold, (limits) => hold.record.read(limits));
+    // A new run needs no read. If the watch is behind, the record of the start fails, because it demands this version.
+    const { stored } = this.open;
+    const isNew = parseRecord(stored.value.toString()).attempts.length === 0;
+    const mayTrustWatch = isNew && !this.#hasHeldLock && !hold.contender.wasBlocked;
+    this.#hasHeldLock = true;
+    if (mayTrustWatch) hold.record.saw(stored);
+    else await this.#request(hold, (limits) => hold.record.read(limits));
     const hasPlace = Number(hold.record.stored?.createRevision) === this.open.place;
     if (!hasPlace) this.isOver = true;
     return hasPlace;
@@ -195,7 +202,9 @@ export class QueuedRun<T> implements Run<T> {
       keep: this.#job.keep,
       reads: [key],
     };
-    const [stored] = await this.#request(hold, (limits) => this.#store.commit(commit, limits));
+    const [stored] = await this.#request(hold, (limits, isFirst) =>
+      this.#store.commit({ ...commit, token: isFirst ? held.token : undefined }, limits),
+    );
     if (!stored) return false;
     this.isOver = true;
     const ended = parseRecord(stored.value.toString());
@@ -221,15 +230,21 @@ export class QueuedRun<T> implements Run<T> {
     const { context, runner } = this.#store;
     await this.#pause(hold);
     if (context.draining.aborted || held.signal.aborted) return false;
+    const lastSettled = record.record.attempts.at(-1)?.token;
     const change = (before: RunRecord): RunRecord => {
+      // A later attempt is this one, or one that the watch had not shown and that must be settled first.
+      const hasLaterAttempt = before.attempts.at(-1)?.token !== lastSettled;
       // A completion may have been noted during the pause.
-      const isNeeded = before.completedBy === undefined && !attemptOf(before, held.token);
+      const isNeeded = before.completedBy === undefined && !hasLaterAttempt;
       return isNeeded ? withStart(before, held.token, runner, this.#store.now) : before;
     };
     // Unless the task starts, the attempt that this may record is no fault of the task.
     this.unrecorded = uncalledEnding(held.token, this.#store.now);
     await this.#request(hold, (limits) => record.update(change, limits));
-    const isRecorded = openAttemptOf(record.record)?.token === held.token;
+    const recorded = record.record;
+    const isRefused = record.stored !== undefined && !attemptOf(recorded, held.token);
+    if (isRefused) this.unrecorded = undefined;
+    const isRecorded = openAttemptOf(recorded)?.token === held.token;
     if (!isRecorded || contender.isLost) return false;
     this.unrecorded = undefined;
     this.isAttempting = true;
@@ -316,12 +331,12 @@ export class QueuedRun<T> implements Run<T> {
   }
 
   /** It goes on after the holder's own deadline, because a store that was down has kept the lock. The guard decides. */
-  #request<R>({ contender, record }: Hold, request: (limits: CallOptions) => Promise<R>): Promise<R> {
+  #request<R>({ contender, record }: Hold, request: Try<R>): Promise<R> {
     const { draining } = this.#store.context;
-    return this.#store.throughOutages({ kind: 'the record', key: record.key }, (limits) => {
+    return this.#store.throughOutages({ kind: 'the record', key: record.key }, (limits, isFirst) => {
       // A client that closes does not wait for the store for longer than its lock lasts.
       if (!contender.isKept) draining.throwIfAborted();
-      return request(limits);
+      return request(limits, isFirst);
     });
   }
 }

@@ -39,9 +39,17 @@ export interface Commit {
   readonly writes: (lease: bigint | undefined) => Operation[];
   /** Seconds for which its lease lasts. With `Infinity` it gets none. */
   readonly keep: number;
+  /**
+   * The attempt's token, for the first try of its last write. That saves a round trip, because the token names the lease. A
+   * further try needs another lease, because this one may be revoked meanwhile.
+   */
+  readonly token?: number | undefined;
   /** The keys to read afterwards, whether or not the conditions held. */
   readonly reads: readonly string[];
 }
+
+/** One try of a request. */
+export type Try<R> = (limits: CallOptions, isFirst: boolean) => Promise<R>;
 
 export interface Committed {
   /** The keys of `reads`, as they are afterwards. */
@@ -95,19 +103,19 @@ export class RecordStore {
     if (commit.keep === Infinity) return this.#transact(commit, undefined, limits);
     const transact = (lease: bigint): Promise<Committed> => this.#transact(commit, lease, limits);
     const usesLease = ({ found }: Committed, lease: bigint): boolean => found.some((kv) => kv?.lease === lease);
-    return this.#ttls.with({ ...limits, ttl: commit.keep }, transact, usesLease);
+    return this.#ttls.with({ ...limits, ttl: commit.keep }, transact, usesLease, commit.token);
   }
 
   /** Repeats a request until the store answers or the time is up. */
-  async throughOutages<R>(patience: Patience, request: (limits: CallOptions) => Promise<R>): Promise<R> {
+  async throughOutages<R>(patience: Patience, request: Try<R>): Promise<R> {
     const { kind, key, signal, leftMs = (): number => Infinity, isImmediate } = patience;
     const { clock, closing, waits } = this.context;
     const endWait = waits.begin(kind, key);
     try {
-      for (;;) {
+      for (let isFirst = true; ; isFirst = false) {
         const timeoutMs = isImmediate ? undefined : Math.min(Math.max(leftMs(), requestMs.least), requestMs.most);
         try {
-          return await request({ signal, timeoutMs });
+          return await request({ signal, timeoutMs }, isFirst);
         } catch (error) {
           // The lease of a short `keep` can expire before the record arrives.
           const mayPass = isTransient(error) || hasCode(error, 'unknown_lease');

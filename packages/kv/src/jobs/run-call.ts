@@ -137,7 +137,9 @@ export class RunCall<T> {
     try {
       while (!this.#ended) {
         this.#throwIfOver();
-        if (this.#isOutdated && !draining.aborted) await this.#read();
+        // The watch often shows this process's own record of the end before the answer to that write arrives.
+        const isEndingHere = this.own?.ending.outcome === 'done' && this.#isAttemptedHere();
+        if (this.#isOutdated && !isEndingHere && !draining.aborted) await this.#read();
         else await new Promise<void>((resolve) => (this.#wake = resolve));
       }
     } finally {

@@ -1,0 +1,99 @@
+// The requests that a run takes, and the cases in which a saved round trip must be made after all.
+import { expect, jest, test } from '@jest/globals';
+import { startWorkers } from '../../test/workers.js';
+import { KvClient, partsOf } from '../client/kv-client.js';
+import { defineJob } from '../define-job.js';
+import { EtcdError } from '../errors.js';
+import { listRuns } from '../list-runs.js';
+import { ttlLeaseIdOf, type Backend } from '../protocol.js';
+import { runOnce } from '../run-once.js';
+import { newRecord, withStart } from './attempts.js';
+
+/** A store, and a worker whose backend the test changes. */
+async function startWith(change: (backend: Backend) => Partial<Backend>) {
+  const { store, observer } = await startWorkers();
+  const { backend, clock } = partsOf(store.client()).context;
+  const kv = new KvClient({ ...backend, ...change(backend) }, undefined, clock);
+  await store.advance(5_000);
+  return { store, observer, kv };
+}
+
+test('a run of a busy job reads nothing, and its caller waits for four round trips', async () => {
+  const { store, worker } = await startWorkers();
+  const { kv, faults, requests } = worker();
+  const job = defineJob(kv, 'mail', () => 'sent');
+  await store.advance(5_000);
+  for (const id of 'abc') await store.advanceUntil(job.run(id));
+  await store.advance(10);
+  requests.length = 0;
+  faults.delay(10);
+  const { clock } = partsOf(kv).context;
+  const began = clock.now();
+  const ended = await store.advanceUntil(job.run('d').then(() => clock.now()));
+  await store.advance(100);
+  expect(requests).toEqual(['txn', 'lockJoin', 'txn', 'leaseGrant', 'txn', 'lockLeave']);
+  expect(Math.floor((ended - began) / 20)).toBe(4);
+});
+
+test.each([
+  [1, 'failed', ['lost']],
+  [2, 'done', ['lost', 'done']],
+])('an attempt that the watch has not shown yet counts towards %i attempts', async (attempts, state, outcomes) => {
+  const { store, observer, kv } = await startWith((backend) => ({
+    async *watch(...args) {
+      for await (const events of backend.watch(...args)) yield events.filter(({ kv }) => kv!.version < 2n);
+    },
+  }));
+  const task = jest.fn();
+  defineJob(kv, 'mail', task, { attempts });
+  await store.advance(100);
+  const key = 'run-once/open/mail/monday';
+  await observer.put(key, newRecord(0));
+  await observer.put(key, withStart(newRecord(0), 1, { host: 'crashed', pid: 1 }, 0));
+  await store.advance(60_000);
+  expect(task).toHaveBeenCalledTimes(attempts - 1);
+  const [run] = await listRuns(observer, 'mail');
+  expect(run).toMatchObject({ state, attempts: outcomes.map((outcome) => ({ outcome })) });
+});
+
+const runners = {
+  'a job': (kv: KvClient, task: () => string) => defineJob(kv, 'mail', task, { keep: 60 }).run('monday'),
+  runOnce: (kv: KvClient, task: () => string) => runOnce(kv, 'mail', task, { keep: 60 }),
+};
+
+test.each(Object.entries(runners))('%s records its end although the grant beside it is refused', async (_, run) => {
+  let refusesGrant = false;
+  const { store, observer, kv } = await startWith((backend) => ({
+    call(method, ...rest) {
+      if (method !== 'leaseGrant' || !refusesGrant) return backend.call(method, ...rest);
+      refusesGrant = false;
+      return Promise.reject(new EtcdError('tooManyRequests'));
+    },
+  }));
+  const task = jest.fn(() => {
+    refusesGrant = true;
+    return 'sent';
+  });
+  expect(await store.advanceUntil(run(kv, task))).toEqual({ ran: true, value: 'sent' });
+  expect(refusesGrant).toBe(false);
+  await store.advance(50_000);
+  expect(await store.advanceUntil(run(observer as KvClient, task))).toEqual({ ran: false });
+  expect(task).toHaveBeenCalledTimes(1);
+});
+
+test("a write that fails leaves the lease of its token alone if that is another key's, as after a restore", async () => {
+  const { store, observer, kv } = await startWith(() => ({}));
+  await kv.get('connect');
+  const { ttls } = partsOf(kv);
+  const put = (lease: bigint) => kv.put('first', 'kept', { lease });
+  await store.advanceUntil(ttls.with({ ttl: 60 }, put, () => true, 7));
+  const writeNothing = (lease: bigint) => Promise.resolve(lease);
+  expect(await store.advanceUntil(ttls.with({ ttl: 60 }, writeNothing, () => false, 7))).toBe(ttlLeaseIdOf(7));
+  await store.advance(1_000);
+  expect(await observer.get('first')).toMatchObject({ value: 'kept' });
+});
+
+test('a token names no lease whose id could also be drawn at random', () => {
+  expect(ttlLeaseIdOf(2 ** 30 - 1)).toBeLessThan(2n ** 62n);
+  expect(ttlLeaseIdOf(2 ** 30)).toBeUndefined();
+});
