@@ -171,7 +171,8 @@ export class LayoutKeeper {
 
   #use(received: Layout, isInHistory: boolean): void {
     // Replacements have their own records, which `#store` writes.
-    const { replaced: _replaced, ...layout } = received;
+    const layout = { ...received };
+    delete layout.replaced;
     const { configuration, membership, registers, layouts } = this.#parts;
     configuration.setLayout(layout, isInHistory);
     registers.setLayout(layout);
