@@ -16,8 +16,13 @@ export interface JobSource {
   readonly outage: string | undefined;
 }
 
+interface JobCopy extends JobSource {
+  /** A process has taken on to serve the shared store, whether or not it answers. */
+  readonly hasOwner: boolean;
+}
+
 /** Reads a copy of the store's files, and changes nothing in the directory. Resolves to undefined if that has no store. */
-export async function copyOf(directory: string): Promise<JobSource | undefined> {
+export async function copyOf(directory: string): Promise<JobCopy | undefined> {
   if (!existsSync(storeIn(directory))) return undefined;
   // A process may have opened the store without `shared: true`, and run its jobs.
   const isAbandoned = !(await isInUse(directory));
@@ -28,10 +33,10 @@ export async function copyOf(directory: string): Promise<JobSource | undefined> 
       return clientOfCopy(disks, isAbandoned);
     }).catch(adviseOnDamage);
   const kv = await copy();
-  if (!isAbandoned && !hasOwner) return { kv, look: copy, outage: undefined };
+  if (!isAbandoned && !hasOwner) return { kv, look: copy, outage: undefined, hasOwner };
   const problem = hasOwner
     ? `the shared store in ${directory} does not answer: restart the process that runs it, which its server.log names`
     : `no process runs the store in ${directory}, so no job runs there`;
   const outage = `${problem}; the list is from a copy of its files`;
-  return { kv, look: async () => kv, outage };
+  return { kv, look: async () => kv, outage, hasOwner };
 }

@@ -52,7 +52,7 @@ export function addJobCommands(group: Command, end: (code: ExitCode) => void): v
 }
 
 /** Somebody asks about jobs above all when no worker runs. So with `--data`, the store's files stand in for its socket. */
-async function withSource(choices: StoreChoices, use: (source: JobSource) => Promise<void>): Promise<void> {
+async function withSource(choices: JobsChoices, use: (source: JobSource) => Promise<void>): Promise<void> {
   const deadline = performance.now() + choices.timeout;
   let kv: FullKv | undefined;
   for (let tries = 1; !kv; tries++) {
@@ -64,11 +64,17 @@ async function withSource(choices: StoreChoices, use: (source: JobSource) => Pro
       const { copyOf } = await import('./kv-job-copy.js'); // slow to load
       const copy = await copyOf(choices.data);
       if (!copy) throw error;
-      const mayBeTakeover = copy.outage !== undefined && tries < takeoverTries && performance.now() < deadline;
+      // Only a check waits for an owner that has not appeared yet, because it would raise a false alarm.
+      const awaitsOwner = copy.hasOwner || (copy.outage !== undefined && asksForCheck(choices));
+      const mayBeTakeover = awaitsOwner && tries < takeoverTries && performance.now() < deadline;
       if (!mayBeTakeover) return use(copy);
     }
   }
   await useAndClose(kv, (client) => use({ kv: client, look: async () => client, outage: undefined }));
+}
+
+function asksForCheck({ check, maxAge }: JobsChoices): boolean {
+  return check === true || maxAge !== undefined;
 }
 
 async function retry(kv: Kv, job: string, id: string, { json }: JobsChoices): Promise<void> {
@@ -83,7 +89,7 @@ async function listRuns(
   choices: JobsChoices,
 ): Promise<ExitCode> {
   const { limit, maxAge, json } = choices;
-  const isCheck = choices.check === true || maxAge !== undefined;
+  const isCheck = asksForCheck(choices);
   const runs: (JobRun & Pick<Series, 'job'>)[] = [];
   const problems: string[] = isCheck && outage ? [outage] : [];
   const backlogs: string[] = [];
