@@ -26,19 +26,22 @@ export async function tryExample(project, program) {
   const cwd = mkdtempSync(join(project, 'example-'));
   const source = readFileSync(join(examples, program), 'utf8');
   writeFileSync(join(cwd, 'example.mjs'), await onFreePorts(source));
-  const [port] = await freePorts(1);
+  const [port, bankPort] = await freePorts(2);
   const env = { ...process.env, KV: JSON.stringify({ dataDirectory: 'data', shared: true }), PORT: String(port) };
-  const argumentLists = program === 'words.mjs' ? [['S1'], ['S2'], ['S3']] : [[]];
+  // The wallet listens while it waits for its bank, and has no handler for signals. tools/e2e/wallet.test.mjs gives it a bank.
+  const isWallet = program === 'wallet.mjs';
+  const ownArguments = isWallet ? [String(port), `127.0.0.1:${bankPort}`] : [];
+  const argumentLists = program === 'words.mjs' ? [['S1'], ['S2'], ['S3']] : [ownArguments];
   const children = argumentLists.map((args) =>
     spawn(process.execPath, ['example.mjs', ...args], { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] }),
   );
   const ends = children.map((child) => once(child, 'close'));
   const outputs = children.map((child) => once(child.stdout, 'data'));
   await Promise.race([Promise.all(outputs), ...ends]);
-  const runsUntilSignal = source.includes('SIGTERM');
+  const runsUntilSignal = isWallet || source.includes('SIGTERM');
   if (runsUntilSignal) for (const child of children) child.kill();
   await Promise.all(ends);
-  expect(children.map(({ exitCode }) => exitCode)).toEqual(children.map(() => 0));
+  for (const { exitCode, signalCode } of children) expect(exitCode ?? signalCode).toBe(isWallet ? 'SIGTERM' : 0);
 }
 
 /** @param {string} project */
