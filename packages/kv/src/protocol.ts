@@ -31,11 +31,11 @@ export type Response<M extends Method> = Calls[M][1];
 
 export interface BackendOptions<M extends Method = Method> extends CallOptions {
   /** The request may be sent again when its outcome is unknown. Reads always may. */
-  readonly isIdempotent?: boolean;
+  readonly isIdempotent?: boolean | undefined;
   /** Such a request goes to the next server at the latest when this one has answered nothing for so long. */
-  readonly maxSilenceMs?: number;
+  readonly maxSilenceMs?: number | undefined;
   /** Gets the results that the call has not returned: of a repeat, or of an attempt that ended after it. */
-  onLate?(response: Response<M>): void;
+  readonly onLate?: ((response: Response<M>) => void) | undefined;
 }
 
 /** Where a client's requests go: to a replica in this process, or to servers. */

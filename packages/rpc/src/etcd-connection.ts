@@ -1,3 +1,4 @@
-// The part of `client.ts` that the key-value client needs. The rest would load the messages of three more services.
+// What the key-value client needs of this package. `client.ts` would load the messages of three more services.
 export { Connection } from './connection/connection.js';
 export { fromServiceError } from './errors/wire-errors.js';
+export { takeFastPath } from './stream/fast-path.js';

@@ -481,7 +481,9 @@ export class KvClient implements api.FullKv {
   }
 
   #withTimeout<M extends Method>(options: BackendOptions<M>): BackendOptions<M> {
-    return { ...options, signal: options.signal, timeoutMs: options.timeoutMs ?? this.#defaultTimeoutMs };
+    // Every call passes here, and V8 is slow to add properties to a copy that a spread has made.
+    const { signal, timeoutMs, isIdempotent, maxSilenceMs, onLate } = options;
+    return { signal, timeoutMs: timeoutMs ?? this.#defaultTimeoutMs, isIdempotent, maxSilenceMs, onLate };
   }
 }
 

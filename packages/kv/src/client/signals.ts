@@ -82,7 +82,12 @@ class ControllerPool {
   readonly #controllers: AbortController[] = [];
 
   take(): AbortController {
-    return this.#controllers.pop() ?? new AbortController();
+    const unused = this.#controllers.pop();
+    if (unused) return unused;
+    const controller = new AbortController();
+    // One lasting follower keeps the listener in place, which every call would otherwise add and remove.
+    follow({ abort: () => {} }, controller.signal);
+    return controller;
   }
 
   /** Every call that was given its signal must have ended. */
@@ -129,6 +134,24 @@ export class LazyController {
     this.#makeReason = makeReason;
     this.#controller?.abort(makeReason());
   }
+}
+
+const readSignal = Symbol('readSignal');
+const signalProperty = {
+  enumerable: true,
+  configurable: true,
+  get(this: { readonly [readSignal]: () => AbortSignal }): AbortSignal {
+    return this[readSignal]();
+  },
+};
+
+/**
+ * Gives an object the property `signal`, which makes the signal when it is read. All objects share one getter, because V8 keeps
+ * a new getter, and all that it refers to, until a full garbage collection.
+ */
+export function withLazySignal<T extends object>(target: T, controller: LazyController): T & { signal: AbortSignal } {
+  Object.defineProperty(target, readSignal, { value: () => controller.signal });
+  return Object.defineProperty(target, 'signal', signalProperty) as T & { signal: AbortSignal };
 }
 
 /**

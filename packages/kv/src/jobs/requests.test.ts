@@ -1,6 +1,7 @@
 // The requests that a run takes, and the cases in which a saved round trip must be made after all.
 import { expect, jest, test } from '@jest/globals';
 import { startWorkers } from '../../test/workers.js';
+import type { FullKv } from '../api.js';
 import { KvClient, partsOf } from '../client/kv-client.js';
 import { defineJob } from '../define-job.js';
 import { EtcdError } from '../errors.js';
@@ -57,8 +58,8 @@ test.each([
 });
 
 const runners = {
-  'a job': (kv: KvClient, task: () => string) => defineJob(kv, 'mail', task, { keep: 60 }).run('monday'),
-  runOnce: (kv: KvClient, task: () => string) => runOnce(kv, 'mail', task, { keep: 60 }),
+  'a job': (kv: FullKv, task: () => string) => defineJob(kv, 'mail', task, { keep: 60 }).run('monday'),
+  runOnce: (kv: FullKv, task: () => string) => runOnce(kv, 'mail', task, { keep: 60 }),
 };
 
 test.each(Object.entries(runners))('%s records its end although the grant beside it is refused', async (_, run) => {
@@ -77,7 +78,7 @@ test.each(Object.entries(runners))('%s records its end although the grant beside
   expect(await store.advanceUntil(run(kv, task))).toEqual({ ran: true, value: 'sent' });
   expect(refusesGrant).toBe(false);
   await store.advance(50_000);
-  expect(await store.advanceUntil(run(observer as KvClient, task))).toEqual({ ran: false });
+  expect(await store.advanceUntil(run(observer, task))).toEqual({ ran: false });
   expect(task).toHaveBeenCalledTimes(1);
 });
 

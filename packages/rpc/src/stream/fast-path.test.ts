@@ -16,7 +16,7 @@ import { until } from '@synod/kernel/testing';
 import { GrpcHost } from '../host/grpc-host.js';
 import { cleanup } from '../testing/cleanup.js';
 import { grpcMessage } from '../testing/raw-streams.js';
-import { readFast, writeFast } from './fast-path.js';
+import { readFast, takeFastPath, writeFast } from './fast-path.js';
 import { http2StreamOf } from './layers.js';
 
 const keep = cleanup(afterEach);
@@ -165,3 +165,27 @@ describe('the fast path', () => {
 function isBeginning(part: readonly string[], whole: readonly string[]): boolean {
   return part.every((text, i) => text === whole[i]);
 }
+
+test.each([
+  [1, 1],
+  [3, 6],
+])('a client that writes %i messages before the first response keeps its order', async (early, slowWrites) => {
+  const echo = (call: ServerDuplexStream<string, string>) => void call.pipe(call);
+  const services = [{ name: 'test.Talk', definition: { talk }, implementation: { talk: echo } }];
+  const host = keep(await GrpcHost.listen({ address: '127.0.0.1:0', services }));
+  const channel = keep(new Client(host.address, credentials.createInsecure()));
+  const same = (bytes: Buffer) => bytes;
+  const client = channel.makeBidiStreamRequest(talk.path, same, same);
+  const writtenSlowly = jest.spyOn(client.call!, 'sendMessageWithContext');
+  takeFastPath(client);
+  const answers: string[] = [];
+  client.on('data', (bytes: Buffer) => answers.push(deserialize(bytes)));
+  const texts = [...'abcdef'];
+  for (const text of texts.slice(0, early)) client.write(serialize(text));
+  await once(client, 'data');
+  for (const text of texts.slice(early)) client.write(serialize(text));
+  client.end();
+  await once(client, 'end');
+  expect(answers).toEqual(texts);
+  expect(writtenSlowly).toHaveBeenCalledTimes(slowWrites);
+});

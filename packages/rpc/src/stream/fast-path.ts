@@ -68,6 +68,24 @@ export function writeFast<Message>(
 }
 
 /**
+ * Uses both fast paths for a client's call of encoded messages that writes before its server has responded. The first response
+ * shows only that the first request has arrived, so if there were more by then, all writes keep to the normal path.
+ */
+export function takeFastPath(call: Readable & Writable): void {
+  const same = (bytes: Buffer): Buffer => bytes;
+  const write = call._write.bind(call);
+  let written = 0;
+  call._write = (message, encoding, done) => {
+    written++;
+    write(message, encoding, done);
+  };
+  call.once('metadata', () => readFast(call, same));
+  call.once('data', () => {
+    if (written === 1) writeFast(call, same);
+  });
+}
+
+/**
  * Sends the messages that wait on a server's call in one write. grpc-js would take a turn of the event loop and a system
  * call for each. They wait only behind an earlier message, so the headers have been sent.
  */

@@ -23,7 +23,7 @@ import {
   wholeNumber,
 } from '../requests.js';
 import { untilChanged } from '../scans.js';
-import { follow, LazyController, unusedControllers } from '../signals.js';
+import { follow, LazyController, unusedControllers, withLazySignal } from '../signals.js';
 import type { Waiter } from './waiters.js';
 
 /** A holder begins to watch its own key after this time, so that a short task costs no watch. */
@@ -276,16 +276,9 @@ export class Contender {
   }
 
   #holding(): Holding {
-    const controller = this.#controller;
     const guard = guardOf(this.#key, this.#token, this.#lease.id);
-    return {
-      get signal(): AbortSignal {
-        return controller.signal;
-      },
-      token: this.#token,
-      guard,
-      setValue: (value, options = {}) => this.#setValue(guard, value, options),
-    };
+    const setValue: Holding['setValue'] = (value, options = {}) => this.#setValue(guard, value, options);
+    return withLazySignal({ token: this.#token, guard, setValue }, this.#controller);
   }
 
   #lost(cause?: unknown): SynodError {

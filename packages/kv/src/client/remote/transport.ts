@@ -1,7 +1,7 @@
 import { Metadata, status, type ServiceError, type StatusObject } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { restate } from '@synod/kernel/internal/error-fields';
-import { Connection, fromServiceError } from '@synod/rpc/internal/etcd-connection';
+import { Connection, fromServiceError, takeFastPath } from '@synod/rpc/internal/etcd-connection';
 import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { wireOf } from '../../wire.js';
 import { realClock } from '../../clock.js';
@@ -84,6 +84,7 @@ export class GrpcTransport implements Transport {
     const stream = await this.#connection.duplex(wire, connectMs, metadata).catch(rethrow);
     if (login && path === pb.WatchService.watch.path)
       listener = checking(listener, (message) => login.watchExpiry(message, metadata));
+    if (path === pb.BatchService.batch.path) takeFastPath(stream);
     stream.on('error', () => {}); // the status follows
     stream.on('data', (message: Buffer) => listener.received(message));
     stream.once('status', (end: StatusObject) => {
