@@ -9,7 +9,7 @@ import { ratioChart } from '../versus/chart.mjs';
 import { measure, whyMissing } from '../versus/contenders.mjs';
 import { firstSuccess } from '../versus/failover.mjs';
 import { verified } from '../versus/kv-load.mjs';
-import { pagesOf, pageWith, readReport, tables } from '../versus/publish.mjs';
+import { pageOf, pageWith, readReport, tables } from '../versus/publish.mjs';
 import { kvRows, replicaRows, rows, sharedRows, tlsRows } from '../versus/rows.mjs';
 import { markdownTable, median, summarise } from '../versus/summary.mjs';
 import { inTurns, onClusters } from '../versus/turns.mjs';
@@ -148,9 +148,7 @@ test('missing programs are named with the packages to install, and installed one
 });
 
 test.each(tables)('the performance page shows the report docs/samples/%s.json', async (table) => {
-  for (const page of pagesOf(table)) {
-    expect(readFileSync(page.file, 'utf8')).toBe(await pageWith(page, readReport(table), table));
-  }
+  expect(readFileSync(pageOf(table), 'utf8')).toBe(await pageWith(readReport(table), table));
 });
 
 test('after a failover, a write that hangs or fails does not hold up the next one', async () => {

@@ -24,6 +24,8 @@ const permits = 100;
 const watchedPuts = 50;
 const freezeEveryMs = 3000;
 const largeKeys = 16;
+/** A shorter sample of a rate says more about the machine's moment than about the store. */
+const leastSampleMs = 3_000;
 
 /** @type {Scenario} Writes keys, lists them, restarts all servers, and deletes the keys. */
 async function keys(cluster, { count }) {
@@ -152,16 +154,21 @@ async function freezes(cluster, { count }) {
   return { resumeMs: Math.max(...waits), notes: [`writes resumed after ${waits.map(Math.round).join(', ')} ms`] };
 }
 
-/** @type {Scenario} Rewrites a few keys with random bytes, which cannot be compressed. */
+/** @type {Scenario} Rewrites a few keys with random bytes, which cannot be compressed, in rounds of `count` puts. */
 function largeValues(cluster, { count, valueBytes = 1, inFlight = 1 }) {
   return withClient(cluster, async (kv) => {
     const values = Array.from({ length: largeKeys + 1 }, () => randomBytes(valueBytes));
     const put = (/** @type {number} */ i) => kv.put(`large/${i % largeKeys}`, values[i % values.length] ?? '');
     await repeat(500, 8, () => kv.put('warm-up', randomValue()));
     const before = await kv.revision();
-    const elapsedMs = await timed(() => repeat(count, inFlight, put));
-    assert((await kv.revision()) - before >= count, 'puts are missing');
-    return { perSecond: (1000 * count) / elapsedMs };
+    let elapsedMs = 0;
+    let puts = 0;
+    while (elapsedMs < leastSampleMs) {
+      elapsedMs += await timed(() => repeat(count, inFlight, put));
+      puts += count;
+    }
+    assert((await kv.revision()) - before >= puts, 'puts are missing');
+    return { perSecond: (1000 * puts) / elapsedMs };
   });
 }
 

@@ -31,8 +31,8 @@ if (values.help) {
 }
 const [table, otherTable] = Object.keys(tables).filter((name) => values[name]);
 if (otherTable) refuse(`--${table} and --${otherTable} are separate tables: choose one`);
-if (values.publish && (values.rows ?? values.servers ?? values.against) !== undefined)
-  refuse('--publish: of all rows only, as they stand');
+if (values.publish && (values.servers ?? values.against) !== undefined)
+  refuse('--publish: only of rows as they stand, without --servers and --against');
 const chosen = beside(values.against, rowsNamed(values.rows, values.servers));
 const count = (name) => {
   const n = Number(values[name]);

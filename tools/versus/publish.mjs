@@ -10,7 +10,7 @@ const path = (file) => fileURLToPath(new URL(file, root));
 const kept = (table) => path(`docs/samples/${table}.json`);
 
 /** Each table has its own report and its own part of the page. */
-export const tables = ['versus', 'versus-shared', 'versus-kv', 'versus-replica', 'versus-tls'];
+export const tables = ['versus', 'versus-shared', 'versus-kv', 'versus-kv-more', 'versus-replica', 'versus-tls'];
 
 /** The rows of the key-value store that help to choose a product. The others are for maintainers. */
 const headlines = [
@@ -18,13 +18,10 @@ const headlines = [
   ...['kv-client-put', 'kv-client-put-h2load', 'kv-remote-put', 'kv-client-get', 'kv-client-get-h2load', 'kv-freezes'],
   ...['kv-large-16k', 'kv-large-100k', 'kv-large-1m', 'kv-large-1m-32', 'kv-idle'],
 ];
-const isHeadline = (name) => !name.startsWith('kv-') || headlines.includes(name);
 
-/** The pages that hold parts of a table, each between two comments. */
-export function pagesOf(table) {
-  const performance = { file: path('docs/reference/performance.md'), holds: isHeadline };
-  const benchmarks = { file: path('docs/internals/benchmarks.md'), holds: (name) => !isHeadline(name) };
-  return table === 'versus-kv' ? [performance, benchmarks] : [performance];
+/** The page that holds a table, between two comments. */
+export function pageOf(table) {
+  return path(table === 'versus-kv-more' ? 'docs/internals/benchmarks.md' : 'docs/reference/performance.md');
 }
 
 /** Returns undefined if the table was never published. */
@@ -32,14 +29,14 @@ export function readReport(table = 'versus') {
   return existsSync(kept(table)) ? JSON.parse(readFileSync(kept(table), 'utf8')) : undefined;
 }
 
-/** The text of a page with its rows of this report. */
-export async function pageWith({ file: page, holds }, report, table) {
+/** The text of a table's page with this report. */
+export async function pageWith(report, table) {
+  const page = pageOf(table);
   const text = readFileSync(page, 'utf8');
   const [begin, end] = [`<!-- ${table}: written by npm run versus -->`, `<!-- /${table} -->`];
   const [from, to] = [text.indexOf(begin), text.indexOf(end)];
   if (from < 0 || to < from) throw new Error(`${page} has no part between ${begin} and ${end}`);
-  const results = report?.results.filter(({ row }) => holds(row.name));
-  const parts = report ? [provenance(report), markdownTable(results).join('\n')] : ['No run is published yet.'];
+  const parts = report ? [provenance(report), markdownTable(report.results).join('\n')] : ['No run is published yet.'];
   return formatted([text.slice(0, from + begin.length), ...parts, text.slice(to)].join('\n\n'), page);
 }
 
@@ -50,10 +47,19 @@ async function formatted(text, file) {
   return code;
 }
 
-/** Keeps the report and writes its table. */
+/** The rows of the key-value store go to two tables. One for which the report has no row stays as it is. */
 export async function publish(report, table) {
+  const tableOf = ({ row }) => (table === 'versus-kv' && !headlines.includes(row.name) ? 'versus-kv-more' : table);
+  for (const part of new Set(report.results.map(tableOf))) {
+    const results = report.results.filter((result) => tableOf(result) === part);
+    await writeTable({ ...report, results }, part);
+  }
+}
+
+/** Keeps the report and writes its table. */
+async function writeTable(report, table) {
   if (report) writeFileSync(kept(table), await formatted(JSON.stringify(withoutNotes(report)), kept(table)));
-  for (const page of pagesOf(table)) writeFileSync(page.file, await pageWith(page, report, table));
+  writeFileSync(pageOf(table), await pageWith(report, table));
 }
 
 function provenance({ date, commit, command, machine }) {
@@ -77,5 +83,5 @@ function withoutNotes(report) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  for (const table of tables) await publish(readReport(table), table);
+  for (const table of tables) await writeTable(readReport(table), table);
 }

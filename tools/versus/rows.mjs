@@ -200,8 +200,8 @@ const semaphoreRows = [1, 20].map((clients) => ({
 
 /** Each run has a new cluster, because both stores keep the history of the one before. */
 const largeValueRows = [
-  ['16k', '16 kB, 1 in flight', { valueBytes: 16_000, count: 2_000 }],
-  ['100k', '100 kB, 1 in flight', { valueBytes: 100_000, count: 500 }],
+  ['16k', '16 kB, 1 in flight', { valueBytes: 16_000, count: 200 }],
+  ['100k', '100 kB, 1 in flight', { valueBytes: 100_000, count: 50 }],
   ['1m', '1 MB, 1 in flight', { valueBytes: 1_000_000, count: 64 }],
   ['1m-32', '1 MB, 32 in flight', { valueBytes: 1_000_000, count: 64, inFlight: 32 }],
 ].flatMap(([name, work, sizes]) =>
