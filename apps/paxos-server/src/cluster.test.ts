@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import { freeAddresses } from '@synod/server/testing';
 import type { WatchedEvent } from '@synod/transport/client';
 import { brief, Workspace } from '../test/workspace.js';
@@ -174,7 +175,9 @@ test("the status and the log say that the ledger's time is ahead, after the cloc
   const clock = jest.spyOn(Date, 'now').mockReturnValue(Date.now() + 3 * 86_400_000);
   await workspace.transfer('S1', 'S2', 1n, { durability: 'committed' }).finally(() => clock.mockRestore());
   const ahead = 'which is 3 days ahead of the clock of S1';
-  expect((await workspace.node('S1').status()).warning).toContain(ahead);
+  // A heartbeat that was in flight during the correction makes the clocks seem to differ, until the next one arrives.
+  const saysSo = async () => (await workspace.node('S1').status()).warning?.includes(ahead);
+  await until(saysSo, "the status says that the ledger's time is ahead");
   for await (const { event } of workspace.node('S1').watchEvents({ last: 1000 })) {
     if (event.kind !== 'ledger-time-ahead') continue;
     expect(event.message).toContain(ahead);
