@@ -30,7 +30,7 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
   const ownStore = new OwnStore(directory, warn);
   const start = async (): Promise<StartedNode> => {
     // Most processes never own the store, and need not load its server.
-    const { startNode } = await import('../server/start-node.js');
+    const { startNode } = await import('../server/start-node.js').catch(explainMissingServer);
     return startNode(options, directory.socket);
   };
   const ownership: Ownership = new Ownership({ directory, ownStore, start, warn });
@@ -49,4 +49,9 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
   const backend = new SocketBackend({ socket: directory.socket, ownStore, ownNode: () => ownership.node, leave });
   if (isOnlyCopy && ownership.node) backend.startedAt = openedAt;
   return new KvClient(backend, timeoutMs ?? quorumTimeoutMs, realClock, undefined, reporter);
+}
+
+function explainMissingServer(cause: Error): never {
+  const advice = 'If a deploy has replaced its files, restart this process';
+  throw new SynodError('config', `the store's server cannot be loaded: ${cause.message}. ${advice}`, { cause });
 }
