@@ -71,6 +71,12 @@ function awaitsMismatch(file) {
   };
 }
 
+/** This test injects its faults into a class that no entry point exports, and finds that by its path in the build. */
+const findsJoinedNode = {
+  file: 'apps/kv-server/e2e/fatal.test.ts',
+  edits: [['kv/dist/node/kv-node.js', 'kv/dist/chunks/etcd-services.js']],
+};
+
 /**
  * Faults of released tests themselves, which are repaired before they run. Each edit replaces a text that occurs once.
  *
@@ -79,7 +85,9 @@ function awaitsMismatch(file) {
 export const repairs = {
   df7de959: [awaitsMismatch('apps/cli/src/verify/record/workload.test.ts')],
   a0db18cf: [awaitsMismatch('packages/lab/src/record/workload.test.ts')],
-  '5a8709b2': [awaitsMismatch('packages/lab/src/record/workload.test.ts')],
+  '5a8709b2': [awaitsMismatch('packages/lab/src/record/workload.test.ts'), findsJoinedNode],
+  '08a39da3': [findsJoinedNode],
+  '732965d9': [findsJoinedNode],
 };
 
 /**
