@@ -5,28 +5,7 @@
  */
 
 export { SynodError, type ErrorCode } from '@synod/kernel';
-export type {
-  AccessConfig,
-  CallOptions,
-  ClientAccess,
-  Discover,
-  DiskIo,
-  Divergence,
-  EventLevel,
-  InstanceOptions,
-  Logger,
-  LogLevel,
-  MemberStatus,
-  NewServer,
-  NodeId,
-  Replica,
-  ReplicaEventName,
-  ReplicaOptions,
-  ReplicaStatus,
-  ServerCertificates,
-  ServerTlsOptions,
-  SubmitOptions,
-} from '@synod/replica';
+export type { CallOptions, Logger, LogLevel, Replica, ReplicaStatus, ServerTlsOptions } from '@synod/replica';
 export type {
   CloseOptions,
   Condition,

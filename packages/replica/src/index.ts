@@ -7,10 +7,9 @@
 
 // The stable front.
 export type { AccessConfig, ClientAccess } from '@synod/cluster';
-export { SynodError, type ErrorCode, type EventLevel, type NodeId } from '@synod/kernel';
+export { SynodError, type ErrorCode } from '@synod/kernel';
 export {
   DataDirectoryError,
-  type DiskIo,
   type Logger,
   type LogLevel,
   type ServerCertificates,
@@ -22,7 +21,6 @@ export type {
   CallOptions,
   InstanceOptions,
   Codec,
-  Discover,
   FullPosition,
   Position,
   ReplicaOptions,

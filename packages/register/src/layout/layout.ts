@@ -49,6 +49,8 @@ export interface Layout extends Placement {
   /**
    * The latest replacement of each node, as far as the sender of this layout knows them. They are not part of what was chosen.
    * They travel with a layout outside the links, so that no node can learn a new replica set and still count a former disk in it.
+   *
+   * @internal
    */
   readonly replaced?: readonly LayoutNode[] | undefined;
 }
