@@ -125,7 +125,7 @@ describe('installed from the tarball (large)', () => {
     });
 
     test('finds the types in the signatures of the store', () => {
-      const names = 'SharedOptions, CallOptions, Logger, LogLevel, Replica, ReplicaStatus, ServerTlsOptions';
+      const names = 'SharedOptions, CallOptions, Logger';
       expect(editor.errors(`import type { ${names} } from 'synod/kv';`)).toEqual([]);
     });
 

@@ -5,7 +5,7 @@
  */
 
 export { SynodError, type ErrorCode } from '@synod/kernel';
-export type { CallOptions, Logger, LogLevel, Replica, ReplicaStatus, ServerTlsOptions } from '@synod/replica';
+export type { CallOptions, Logger } from '@synod/replica';
 export type {
   CloseOptions,
   Condition,

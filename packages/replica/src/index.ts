@@ -8,13 +8,7 @@
 // The stable front.
 export type { AccessConfig, ClientAccess } from '@synod/cluster';
 export { SynodError, type ErrorCode } from '@synod/kernel';
-export {
-  DataDirectoryError,
-  type Logger,
-  type LogLevel,
-  type ServerCertificates,
-  type ServerTlsOptions,
-} from '@synod/server/embed';
+export { DataDirectoryError, type Logger, type ServerCertificates, type ServerTlsOptions } from '@synod/server/embed';
 export { structuredCodec } from './encoding/commands.js';
 export { HaltError } from './halt-error.js';
 export type {
