@@ -143,7 +143,9 @@ test('a lone store with a cut journal is refused by every tool, with advice that
   const { size } = statSync(journal);
   truncateSync(journal, 1 << 19);
 
-  const advised = expect.stringMatching(/was cut short.*single-node store.*synod restore FILE --data DIR/);
+  const advised = expect.stringMatching(
+    /was cut short.*single-node store.*synod restore FILE --data DIR --bump-revision/,
+  );
   for (const more of [{}, { shared: true }]) {
     const opening = openKv({ dataDirectory: at('cut'), ...more });
     await expect(opening).rejects.toMatchObject({ code: 'corrupt', message: advised });

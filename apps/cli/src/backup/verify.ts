@@ -57,7 +57,8 @@ export async function verify(path: string): Promise<Report> {
 export function adviseOnDamage(error: unknown): never {
   if (!(error instanceof SynodError && error.code === 'corrupt')) throw error;
   const advice =
-    'Keep the directory. Restore a single-node store from its last backup (`synod restore FILE --data DIR`), ' +
+    'Keep the directory. Restore a single-node store from its last backup ' +
+    '(`synod restore FILE --data DIR --bump-revision 1000000000`), ' +
     'and replace a server of a cluster: see docs/operating/replacing.md';
   throw new SynodError('corrupt', `${error.message}. ${advice}`, { cause: error });
 }
