@@ -30,9 +30,11 @@ test('money is moved and taken back by typed commands, and the arrows say what t
   await run(pty, 'transfer S2 S1 120', 'S2 → S1: 120  [m2] consensus');
   pty.press('t');
   await pty.shows('ms commit');
-  pty.press('/promise\r\r');
+  pty.press('/pr\r\r');
   await pty.shows('S3 #1  S3 → S2: 40');
-  await pty.shows('S2 proposed a new block of 1 entry');
+  // What S2 does on a promise depends on whose disk is faster. What S3 does on the prepare, a row earlier, does not.
+  pty.press('\u001b[D');
+  await pty.shows('S3 promised ballot (1, S2), because it had promised no higher one');
   pty.press('c');
   await run(pty, 'Transfer S1 S3 290', 'Withdraw S1 m3 takes it back');
   await run(pty, 'Withdraw S1 m3', 'is withdrawn');
