@@ -78,7 +78,7 @@ export async function torture(system: TortureSystem, options: TortureOptions): P
 }
 
 async function carryOut(system: TortureSystem, run: TortureRun, trial: Trial): Promise<TortureReport> {
-  const { seed, servers, seconds, interrupted } = run.options;
+  const { seed, servers, seconds, classes, interrupted } = run.options;
   const { faulty } = trial;
   faulty.failpoints.onCaught = run.onKilled;
   try {
@@ -90,7 +90,8 @@ async function carryOut(system: TortureSystem, run: TortureRun, trial: Trial): P
   }
   const findings = await Promise.race([interrupted, trial.judge()]);
   const injected = { faults: countFaults(run.faults), failpoints: run.kills };
-  return reportOf({ system: system.name, seed, servers, ...findings, ...injected }, seconds);
+  const missing = [...run.missingClasses(classes), ...(findings.missing ?? [])];
+  return reportOf({ system: system.name, seed, servers, ...findings, ...injected, missing }, seconds);
 }
 
 /** Reads a recorded history, and decides whether it is linearizable. */

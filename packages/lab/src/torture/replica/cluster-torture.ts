@@ -98,14 +98,12 @@ async function trialOf<Local extends LocalReplicas>(
   const recorder = new Recorder((await emptied(file)).createWriteStream());
   const clients = application.clients(local, recorder, options);
   const stalls: string[] = [];
+  const missing = (): string[] => [...rounds.missingReplicaClasses, ...(clients.missing ?? [])];
 
   const work = async (): Promise<void> => {
     await rounds.untilServing();
     await clients.prepare?.();
-    const extension = run.extension(
-      options.classes,
-      () => rounds.lacksReplicaClass || Boolean(clients.missing?.length),
-    );
+    const extension = run.extension(options.classes, () => missing().length > 0);
     const faults = runFor(options.seconds, run.signal, (signal) => rounds.run(signal), extension);
     await settleAll([faults, ...clients.work(run.signal)].map((part) => part.finally(run.end)));
     await rounds.untilServing();
@@ -128,7 +126,8 @@ async function trialOf<Local extends LocalReplicas>(
       ...findings,
       problems: [...stalls, ...problems],
       replica: { leaderChanges, snapshotsInstalled, membershipChanges, orderlyStops, repeats },
-      ...(kv && { kv, missing: clients.missing }),
+      missing: missing(),
+      ...(kv && { kv }),
     };
   };
   return { faulty: rounds.faulty, work: () => work().catch(noteStall), close, judge };

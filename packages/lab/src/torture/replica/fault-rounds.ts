@@ -57,10 +57,10 @@ export class FaultRounds {
     if (classes.includes('kill')) this.faulty.failpoints.ofRecovery = catchUpFailpoints;
   }
 
-  /** Whether a requested `stop` or `membership` has not occurred yet. The latter needs a removal. */
-  get lacksReplicaClass(): boolean {
+  /** Which of `stop` and `membership` were requested, but have not occurred yet. The latter needs a removal. */
+  get missingReplicaClasses(): string[] {
     const counts = { stop: this.orderlyStops, membership: this.#local.leaving.size };
-    return this.#options.replicaClasses.some((name) => counts[name] === 0);
+    return this.#options.replicaClasses.filter((name) => counts[name] === 0);
   }
 
   /** Resolves after the signal, when all is healed. Rejects with `SynodError` `unavailable` if progress stops. */
