@@ -27,8 +27,8 @@ function pausedOnce(missing: string[]): TortureSystem {
 }
 
 function reportOn(system: TortureSystem, classes: FaultClass[]) {
-  const size = { servers: 3, seconds: 1, perSecond: 1 };
-  return torture(system, { ...size, classes, replicaClasses: [], seed: 1, interrupted: never, log() {} });
+  const settings = { servers: 3, seconds: 1, perSecond: 1, output: undefined };
+  return torture(system, { ...settings, classes, replicaClasses: [], seed: 1, interrupted: never, log() {} });
 }
 
 test('a run that had every requested class of faults is good', async () => {
