@@ -1,7 +1,8 @@
-// The walls of the house (docs/internals/architecture.md). Each package's build runs this in its own folder over `src`, `test` and `e2e`.
-// A package may import only the packages listed here; nothing below knows what is above.
+// The boundaries of the packages (docs/internals/architecture.md). `npm run lint` checks them in each package's folder,
+// over `src`, `test` and `e2e`. Every package may import only what its package.json declares.
 const { basename, dirname, join } = require('node:path');
 
+/** The layers: a package that is listed here may import only those beside its name. */
 const may = {
   kernel: [],
   register: ['kernel'],
@@ -42,27 +43,6 @@ const may = {
     'linearizability',
     'simulator',
   ],
-  cli: [
-    'rpc',
-    'lab',
-    'kernel',
-    'paxos',
-    'ledger',
-    'register',
-    'tokens',
-    'cluster',
-    'storage',
-    'transport',
-    'client',
-    'server',
-    'replica',
-    'kv',
-    'linearizability',
-    'simulator',
-    'paxos-server',
-    'register-server',
-    'tui',
-  ],
 };
 /** What the `simulation` folder of a package may import besides: who uses it brings those along. */
 const mayToSimulate = {
@@ -92,7 +72,6 @@ for (const name of belowReplica) {
 }
 
 const self = basename(process.cwd());
-if (!may[self]) throw new Error(`.dependency-cruiser.cjs does not say what ${self} may import`);
 const isApp = basename(dirname(process.cwd())) === 'apps';
 const { exports: published, dependencies = {}, devDependencies = {}, peerDependencies = {} } = require(
   join(process.cwd(), 'package.json'),
@@ -115,10 +94,11 @@ const otherPackagesBut = (names) => ({
 /** npm packages are checked by dependency type; links inside the workspace have none, so they are checked by path. */
 const packagesOf = (declared) =>
   Object.keys(declared).flatMap((name) => (name.startsWith('@synod/') ? [name.slice('@synod/'.length)] : []));
+const below = may[self] ?? packagesOf(dependencies);
 
 module.exports = {
   forbidden: [
-    { name: 'imports-only-what-is-below', severity: 'error', from: sources, to: otherPackagesBut(may[self]) },
+    { name: 'imports-only-what-is-below', severity: 'error', from: sources, to: otherPackagesBut(below) },
     // This holds for tests too. The lab depends on the servers only to launch them, which needs no import.
     ...(isApp
       ? []
@@ -140,7 +120,7 @@ module.exports = {
       name: 'simulations-import-only-what-is-below',
       severity: 'error',
       from: simulations,
-      to: otherPackagesBut([...may[self], ...(mayToSimulate[self] ?? [])]),
+      to: otherPackagesBut([...below, ...(mayToSimulate[self] ?? [])]),
     },
     {
       name: 'declared-for-simulations-in-package-json',
@@ -155,7 +135,7 @@ module.exports = {
             severity: 'error',
             from: { path: testingPath, pathNot: testPath },
             to: otherPackagesBut(
-              [...may[self], ...mayInTesting[self]].filter((name) =>
+              [...below, ...mayInTesting[self]].filter((name) =>
                 packagesOf({ ...dependencies, ...peerDependencies }).includes(name),
               ),
             ),

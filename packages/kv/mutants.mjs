@@ -1,35 +1,35 @@
 // Mistakes that key-value stores and lock libraries have made. Each, put into the source, must be noticed by the test it
 // names; see tools/mutants/mutants.mjs.
 
-const machine = (test) => ({ file: 'src/store/kv-machine.test.ts', test });
-const watch = (test) => ({ file: 'src/node/watch-stream.test.ts', test });
+const machine = (test) => ({ file: 'src/store/kv-machine.slow.test.ts', test });
+const watch = (test) => ({ file: 'src/node/watch-stream.slow.test.ts', test });
 const lock = (test) => ({ file: 'src/client/locks/lock.test.ts', test });
 const model = (test) => ({ file: 'src/store/data-model.test.ts', test });
 const client = (test) => ({ file: 'src/client/kv-client.test.ts', test });
 const consistency = (test) => ({ file: 'src/client/consistency.test.ts', test });
 const retries = (test) => ({ file: 'src/client/remote/retries.test.ts', test });
 const lease = (test) => ({ file: 'src/client/leases/lease.test.ts', test });
-const exclusion = (test) => ({ file: 'src/client/locks/exclusion.test.ts', test });
+const exclusion = (test) => ({ file: 'src/client/locks/exclusion.slow.test.ts', test });
 const rights = (test) => ({ file: 'src/server/rights.test.ts', test });
 const access = (test) => ({ file: 'src/server/access.test.ts', test });
-const streams = (test) => ({ file: 'src/client/remote/streams.test.ts', test });
-const badDay = (test) => ({ file: 'src/client/bad-day.test.ts', test });
-const coordination = (test) => ({ file: 'src/client/locks/coordination.test.ts', test });
-const waiters = (test) => ({ file: 'src/client/locks/waiters.test.ts', test });
+const streams = (test) => ({ file: 'src/client/remote/streams.slow.test.ts', test });
+const badDay = (test) => ({ file: 'src/client/bad-day.slow.test.ts', test });
+const coordination = (test) => ({ file: 'src/client/locks/coordination.slow.test.ts', test });
+const waiters = (test) => ({ file: 'src/client/locks/waiters.slow.test.ts', test });
 const spares = (test) => ({ file: 'src/client/leases/spare-leases.test.ts', test });
-const job = (test) => ({ file: 'src/define-job.test.ts', test });
+const job = (test) => ({ file: 'src/define-job.slow.test.ts', test });
 const attempts = (test) => ({ file: 'src/jobs/once-attempts.test.ts', test });
-const upkeep = (test) => ({ file: 'src/node/upkeep.test.ts', test });
-const importing = (test) => ({ file: 'src/import.test.ts', test });
-const once = (test) => ({ file: 'src/run-once.test.ts', test });
-const releases = (test) => ({ file: 'src/client/etcd-releases.test.ts', test });
+const upkeep = (test) => ({ file: 'src/node/upkeep.slow.test.ts', test });
+const importing = (test) => ({ file: 'src/import.slow.test.ts', test });
+const once = (test) => ({ file: 'src/run-once.slow.test.ts', test });
+const releases = (test) => ({ file: 'src/client/etcd-releases.slow.test.ts', test });
 const errors = (test) => ({ file: 'src/errors.test.ts', test });
 const quiet = (test) => ({ file: 'src/client/remote/quiet-watches.test.ts', test });
 const quota = (test) => ({ file: 'src/node/quota.test.ts', test });
 const heapLimit = (test) => ({ file: 'src/node/heap-limit.test.ts', test });
 const lockCommands = (test) => ({ file: 'src/store/lock-commands.test.ts', test });
 const joining = (test) => ({ file: 'src/client/locks/join-and-leave.test.ts', test });
-const randomRuns = { file: 'src/simulation.test.ts', test: 'no call of a random run fails' };
+const randomRuns = { file: 'src/simulation.slow.test.ts', test: 'no call of a random run fails' };
 /** Random runs must kill these as well as their tests, or they could pass by doing nothing. */
 const inRandomRunsToo = (mutant) => [
   mutant,
@@ -52,7 +52,7 @@ export const mutants = [
     file: 'src/client/remote/call-queue.ts',
     find: 'this.#inFlight.size > 0 && way !== this.#way',
     replace: 'this.#inFlight.size < 0 && way !== this.#way',
-    killedBy: { file: 'src/write-order.test.ts', test: 'writes of any size keep their order' },
+    killedBy: { file: 'src/write-order.slow.test.ts', test: 'writes of any size keep their order' },
   },
   {
     name: 'watchers that share a stream on which the server picks the ids',
@@ -61,7 +61,7 @@ export const mutants = [
     find: "if (this.#use !== 'shared' && this.#sent.size > 0) return;",
     replace: '',
     killedBy: {
-      file: 'src/client/remote/other-servers.test.ts',
+      file: 'src/client/remote/other-servers.slow.test.ts',
       test: 'have a stream each if the server picks the ids',
     },
   },
@@ -71,7 +71,7 @@ export const mutants = [
     file: 'src/store/kv-machine.ts',
     find: '    if (change.lease) this.state.emptied?.delete(change.lease);\n',
     replace: '',
-    killedBy: { file: 'src/client/leases/ttl-leases.test.ts', test: 'nor once it has a key again' },
+    killedBy: { file: 'src/client/leases/ttl-leases.slow.test.ts', test: 'nor once it has a key again' },
   },
   {
     name: 'a batched stream that ends before its calls are answered',
@@ -1690,7 +1690,7 @@ export const mutants = [
     file: 'src/jobs/run-queue.ts',
     find: 'reads.map((key) => ({ key, createRevision: 0 }));',
     replace: '[{ key: reads[0]!, createRevision: 0 }];',
-    killedBy: { file: 'src/simulation.test.ts', test: 'no call of a random run fails' },
+    killedBy: { file: 'src/simulation.slow.test.ts', test: 'no call of a random run fails' },
   },
   {
     name: 'a worker that takes only the runs of its own callers',
@@ -1706,7 +1706,7 @@ export const mutants = [
     file: 'src/jobs/job-worker.ts',
     find: 'if (!run || isOver) {',
     replace: 'if (!run || isOver || this.#calls.size === 0) {',
-    killedBy: { file: 'src/simulation.test.ts', test: 'no call of a random run fails' },
+    killedBy: { file: 'src/simulation.slow.test.ts', test: 'no call of a random run fails' },
   },
   {
     name: 'the end of an attempt that is forgotten with its lock',
@@ -2083,7 +2083,7 @@ export const mutants = [
     file: 'src/jobs/schedule/scheduler.ts',
     find: 'const record = { ...own, lastTick: last, dropped };',
     replace: 'const record = { ...own, lastTick: last, dropped: dropped && undefined };',
-    killedBy: { file: 'src/schedule-job.test.ts', test: 'and warns once of the others' },
+    killedBy: { file: 'src/schedule-job.slow.test.ts', test: 'and warns once of the others' },
   },
   {
     name: 'missed ticks that are dropped silently, in random runs',
@@ -2091,7 +2091,7 @@ export const mutants = [
     file: 'src/jobs/schedule/scheduler.ts',
     find: 'const record = { ...own, lastTick: last, dropped };',
     replace: 'const record = { ...own, lastTick: last, dropped: dropped && undefined };',
-    killedBy: { file: 'src/simulation.test.ts', test: 'every tick of a schedule' },
+    killedBy: { file: 'src/simulation.slow.test.ts', test: 'every tick of a schedule' },
   },
   {
     name: 'a schedule that catches nothing up',
@@ -2099,7 +2099,7 @@ export const mutants = [
     file: 'src/jobs/schedule/scheduler.ts',
     find: "policy === 'once' && !hasRun",
     replace: "policy === 'skip' && !hasRun",
-    killedBy: { file: 'src/schedule-job.test.ts', test: 'and warns once of the others' },
+    killedBy: { file: 'src/schedule-job.slow.test.ts', test: 'and warns once of the others' },
   },
   {
     name: 'a schedule that catches nothing up, in random runs',
@@ -2107,7 +2107,7 @@ export const mutants = [
     file: 'src/jobs/schedule/scheduler.ts',
     find: "policy === 'once' && !hasRun",
     replace: "policy === 'skip' && !hasRun",
-    killedBy: { file: 'src/simulation.test.ts', test: 'every tick of a schedule' },
+    killedBy: { file: 'src/simulation.slow.test.ts', test: 'every tick of a schedule' },
   },
   {
     name: 'a tick that is queued whatever has changed',
@@ -2115,7 +2115,7 @@ export const mutants = [
     file: 'src/jobs/schedule/scheduler.ts',
     find: 'const together = { conditions: stored.isUnchanged,',
     replace: 'const together = { conditions: stored.isUnchanged.slice(2),',
-    killedBy: { file: 'src/schedule-job.test.ts', test: 'a late copy of the write' },
+    killedBy: { file: 'src/schedule-job.slow.test.ts', test: 'a late copy of the write' },
   },
   {
     name: 'a late worker that trusts an expired record',
@@ -2123,7 +2123,7 @@ export const mutants = [
     file: 'src/jobs/schedule/scheduler.ts',
     find: 'if (hasRun || this.#mayHaveRun(stored, tick)) {',
     replace: 'if (hasRun) {',
-    killedBy: { file: 'src/schedule-job.test.ts', test: 'does not repeat a tick whose record has expired' },
+    killedBy: { file: 'src/schedule-job.slow.test.ts', test: 'does not repeat a tick whose record has expired' },
   },
   {
     name: 'a catch-up that ignores the last outcome',
@@ -2131,7 +2131,7 @@ export const mutants = [
     file: 'src/jobs/schedule/stored-schedule.ts',
     find: '[this.record?.lastTick, tickInId(this.#lastRun?.id)]',
     replace: '[this.record?.lastTick]',
-    killedBy: { file: 'src/schedule-job.test.ts', test: 'repeats no tick after its keep' },
+    killedBy: { file: 'src/schedule-job.slow.test.ts', test: 'repeats no tick after its keep' },
   },
   {
     name: 'a last tick in the future that is kept',
@@ -2139,7 +2139,7 @@ export const mutants = [
     file: 'src/jobs/schedule/stored-schedule.ts',
     find: 'times.filter((time) => time <= now)',
     replace: 'times.filter((time) => time <= now * 2)',
-    killedBy: { file: 'src/schedule-job.test.ts', test: 'is not held up by a run for a future tick' },
+    killedBy: { file: 'src/schedule-job.slow.test.ts', test: 'is not held up by a run for a future tick' },
   },
   {
     name: 'a former worker that records its pattern again',
@@ -2147,7 +2147,7 @@ export const mutants = [
     file: 'src/jobs/schedule/scheduler.ts',
     find: "if (this.#phase === 'recording') {",
     replace: "if (this.#phase === 'recording' || !own) {",
-    killedBy: { file: 'src/schedule-job.test.ts', test: 'is not overwritten by a former worker' },
+    killedBy: { file: 'src/schedule-job.slow.test.ts', test: 'is not overwritten by a former worker' },
   },
   {
     name: 'a skip behind a run that nobody attends to',
@@ -2155,6 +2155,6 @@ export const mutants = [
     file: 'src/jobs/run-queue.ts',
     find: 'const mustSkip = await this.#isAttended(limits);',
     replace: "const mustSkip = (await this.#isAttended(limits)) || id !== '';",
-    killedBy: { file: 'src/jobs/attendance.test.ts', test: 'finishes both runs once that has crashed' },
+    killedBy: { file: 'src/jobs/attendance.slow.test.ts', test: 'finishes both runs once that has crashed' },
   },
 ];

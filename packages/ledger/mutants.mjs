@@ -6,16 +6,16 @@ const blockTimes = 'src/block-times.test.ts';
 const checks = 'src/checks.test.ts';
 const committed = 'src/committed.test.ts';
 const deciding = 'src/deciding.test.ts';
-const diskSearch = 'src/disk-search.test.ts';
+const diskSearch = 'src/disk-search.disks.test.ts';
 const gather = 'src/gather.test.ts';
-const lifecycle = 'src/lifecycle-simulation.test.ts';
+const lifecycle = 'src/lifecycle-simulation.slow.test.ts';
 const majorityReads = 'src/majority-reads.test.ts';
 const opening = 'src/opening.test.ts';
 const pending = 'src/pending.test.ts';
 const returningDisk = 'src/returning-disk.test.ts';
-const simulation = 'src/simulation.test.ts';
+const simulation = 'src/simulation.slow.test.ts';
 const snapshot = 'src/encoding/snapshot.test.ts';
-const sharedRounds = 'src/shared-rounds.test.ts';
+const sharedRounds = 'src/shared-rounds.slow.test.ts';
 const statements = 'src/statements.test.ts';
 
 const refusedWithdrawal = {
@@ -356,7 +356,7 @@ export const mutants = [
     file: '../paxos/src/consensus.ts',
     find: 'if (this.ready && this.#isLeftOut(message)) this',
     replace: 'if (!this.ready && this.#isLeftOut(message)) this',
-    killedBy: { file: 'src/slow-home.test.ts', test: 'the money that is only in its log is found' },
+    killedBy: { file: 'src/slow-home.slow.test.ts', test: 'the money that is only in its log is found' },
   },
   {
     name: 'a commit that clears the whole local log',

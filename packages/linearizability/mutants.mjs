@@ -1,10 +1,10 @@
 // A checker that is wrong in silence is worse than none. Each of these mistakes, put into the source, must be noticed
 // by the test it names; see tools/mutants/mutants.mjs.
 
-const agreement = 'src/agreement.test.ts';
+const agreement = 'src/agreement.slow.test.ts';
 const check = 'src/check-history.test.ts';
 const packed = 'src/packed-history.test.ts';
-const scanner = 'src/event-scanner.test.ts';
+const scanner = 'src/event-scanner.slow.test.ts';
 const tags = 'src/check-tags.test.ts';
 
 export const mutants = [
@@ -111,7 +111,7 @@ export const mutants = [
     file: 'src/register-model.ts',
     find: 'return content === expected ? undefined : content;',
     replace: 'return content;',
-    killedBy: { file: 'src/check-updates.test.ts', test: 'a failed cas says nothing about the register' },
+    killedBy: { file: 'src/check-updates.slow.test.ts', test: 'a failed cas says nothing about the register' },
   },
   {
     name: 'a part of a history without the writes of unknown outcome that it may need',
@@ -119,7 +119,7 @@ export const mutants = [
     file: 'src/check-updates.ts',
     find: 'endOf(it) >= horizon &&',
     replace: "it.outcome === 'ok' && endOf(it) >= horizon &&",
-    killedBy: { file: 'src/check-updates.test.ts', test: 'a counterexample holds the reads that prove it' },
+    killedBy: { file: 'src/check-updates.slow.test.ts', test: 'a counterexample holds the reads that prove it' },
   },
   {
     name: 'tags compared by writer as text',
@@ -168,7 +168,7 @@ export const mutants = [
     file: 'src/spelled-words.ts',
     find: ' && this.#says(word, bytes, from, to)',
     replace: '',
-    killedBy: { file: 'src/words.test.ts', test: 'words that share a place in the table are told apart' },
+    killedBy: { file: 'src/words.slow.test.ts', test: 'words that share a place in the table are told apart' },
   },
   {
     name: 'rounded times taken for proof',

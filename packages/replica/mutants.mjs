@@ -3,7 +3,7 @@
 
 const multi = (file) => `../paxos/src/multi/${file}.ts`;
 const discovery = (file) => `../server/src/internal/discovery/${file}.ts`;
-const discovering = (test) => ({ file: 'src/rules/discovery.test.ts', test });
+const discovering = (test) => ({ file: 'src/rules/discovery.slow.test.ts', test });
 const leader = (test) => ({ file: 'src/tests/leader.test.ts', test });
 const failover = (test) => ({ file: 'src/tests/failover.test.ts', test });
 const membership = (test) => ({ file: 'src/tests/membership.test.ts', test });
@@ -13,12 +13,12 @@ const members = (test) => ({ file: 'src/rules/members.test.ts', test });
 const compaction = (test) => ({ file: 'src/rules/compaction.test.ts', test });
 const applying = (test) => ({ file: 'src/rules/applying.test.ts', test });
 const lifecycle = (test) => ({ file: 'src/rules/lifecycle.test.ts', test });
-const instances = (test) => ({ file: 'src/rules/instances.test.ts', test });
-const rejoining = (test) => ({ file: 'src/rules/rejoining.test.ts', test });
+const instances = (test) => ({ file: 'src/rules/instances.slow.test.ts', test });
+const rejoining = (test) => ({ file: 'src/rules/rejoining.slow.test.ts', test });
 const divergence = (test) => ({ file: 'src/rules/divergence.test.ts', test });
 const versions = (test) => ({ file: 'src/rules/versions.test.ts', test });
-const erring = { file: 'src/tests/lifecycle-simulation.test.ts', test: 'no history loses a word' };
-const options = (test) => ({ file: 'src/tests/options.test.ts', test });
+const erring = { file: 'src/tests/lifecycle-simulation.slow.test.ts', test: 'no history loses a word' };
+const options = (test) => ({ file: 'src/tests/options.slow.test.ts', test });
 
 export const mutants = [
   {
@@ -35,7 +35,7 @@ export const mutants = [
     file: '../paxos/src/multi/identity.ts',
     find: 'if (this.#confirmedBy.size >= quorumSize(otherFounders)) this.#admit(0);',
     replace: 'if (this.#confirmedBy.size >= otherFounders / 2) this.#admit(0);',
-    killedBy: { file: 'src/tests/disk-search.test.ts', test: 'a replacement beside empty disks' },
+    killedBy: { file: 'src/tests/disk-search.disks.test.ts', test: 'a replacement beside empty disks' },
   },
   {
     name: 'an instance that joins any member that dials it',

@@ -126,7 +126,7 @@ export const mutants = [
     file: 'src/table.ts',
     find: 'await Promise.all(earlierScans.map((scan) => scan.releaseSnapshot()));',
     replace: 'earlierScans.length = 0;',
-    killedBy: { file: 'src/model.test.ts', test: 'over hundreds of megabytes: seed 2' },
+    killedBy: { file: 'src/model.slow.test.ts', test: 'over hundreds of megabytes: seed 2' },
   },
   {
     name: 'a snapshot that is opened during a write',

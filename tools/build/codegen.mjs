@@ -1,7 +1,6 @@
-// node tools/build/codegen.mjs [code | proto]; without an argument, both.
-// code: generates packages/rpc/src/gen from proto/ and from gRPC's own health service (buf with ts-proto, see
-// proto/buf.gen.yaml), with the descriptors of all services for server reflection.
-// proto: copies the proto files and those descriptors to packages/transport/proto, for clients in any language.
+// The target `build` of proto/. It generates packages/rpc/src/gen from the protos and from gRPC's own health service (buf
+// with ts-proto, see proto/buf.gen.yaml), with the descriptors of all services for server reflection. It also copies the
+// protos and those descriptors to packages/transport/proto, for clients in any language.
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +9,6 @@ import { fileURLToPath } from 'node:url';
 
 const root = new URL('../../', import.meta.url);
 const path = (relative) => fileURLToPath(new URL(relative, root));
-const [only] = process.argv.slice(2);
 
 const scratch = mkdtempSync(join(tmpdir(), 'synod-codegen-'));
 process.on('exit', () => rmSync(scratch, { recursive: true }));
@@ -23,20 +21,17 @@ const descriptors = Buffer.concat(
   }),
 );
 
-if (only !== 'proto') {
-  buf('generate');
-  writeFileSync(
-    path('packages/rpc/src/gen/descriptors.ts'),
-    `export const descriptors: string = '${descriptors.toString('base64')}';\n`,
-  );
-}
-if (only !== 'code') {
-  const shipped = path('packages/transport/proto');
-  rmSync(shipped, { recursive: true, force: true });
-  mkdirSync(shipped, { recursive: true });
-  cpSync(path('proto/synod'), `${shipped}/synod`, { recursive: true });
-  writeFileSync(`${shipped}/descriptors.binpb`, descriptors);
-}
+buf('generate');
+writeFileSync(
+  path('packages/rpc/src/gen/descriptors.ts'),
+  `export const descriptors: string = '${descriptors.toString('base64')}';\n`,
+);
+
+const shipped = path('packages/transport/proto');
+rmSync(shipped, { recursive: true, force: true });
+mkdirSync(shipped, { recursive: true });
+cpSync(path('proto/synod'), `${shipped}/synod`, { recursive: true });
+writeFileSync(`${shipped}/descriptors.binpb`, descriptors);
 
 function buf(...args) {
   const { status, error } = spawnSync(process.execPath, [path('node_modules/@bufbuild/buf/bin/buf'), ...args], {

@@ -1,32 +1,19 @@
-// The quick build, on which starting, testing, packing and each package's `build` target rest. It checks no types.
-// Nx caches the generated code as tasks of its own, and so passes `--after-codegen`.
+// The target `build` of the package in the current folder. It checks no types: that is the job of `typecheck`.
 import { spawnSync } from 'node:child_process';
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { writeEntryFiles } from './entry-files.mjs';
-import { repository } from './shipped.mjs';
+import { existsSync, rmSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 
-if (!process.argv.includes('--after-codegen')) runNode('tools/build/codegen.mjs');
-runNode('node_modules/@typescript/native/bin/tsc', '-b', 'tsconfig.build.json', '--noCheck');
-runNode('tools/build/join-modules.mjs');
-runNode('tools/build/playground.mjs');
-linkWorkspaces();
+const tsc = fileURLToPath(new URL('../../node_modules/@typescript/native/bin/tsc', import.meta.url));
 
-/** Lets the programs in a clone import `synod/<name>`, as those of a project that installed it do. */
-function linkWorkspaces() {
-  const dist = join(repository, 'dist');
-  // The copies that `npm pack` has left would hide the new build.
-  rmSync(join(dist, 'node_modules'), { recursive: true, force: true });
-  writeEntryFiles(dist);
-}
+// `tsc` would leave the module of a deleted source behind, and it would be cached and packed.
+rmSync('dist', { recursive: true, force: true });
 
-/**
- * Ends the build if the script fails.
- *
- * @param {string[]} args
- */
-function runNode(...args) {
-  const { status, error } = spawnSync(process.execPath, args, { cwd: repository, stdio: 'inherit' });
-  if (error) throw error;
-  if (status !== 0) process.exit(status ?? 1);
+const { status, error } = spawnSync(process.execPath, [tsc, '-p', 'tsconfig.build.json'], { stdio: 'inherit' });
+if (error) throw error;
+if (status !== 0) process.exit(status ?? 1);
+
+// A package asks for this step by making dist/modules its `outDir`. The others need not load Rollup.
+if (existsSync('dist/modules')) {
+  const { joinModules } = await import('./join-modules.mjs');
+  await joinModules(process.cwd());
 }

@@ -1,6 +1,6 @@
 // The files in dist/ that make `@synod/<name>` available as `synod/<name>`. In a clone they lead to the workspaces, because
 // Node resolves a package's own name. In the tarball they lead to the copies in dist/node_modules.
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { shippedWorkspaces } from './shipped.mjs';
 
@@ -13,14 +13,14 @@ const workspaces = shippedWorkspaces();
  * @param {string} dist
  */
 export function writeEntryFiles(dist) {
-  writeIfChanged(join(dist, addonFiles), readFileSync(new URL(addonFiles, import.meta.url), 'utf8'));
+  write(join(dist, addonFiles), readFileSync(new URL(addonFiles, import.meta.url), 'utf8'));
   for (const { manifest, entryPoints } of workspaces) {
     const mayLoadAddons = usesStorage(manifest.name);
     for (const entryPoint of entryPoints) {
       const exported = `export * from '@synod/${entryPoint}';\n`;
       const imported = mayLoadAddons ? `import '${pathToAddonFiles(entryPoint)}';\n` : '';
-      writeIfChanged(join(dist, `${entryPoint}.js`), imported + exported);
-      writeIfChanged(join(dist, `${entryPoint}.d.ts`), exported);
+      write(join(dist, `${entryPoint}.js`), imported + exported);
+      write(join(dist, `${entryPoint}.d.ts`), exported);
     }
   }
 }
@@ -43,13 +43,10 @@ export function pathToAddonFiles(entryPoint) {
 }
 
 /**
- * A program may be reading the file.
- *
  * @param {string} file
  * @param {string} text
  */
-function writeIfChanged(file, text) {
-  if (existsSync(file) && readFileSync(file, 'utf8') === text) return;
+function write(file, text) {
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, text);
 }

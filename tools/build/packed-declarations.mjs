@@ -1,12 +1,9 @@
 // The declarations that users get lack the members that are marked `@internal`. The compiler's `stripInternal` cannot do
 // that: the workspaces use one another's internal members, and declarations that stay refer to internal exports.
-import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { join } from 'node:path';
-import { filesAt, repository } from './shipped.mjs';
 
 /**
- * An `import` would first scan all of the compiler for its exports, once for each packed workspace.
+ * An `import` would first scan all of the compiler for its exports.
  *
  * @type {typeof import('typescript')}
  */
@@ -25,15 +22,6 @@ const pickedMembers = [
   'SimulationOptions.topology',
   'ViewState.tie',
 ];
-
-/**
- * @param {string} folder of a workspace, relative to the repository
- * @returns {Map<string, string>} texts by path
- */
-export function packedDeclarations(folder) {
-  const paths = filesAt(`${folder}/dist`).filter((path) => path.endsWith('.d.ts'));
-  return new Map(paths.map((path) => [path, withoutInternalMembers(readFileSync(join(repository, path), 'utf8'))]));
-}
 
 /**
  * A member leaves empty lines behind, so that the declaration map still fits.

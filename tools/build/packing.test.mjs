@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { packedPagesOfWorkspace, relinked } from './packed-pages.mjs';
@@ -22,18 +22,16 @@ test("the store's package has the page that an error of the replica cites", () =
 test('after two packings that overlap, the files are as before, unless they were edited meanwhile', () => {
   mkdirSync(join(repository, '.nx'), { recursive: true });
   const folder = mkdtempSync(join(repository, '.nx', 'packing-'));
-  const owners = [`${folder} first`, `${folder} second`];
+  const [kept, edited, journal] = ['kept.md', 'edited.md', 'journal'].map((name) => `.nx/${basename(folder)}/${name}`);
   try {
     writeFileSync(join(folder, 'kept.md'), 'original');
     writeFileSync(join(folder, 'edited.md'), 'original');
-    const paths = ['kept.md', 'edited.md', 'docs/added.md'].map((name) => `.nx/${basename(folder)}/${name}`);
-    for (const owner of owners) replaceFiles(owner, new Map(paths.map((path) => [path, owner])));
-    expect(readFileSync(join(folder, 'docs/added.md'), 'utf8')).toBe(owners[1]);
+    for (const text of ['first', 'second']) replaceFiles(new Map([kept, edited].map((path) => [path, text])), journal);
+    expect(readFileSync(join(folder, 'kept.md'), 'utf8')).toBe('second');
     writeFileSync(join(folder, 'edited.md'), 'edited');
-    for (const owner of owners) restoreFiles(owner);
+    restoreFiles(journal);
     expect(readFileSync(join(folder, 'kept.md'), 'utf8')).toBe('original');
     expect(readFileSync(join(folder, 'edited.md'), 'utf8')).toBe('edited');
-    expect(existsSync(join(folder, 'docs'))).toBe(false);
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -1,13 +1,12 @@
 // Builds the page of `synod playground`: one HTML file with its script, its styles and the licences of what it bundles.
-// It goes into the build of the command, because apps/playground itself is not published.
 import { createHash } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { build } from 'esbuild';
 import { repository } from './shipped.mjs';
 
 const sources = join(repository, 'apps', 'playground', 'src');
-const target = join(repository, 'apps', 'cli', 'dist', 'playground.html');
+const target = join(repository, 'apps', 'playground', 'dist', 'playground.html');
 const standIns = ['buffer', 'crypto', 'util'];
 
 /**
@@ -73,10 +72,8 @@ const page = readFileSync(join(sources, 'page.html'), 'utf8').replace(
   (mark) => parts[mark] ?? mark,
 );
 
-// A test may be reading the last build.
 mkdirSync(dirname(target), { recursive: true });
-writeFileSync(`${target}.${process.pid}`, page);
-renameSync(`${target}.${process.pid}`, target);
+writeFileSync(target, page);
 
 /**
  * Synod's own licence, and that of each package to which one of these files belongs.

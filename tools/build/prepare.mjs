@@ -35,15 +35,15 @@ const isGlobal = env.npm_config_global === 'true' || env.npm_config_location ===
 const isTemporaryClone = isOwnProject && Boolean(env._PACOTE_NO_PREPARE_);
 
 if (isTemporaryClone) {
-  replaceFiles('', packedPagesOfRoot());
+  replaceFiles(packedPagesOfRoot());
   if (isGlobal) removeLinkToClone();
 } else if (isNeeded()) {
   // `prepack` may have replaced the pages. They must not stay so if the build fails or is interrupted.
-  const hadPackedPages = restoreFiles('');
+  const hadPackedPages = restoreFiles();
   if (!env.SYNOD_SKIP_BUILD) build();
   await assemble(staged);
   replaceDist();
-  if (hadPackedPages) replaceFiles('', packedPagesOfRoot());
+  if (hadPackedPages) replaceFiles(packedPagesOfRoot());
 }
 
 function isNeeded() {
@@ -68,9 +68,9 @@ function removeLinkToClone() {
 }
 
 function build() {
-  const tsc = join(repository, 'node_modules', '@typescript', 'native', 'bin', 'tsc');
-  if (!existsSync(tsc)) run('npm', ['ci', '--include=dev', '--include=optional', '--prefer-offline']);
-  run(process.execPath, [join(repository, 'tools', 'build', 'compile.mjs')]);
+  const nx = join(repository, 'node_modules', 'nx', 'dist', 'bin', 'nx.js');
+  if (!existsSync(nx)) run('npm', ['ci', '--include=dev', '--include=optional', '--prefer-offline']);
+  run(process.execPath, [nx, 'run', 'synod:build', '--outputStyle=static']);
 }
 
 /** @param {string} target */
@@ -139,9 +139,11 @@ function replaceDist() {
  */
 function run(command, args) {
   const inherited = /^npm_config_(global|location|(\w+_)?prefix|omit|dry_run|json|workspaces?|package_lock\w*)$/i;
+  const kept = Object.entries(env).filter(([name]) => !inherited.test(name));
   const { status, stdout, stderr, error } = spawnSync(command, args, {
     cwd: repository,
-    env: Object.fromEntries(Object.entries(env).filter(([name]) => !inherited.test(name))),
+    // A clone that is being installed may lie within a user's own Nx workspace, or be installed by one of its tasks.
+    env: { ...Object.fromEntries(kept), NX_WORKSPACE_ROOT_PATH: repository },
     shell: isWindows && command === 'npm',
     encoding: 'utf8',
     maxBuffer: 64 * 2 ** 20,

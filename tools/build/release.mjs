@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { parseArgs } from 'node:util';
-import { repository, shippedWorkspaces } from './shipped.mjs';
+import { repository, shippedWorkspaces, stagedFolderOf } from './shipped.mjs';
 
 /** @typedef {ReturnType<typeof shippedWorkspaces>[number]} Workspace */
 
@@ -12,7 +12,7 @@ const { version, registry, sourceUrl } = readArguments();
 
 setReportedVersion();
 // A clean clone has no Nx yet.
-execFileSync(process.execPath, [join(repository, 'tools', 'build', 'bootstrap.mjs')], { stdio: 'inherit' });
+runScript('bootstrap.mjs');
 const { releaseVersion } = await import('nx/release');
 setRootVersion();
 await releaseVersion({ specifier: version, gitCommit: false, gitTag: false, stageChanges: false });
@@ -21,8 +21,14 @@ if (sourceUrl) {
   process.env.SYNOD_SOURCE_URL = sourceUrl;
   for (const { folder } of workspaces) setRepository(folder, sourceUrl);
 }
+runScript('stage.mjs');
 for (const { folder, manifest } of workspaces) publish(folder, manifest.name);
 console.log(`Published ${version} to ${registry}. Commit the new versions, and tag that commit.`);
+
+/** @param {string} name */
+function runScript(name) {
+  execFileSync(process.execPath, [join(repository, 'tools', 'build', name)], { stdio: 'inherit' });
+}
 
 /**
  * npm asks for a second factor only if its input and output are a terminal, so it gets those of this process.
@@ -38,7 +44,7 @@ function publish(folder, name) {
   });
   if (known.stdout?.trim() === version) return console.log(`${name}@${version} is published already.`);
   const tag = version.includes('-') ? 'next' : 'latest';
-  const args = ['publish', '--workspace', folder, '--tag', tag, '--loglevel', 'warn', ...target];
+  const args = ['publish', stagedFolderOf(folder), '--tag', tag, '--loglevel', 'warn', ...target];
   const { status } = spawnSync('npm', args, { cwd: repository, stdio: 'inherit' });
   if (status !== 0) fail(`${name} was not published. The same command publishes what is missing.`);
 }
@@ -99,7 +105,7 @@ function setReportedVersion() {
   writeFileSync(file, readFileSync(file, 'utf8').replace(/synodVersion = '.*?'/, `synodVersion = '${version}'`));
 }
 
-/** The root package is no project of Nx. */
+/** Nx releases only the workspaces. */
 function setRootVersion() {
   const file = join(repository, 'package.json');
   writeFileSync(file, readFileSync(file, 'utf8').replace(/"version": ".*?"/, `"version": "${version}"`));

@@ -1,85 +1,63 @@
-// npm packs the files that are in a package's folder, so those that differ in the tarball are replaced meanwhile.
-// A record of each is written first, by which the next packing cleans up after one that was interrupted.
+// npm cannot be told to pack the root package from another folder, so the pages that differ in its tarball are replaced
+// while it packs. A journal is written first, by which the next packing cleans up after one that was interrupted.
 // All paths are relative to the repository.
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { filesAt, repository } from './shipped.mjs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { repository } from './shipped.mjs';
+
+const pagesJournal = '.nx/replaced-pages.json';
 
 /**
- * @typedef {object} Replacement
- * @property {string} owner the folder of the package that is being packed
- * @property {string} path
- * @property {string | undefined} original undefined if the file is only in the tarball
- * @property {string} packed
- */
-
-const records = '.nx/replaced';
-
-/**
- * @param {string} owner
  * @param {Map<string, string>} texts by path
+ * @param {string} journal
  */
-export function replaceFiles(owner, texts) {
-  for (const [path, packed] of texts) {
-    if (packed === read(path)) continue;
-    writeAtOnce(recordOf(path), JSON.stringify({ owner, path, original: readOriginal(path), packed }));
-    writeAtOnce(path, packed);
-  }
+export function replaceFiles(texts, journal = pagesJournal) {
+  restoreFiles(journal);
+  const all = [...texts].map(([path, packed]) => ({ path, original: read(path), packed }));
+  const replacements = all.filter(({ original, packed }) => original !== packed);
+  writeAtOnce(journal, JSON.stringify(replacements));
+  for (const { path, packed } of replacements) writeAtOnce(path, packed);
 }
 
 /**
  * A file that was edited since it was replaced stays as it is.
  *
- * @param {string} owner
+ * @param {string} journal
  * @returns {boolean} whether any file had been replaced
  */
-export function restoreFiles(owner) {
-  const replacements = filesAt(records).flatMap((record) => readRecord(record) ?? []);
-  const owned = replacements.filter((replacement) => replacement.owner === owner);
-  for (const { path, original, packed } of owned) {
-    if (read(path) === packed) {
-      if (original === undefined) removeWithEmptyFolders(path);
-      else writeAtOnce(path, original);
-    }
-    rmSync(join(repository, recordOf(path)), { force: true });
+export function restoreFiles(journal = pagesJournal) {
+  const replacements = readJournal(journal);
+  for (const { path, original, packed } of replacements) {
+    if (read(path) === packed) writeAtOnce(path, original);
   }
-  return owned.length > 0;
+  rmSync(join(repository, journal), { force: true });
+  return replacements.length > 0;
 }
 
 /**
- * The text of a file, even while it is replaced for another package.
+ * The text of a page, even while it is replaced.
  *
  * @param {string} path
  * @returns {string | undefined}
  */
 export function readOriginal(path) {
   const text = read(path);
-  const replacement = readRecord(recordOf(path));
-  return replacement && replacement.packed === text ? replacement.original : text;
-}
-
-/** @param {string} path */
-function recordOf(path) {
-  return `${records}/${encodeURIComponent(path)}.json`;
+  const replacement = readJournal(pagesJournal).find((it) => it.path === path && it.packed === text);
+  return replacement?.original ?? text;
 }
 
 /**
- * @param {string} record
- * @returns {Replacement | undefined}
+ * @param {string} journal
+ * @returns {{ path: string, original: string, packed: string }[]}
  */
-function readRecord(record) {
-  const text = read(record);
-  return text === undefined ? undefined : JSON.parse(text);
+function readJournal(journal) {
+  return JSON.parse(read(journal) ?? '[]');
 }
 
 /** @param {string} path */
 function read(path) {
-  try {
-    return readFileSync(join(repository, path), 'utf8');
-  } catch (error) {
-    if (/** @type {NodeJS.ErrnoException} */ (error).code === 'ENOENT') return undefined;
-    throw error;
-  }
+  const file = join(repository, path);
+  return existsSync(file) ? readFileSync(file, 'utf8') : undefined;
 }
 
 /**
@@ -87,16 +65,8 @@ function read(path) {
  * @param {string} text
  */
 function writeAtOnce(path, text) {
-  const file = join(repository, path);
-  const draft = join(repository, `${records}.${process.pid}`);
-  mkdirSync(dirname(file), { recursive: true });
+  const draft = join(repository, '.nx', `draft.${process.pid}`);
+  mkdirSync(join(repository, '.nx'), { recursive: true });
   writeFileSync(draft, text);
-  renameSync(draft, file);
-}
-
-/** @param {string} path */
-function removeWithEmptyFolders(path) {
-  const file = join(repository, path);
-  rmSync(file);
-  for (let folder = dirname(file); readdirSync(folder).length === 0; folder = dirname(folder)) rmdirSync(folder);
+  renameSync(draft, join(repository, path));
 }

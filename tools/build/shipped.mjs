@@ -1,16 +1,13 @@
-// The workspaces that the root package `synod` carries.
+// The workspaces that are published, and that the root package `synod` carries: all but the private ones.
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const repository = realpathSync(fileURLToPath(new URL('../..', import.meta.url)));
 
-/** Only tests use the first, which would bring a native terminal library along. The second ships as a file of the command. */
-const leftOut = ['@synod/pty', '@synod/playground'];
-
 /**
  * @typedef {{ name: string, exports: Record<string, string | object>, dependencies?: Record<string, string>,
- *   bin?: Record<string, string> }} Manifest
+ *   bin?: Record<string, string>, private?: boolean }} Manifest
  * @returns {{ folder: string, manifest: Manifest, entryPoints: string[] }[]} entry points such as `kernel/testing`
  */
 export function shippedWorkspaces() {
@@ -30,7 +27,16 @@ export function shippedWorkspaces() {
         entryPoints: paths.map((path) => manifest.name.replace('@synod/', '') + path.slice(1)),
       };
     })
-    .filter(({ manifest }) => !leftOut.includes(manifest.name));
+    .filter(({ manifest }) => !manifest.private);
+}
+
+/**
+ * Where `npm run stage` puts its copy of a workspace.
+ *
+ * @param {string} folder
+ */
+export function stagedFolderOf(folder) {
+  return join(repository, '.nx', 'packages', basename(folder));
 }
 
 /**

@@ -9,7 +9,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { until } from '@synod/kernel/testing';
-import { startHost } from '../host.mjs';
+import { startHost } from './host.mjs';
 
 /** @typedef {{ id: string, address: string, admin: string }} Member */
 /** @typedef {Awaited<ReturnType<typeof startCluster>>} Cluster */

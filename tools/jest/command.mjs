@@ -13,12 +13,16 @@ export const nodeFlags = [
   '--max-semi-space-size=64',
 ];
 
-/** The arguments with which Jest runs over one package folder. */
+/** The arguments with which Jest runs over one folder. */
 export function jestArguments(rootDir) {
   return ['--config', config, '--rootDir', rootDir];
 }
 
+/** What Nx has set for its task would mislead an Nx that a test starts, perhaps in another clone. */
+const setByNx = Object.keys(process.env).filter((name) => name.startsWith('NX_'));
+
 export const jestEnvironment = {
+  ...Object.fromEntries(setByNx.map((name) => [name, undefined])),
   // Nx sets it for its tasks; rendered-string tests need it off.
   FORCE_COLOR: '0',
   // Node reads these at every start, 0.1 s for a whole bundle, and tests start it a thousand times. Only npm needs them.

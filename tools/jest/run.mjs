@@ -1,32 +1,50 @@
-// Runs Jest for the project in the current folder: `node ../../tools/jest/run.mjs [--suite=NAME] [pattern] [jest options]`.
-// With --suite, as an Nx task or without arguments, it runs one suite (tools/jest/suites.mjs). Otherwise a pattern selects
-// among the files of all suites. As an Nx task it also leaves its results for the totals (tools/test.mjs).
+// Runs Jest on the current folder, which is a project or the whole repository.
+//   node run.mjs [jest options]                the quick tests; a pattern selects among the files of all suites instead
+//   node run.mjs --suite=NAME [jest options]   one suite (tools/jest/suites.mjs)
+//     --failOnSkipped                          a skipped test fails the run, so that Nx does not cache it as passed
 import { spawnSync } from 'node:child_process';
-import { relative, sep } from 'node:path';
-import { jest, jestArguments, jestEnvironment, nodeFlags } from './command.mjs';
-import { resultsOptions } from './results.mjs';
+import { mkdirSync, rmSync } from 'node:fs';
+import { dirname, join, relative, sep } from 'node:path';
 import { repository } from '../build/shipped.mjs';
-import { filesOf, namesOf } from './suites.mjs';
+import { jest, jestArguments, jestEnvironment, nodeFlags } from './command.mjs';
+import { readOutcome, resultsFile } from './results.mjs';
+import { filesOf, namesOf, testRoots } from './suites.mjs';
 
-const args = process.argv.slice(2);
-const named = args[0]?.startsWith('--suite=') ? args.shift().slice('--suite='.length) : undefined;
+const isOwn = (/** @type {string} */ arg) => arg.startsWith('--suite=') || arg === '--failOnSkipped';
+const given = process.argv.slice(2);
+const args = given.filter((arg) => !isOwn(arg));
+const named = given.find((arg) => arg.startsWith('--suite='))?.slice('--suite='.length);
 const suite = named ?? 'test';
-const { NX_TASK_TARGET_PROJECT: project, NX_TASK_TARGET_TARGET: target } = process.env;
-const isTask = project !== undefined && target === suite;
+const folder = relative(repository, process.cwd()).replaceAll(sep, '/');
+const project = process.env.NX_TASK_TARGET_TARGET === 'test' ? process.env.NX_TASK_TARGET_PROJECT : undefined;
+const results = resultsFile(suite, project);
 
 const options = jestArguments(process.cwd());
+// The root also has copies of packages, in .nx and dist.
+if (folder === '') options.push(...testRoots.map((root) => `--roots=${join(repository, root)}`));
 // These tests spend much of their time waiting for servers.
 if (['compatibility', 'slow', 'e2e', 'processes'].includes(suite)) options.push('--maxWorkers=3');
-if (isTask) options.push(...resultsOptions(project, suite));
-if (named || isTask || args.length === 0) {
-  const folder = relative(repository, process.cwd()).replaceAll(sep, '/');
-  const files = filesOf(suite, folder).map((file) => relative(folder, file));
-  if (files.length === 0) throw new Error(`no test file belongs to the suite "${suite}"`);
-  if (!args.some((arg) => /^(-t|--testNamePattern)/.test(arg))) options.push('-t', namesOf(suite).source);
-  options.push('--runTestsByPath', ...files);
-}
+if (named !== undefined || args.length === 0) options.push(...optionsOfSuite());
+
 const { status } = spawnSync(process.execPath, [...nodeFlags, jest, ...options, ...args], {
   stdio: 'inherit',
   env: { ...process.env, ...jestEnvironment },
 });
-process.exit(status ?? 1);
+if (status !== 0) process.exit(status ?? 1);
+if (given.includes('--failOnSkipped') && readOutcome(suite, results).skipped.length > 0) {
+  console.error(`The suite "${suite}" has skipped tests, so it does not count as passed.`);
+  process.exit(1);
+}
+
+function optionsOfSuite() {
+  const files = filesOf(suite, folder).map((file) => relative(folder, file));
+  if (files.length === 0) {
+    console.error(`No test file belongs to the suite "${suite}".`);
+    process.exit(1);
+  }
+  rmSync(results, { force: true });
+  mkdirSync(dirname(results), { recursive: true });
+  const hasNamePattern = args.some((arg) => /^(-t|--testNamePattern)/.test(arg));
+  const names = hasNamePattern ? [] : ['-t', namesOf(suite).source];
+  return ['--json', `--outputFile=${results}`, ...names, '--runTestsByPath', ...files];
+}

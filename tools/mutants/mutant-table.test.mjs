@@ -25,7 +25,7 @@ test('every mutant has a name of its own', () => {
 });
 
 test('a rule whose absence the simulation finds, among all it does, a directed test shows by itself', () => {
-  const isByChance = ({ killedBy }) => killedBy.file.endsWith('simulation.test.ts');
+  const isByChance = ({ killedBy }) => /simulation(\.slow)?\.test\.ts$/.test(killedBy.file);
   const shown = all.filter((mutant) => !isByChance(mutant)).map(({ rule }) => rule);
   const byChance = all.filter(isByChance).map(({ rule }) => rule);
   expect(byChance.filter((rule) => !shown.includes(rule))).toEqual([]);

@@ -1,6 +1,6 @@
 // Mutants: known mistakes, put into a copy of the source one by one; the named test must fail on each. That it passes
 // without is what the other tests of the package show. A package that has some calls `testMutants` in its
-// `mutants.test.mjs`.
+// `NAME.mutants.test.mjs`.
 import { execFileSync, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-// The page once through, for every change. browser.test.ts has the rest.
+// The page once through, for every change. The suite `browser` has the rest.
 import { expect } from '@jest/globals';
 import { systemNames } from '../src/run/script.js';
 import {

@@ -4,7 +4,7 @@ import { statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';
 
-const pageUrl = new URL('../../cli/dist/playground.html', import.meta.url);
+const pageUrl = new URL('../dist/playground.html', import.meta.url);
 const picture = fileURLToPath(new URL('../../../docs/samples/playground.png', import.meta.url));
 const loads = 9;
 const steps = 200;

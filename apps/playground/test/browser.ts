@@ -9,7 +9,7 @@ import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 const { chromium } = createRequire(import.meta.url)('playwright-core') as typeof Playwright;
 
 /** `PLAYGROUND` names another copy of the page, such as that of an installed package. */
-const pageUrl = process.env.PLAYGROUND ?? new URL('../../cli/dist/playground.html', import.meta.url).href;
+const pageUrl = process.env.PLAYGROUND ?? new URL('../dist/playground.html', import.meta.url).href;
 
 const executablePath = spawnSync(
   'sh',

@@ -1,4 +1,4 @@
-// An application that embeds a replica through its public API: one server of `synod torture replica` or tools/network.
+// An application that embeds a replica through its public API: one server of `synod torture replica` or e2e/network.
 import { openSync, writeSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';

@@ -1,0 +1,51 @@
+// Stored data opens: today's build starts on clusters that earlier builds wrote (tools/compatibility/make-stores.mjs).
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { afterEach, expect, test } from '@jest/globals';
+import { releases } from '../releases/releases.mjs';
+import { configure, pack, startCluster, synod, unpack } from '../../tools/compatibility/cluster.mjs';
+import { descriptionOf, expectOpensWhole } from '../../tools/compatibility/open-fixture.mjs';
+import { plain, systems } from '../../tools/compatibility/systems.mjs';
+
+const checkout = fileURLToPath(new URL('../..', import.meta.url));
+const stores = join(checkout, 'tools/compatibility/stores');
+const fixtures = readdirSync(stores, { recursive: true }).filter((path) => /\.(data\.gz|backup)$/.test(path));
+const expectWhole = (name) => expectOpensWhole(checkout, join(stores, name));
+
+let directory, cluster;
+afterEach(async () => {
+  await cluster?.kill();
+  if (directory) rmSync(directory, { recursive: true });
+  directory = cluster = undefined;
+});
+
+const released = fixtures.filter((name) => releases.includes(dirname(name)));
+const betweenReleases = fixtures.filter((name) => !released.includes(name));
+test.each(released)('%s opens, holds everything, and takes new writes', expectWhole);
+test.each(betweenReleases)('%s opens, holds everything, and takes new writes (large)', expectWhole);
+
+test.each(fixtures.filter((name) => name.includes('-replaced')))(
+  '%s can be verified and recovered (large)',
+  async (name) => {
+    const { system, contents } = descriptionOf(join(stores, name));
+    const { files, observe } = systems[system];
+    directory = mkdtempSync(join(tmpdir(), 'synod-stores-'));
+    unpack(readFileSync(join(stores, name)), join(directory, 'old'));
+    const before = pack(join(directory, 'old'));
+    const place = { checkout, directory, files };
+    await configure(place);
+    expect(await synod(place, 'verify', 'old/S3')).toMatch(/^old\/S3 is sound/);
+    await synod(place, 'recover', 'old/S1', 'old/S2', 'old/S3', '--config', 'cluster.yaml', '--out', 'data', '--yes');
+    expect(pack(join(directory, 'old')).equals(before)).toBe(true);
+
+    cluster = await startCluster({ checkout, directory, system, files });
+    if (system !== 'ledger') return expect(plain(await observe(cluster))).toMatchObject(contents);
+    const restored = [];
+    for await (const block of cluster.client.ledger.blocks('S3')) restored.push(block);
+    expect(restored.filter(({ change }) => change)).toEqual([]);
+    const transfersIn = (parts) => parts.flatMap(({ entries }) => entries.map(({ owner, value }) => owner + value.id));
+    expect(transfersIn(restored)).toEqual(transfersIn([...contents.blocks, ...Object.values(contents.logs)]));
+  },
+);

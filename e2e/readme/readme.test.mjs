@@ -1,0 +1,139 @@
+// Follows the README as a reader would. The commands, keys, program and outputs are taken from its text.
+import { execFile } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { freePorts } from '@synod/cluster';
+import { Pty } from '@synod/pty';
+import { repository } from '../../tools/build/shipped.mjs';
+import { linkClone } from '../../tools/docs/link-clone.mjs';
+
+const read = (path) => readFileSync(join(repository, path), 'utf8');
+const readme = read('README.md');
+const manifest = JSON.parse(read('package.json'));
+const limitMs = 120_000;
+
+let folder;
+let terminal;
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'synod-readme-'));
+  for (const name of ['apps', 'node_modules']) symlinkSync(join(repository, name), join(folder, name));
+});
+
+afterEach(async () => {
+  terminal?.press('\u0003'); // lets it stop its servers
+  await terminal?.exit;
+  terminal = undefined;
+  rmSync(folder, { recursive: true });
+});
+
+test('the first screen has `npm start` and `npm test` as the only set-up, and a program of about ten lines', () => {
+  const [introduction] = readme.split(/^## /m);
+  expect(introduction.split('\n').length).toBeLessThanOrEqual(45);
+  expect(
+    blocks(introduction, 'sh')
+      .join('')
+      .match(/^[^#\n]*\w/gm),
+  ).toEqual(['npm start', 'npm test']);
+  expect(blocks(introduction, 'ts')[0].split('\n').length).toBeLessThanOrEqual(12);
+});
+
+test(
+  '`npm start` plays its sets on five servers, and goes on without two, with the keys that the README names',
+  async () => {
+    const [, play] = /Press `(\w)` and `Enter` to play/.exec(readme);
+    const [, crash] = /was killed with `(.+?)`/.exec(readme);
+    const [, quit] = /`(\w)` to stop/.exec(readme);
+    // Without `prestart`, which would build while other tests run.
+    writeFileSync(join(folder, 'package.json'), JSON.stringify({ scripts: { start: manifest.scripts.start } }));
+    open('npm start');
+    await terminal.shows('5 of 5 up');
+    await enter(play, 'Set 1, live');
+    await enter(crash, 'S1 was killed');
+    await enter(play, 'Set 2, live');
+    const picture = read(/!\[.+\]\((.+)\)/.exec(readme)[1]);
+    for (const text of ['3 of 5 up', 'S1 down', 'S5 disconnected', 'height 2']) {
+      expect(picture).toContain(text);
+      await terminal.shows(text);
+    }
+    terminal.press(quit);
+    expect(await terminal.exit).toMatchObject({ exitCode: 0 });
+  },
+  limitMs,
+);
+
+test(
+  "the token manager's commands print what the README shows",
+  async () => {
+    const ports = await freePorts(3);
+    const onFreePorts = (text) => text.replaceAll(/\b810([123])\b/g, (_, digit) => ports[digit - 1]);
+    const section = onFreePorts(sectionOf('The token manager'));
+    mkdirSync(join(folder, 'examples'));
+    writeFileSync(join(folder, 'examples/tokens.yaml'), onFreePorts(read('examples/tokens.yaml')));
+    open(blocks(section, 'sh')[0].trim());
+    await terminal.shows('3 of 3 up');
+    await expectSession(section);
+  },
+  limitMs,
+);
+
+test(
+  'the program that runs a job once prints what the README shows',
+  async () => {
+    const [section] = readme.split(/^## /m);
+    const [, file] = /Save it .*?as `(.+?)`/.exec(section);
+    linkClone(folder);
+    writeFileSync(join(folder, file), blocks(section, 'ts')[0]);
+    await expectSession(section);
+  },
+  limitMs,
+);
+
+function sectionOf(heading) {
+  return readme.split(/^## /m).find((text) => text.startsWith(heading));
+}
+
+function blocks(text, language) {
+  return [...text.matchAll(/^```(\w+)\n(.*?)^```/gms)]
+    .filter(([, name]) => name === language)
+    .map(([, , code]) => code);
+}
+
+/** The program and its arguments. `npx` is left out, because it would not pass a signal on. */
+function wordsOf(command) {
+  return command.replace(/^npx --no-install synod /, 'node apps/cli/bin/synod.js ').split(' ');
+}
+
+function open(command) {
+  const [program, ...args] = wordsOf(command);
+  terminal = new Pty(program, args, { columns: 104, rows: 30, directory: folder, env: { XDG_STATE_HOME: folder } });
+}
+
+/** Types a command into the terminal UI, waits for its answer, and closes that. */
+async function enter(line, answer) {
+  for (const [i, key] of [...line].entries()) {
+    terminal.press(key);
+    const typed = `: ${line.slice(0, i + 1)}`.trimEnd();
+    await terminal.until((screen) => screen.some((row) => row.startsWith(typed)));
+  }
+  terminal.press('\r');
+  await terminal.shows(answer);
+  await terminal.shows('Esc closes');
+  terminal.press('\u001b');
+  await terminal.until((screen) => !screen.some((row) => row.includes('Esc closes')));
+}
+
+/** Runs the commands of a section's `console` block, and compares their output. */
+async function expectSession(section) {
+  const [session] = blocks(section, 'console');
+  let transcript = '';
+  for (const [line, command] of session.matchAll(/^\$ (.*)\n/gm)) {
+    const [program, ...args] = wordsOf(command);
+    const { stdout } = await promisify(execFile)(program, args, { cwd: folder });
+    transcript += line + stdout;
+  }
+  expect(transcript).toBe(session);
+}

@@ -1,0 +1,85 @@
+// During a deploy, workers of earlier releases take turns with today's, for the same runs and the same locks.
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setImmediate as endOfTurn } from 'node:timers/promises';
+import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { repository } from '../../tools/build/shipped.mjs';
+import { load } from '../../tools/compatibility/cluster.mjs';
+import { buildRelease } from './build.mjs';
+
+jest.setTimeout(900_000);
+const logger = { debug() {}, info() {}, warn() {}, error() {} };
+const ids = Array.from({ length: 30 }, (_, tick) => `tick-${tick}`);
+
+let directory = '';
+let server;
+let clients = [];
+beforeEach(async () => {
+  directory = mkdtempSync(join(tmpdir(), 'synod-jobs-'));
+  const { openKv } = await load(repository, 'kv');
+  server = await openKv({ dataDirectory: directory, client: '127.0.0.1:0', logger });
+});
+afterEach(async () => {
+  await Promise.all(clients.map((kv) => kv.close()));
+  clients = [];
+  await server.close();
+  rmSync(directory, { recursive: true });
+});
+
+/** The library of a checkout, and a client of it. */
+async function workerOf(checkout) {
+  const library = await load(checkout, 'kv');
+  const kv = await library.openKv({ endpoints: server.clientAddress, timeoutMs: 120_000, logger });
+  clients.push(kv);
+  return { ...library, kv };
+}
+
+test.each(['5a8709b2', '08a39da3'])('callers of runOnce of %s and of today run each name once', async (commit) => {
+  const workers = [await workerOf(buildRelease(commit)), await workerOf(repository)];
+  const started = [];
+  const task = (id) => () => endOfTurn(started.push(id));
+  for (const id of ids) {
+    workers.reverse();
+    const results = await Promise.all(workers.map(({ runOnce, kv }) => runOnce(kv, id, task(id), { ttl: 600 })));
+    expect(results.filter(({ ran }) => ran)).toHaveLength(1);
+  }
+  expect(started).toEqual(ids);
+});
+
+describe.each([
+  ['0.5.0', 'today', () => [buildRelease('08a39da3'), repository]],
+  ['today', '0.5.0', () => [repository, buildRelease('08a39da3')]],
+])('workers of %s and of %s', (_first, _second, checkouts) => {
+  const options = { ttl: 600, pauseMs: 0 };
+  const startBoth = () => Promise.all(checkouts().map(workerOf));
+
+  test('run each tick once and in order, count their attempts together, and list the same runs', async () => {
+    const started = [];
+    const task = ({ id, attempt }) => {
+      started.push(`${id} ${attempt}`);
+      if (attempt < 3) throw new Error('not yet');
+    };
+    const jobs = (await startBoth()).map(({ defineJob, kv }) => defineJob(kv, 'invoices', task, options));
+    for (const id of ids) await Promise.all(jobs.map((job) => job.run(id)));
+    expect(started).toEqual(ids.flatMap((id) => [1, 2, 3].map((attempt) => `${id} ${attempt}`)));
+    const [first, second] = await Promise.all(jobs.map((job) => job.runs()));
+    expect(first.map(({ state }) => state)).toEqual(ids.map(() => 'done'));
+    expect(second).toEqual(first);
+  });
+
+  test('hand over a run that a close has interrupted', async () => {
+    const [old, next] = await startBoth();
+    await new Promise((begin) => {
+      const task = ({ signal }) => new Promise((end) => begin(signal.addEventListener('abort', end)));
+      const call = old.defineJob(old.kv, 'invoices', task, options).run('monday');
+      call.catch(() => {});
+    });
+    await old.kv.close();
+    const job = next.defineJob(next.kv, 'invoices', () => 'sent', options);
+    await job.run('monday');
+    expect(await job.runs()).toMatchObject([
+      { state: 'done', attempts: [{ outcome: 'interrupted' }, { outcome: 'done' }] },
+    ]);
+  });
+});

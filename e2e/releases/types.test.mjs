@@ -1,0 +1,53 @@
+// The types of each release still serve the programs that were written for them.
+import { spawnSync } from 'node:child_process';
+import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, test } from '@jest/globals';
+import { repository } from '../../tools/build/shipped.mjs';
+import { buildRelease } from './build.mjs';
+import { testedReleases } from './releases.mjs';
+import { typeChanges } from './type-changes.mjs';
+import { reviewedTypeChanges } from './types-that-differ.mjs';
+
+const limitMs = 900_000;
+
+describe.each(testedReleases)('the types of %s', (release) => {
+  let checkout;
+  beforeAll(() => {
+    checkout = buildRelease(release);
+  }, limitMs);
+
+  test(
+    'have a program that compiles with that release and with today',
+    () => {
+      expect(compile(`${release}.mts`, checkout)).toEqual({ status: 0, stdout: '' });
+      expect(compile(`${release}.mts`, repository)).toEqual({ status: 0, stdout: '' });
+    },
+    limitMs,
+  );
+
+  test(
+    'have changed only in reviewed ways',
+    () => {
+      const reviewed = reviewedTypeChanges[release].flatMap(({ changes }) => changes);
+      expect(typeChanges(checkout, repository)).toEqual(reviewed.toSorted());
+    },
+    limitMs,
+  );
+});
+
+/** Type-checks a file of programs/ against the packages of a built checkout. */
+function compile(file, checkout) {
+  const cwd = mkdtempSync(join(tmpdir(), 'synod-types-'));
+  try {
+    cpSync(join(repository, 'e2e/releases/programs', file), join(cwd, file));
+    symlinkSync(join(checkout, 'node_modules'), join(cwd, 'node_modules'));
+    const tsc = join(repository, 'node_modules/typescript/bin/tsc');
+    const flags = '--noEmit --strict --skipLibCheck --module nodenext --target es2023 --types node'.split(' ');
+    const { status, stdout } = spawnSync(process.execPath, [tsc, ...flags, file], { cwd, encoding: 'utf8' });
+    return { status, stdout };
+  } finally {
+    rmSync(cwd, { recursive: true });
+  }
+}
