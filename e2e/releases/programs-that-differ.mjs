@@ -1,4 +1,4 @@
-/** Shared by all releases. */
+/** Shared by the releases up to 732965d9. */
 const tokenAdvice = (clientTest = 'packages/client/src/token/token-client.test.ts') => [
   {
     file: clientTest,
@@ -528,6 +528,7 @@ export const differences = {
       tests: ['calls with `timeoutMs: 0` give up on a frozen server long before the time limit of their client'],
     },
   ],
+  '87e3de1f': [],
 };
 
 /**

@@ -1,7 +1,7 @@
 // An upgrade from a release is rolling: its servers are replaced by today's one at a time, while its clients write.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
@@ -113,6 +113,17 @@ async function expectVersions(versions) {
   expect(ids.map((id) => servers.find((server) => server.id === id).build.version)).toEqual(versions);
 }
 
+/**
+ * What `synod status` shows for a server of a release. Those up to 0.6.0 do not name their version.
+ *
+ * @param {string} checkout
+ * @returns {string}
+ */
+function reportedVersion(checkout) {
+  if (!existsSync(join(checkout, 'packages/kernel/src/build-info.ts'))) return 'older';
+  return JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')).version;
+}
+
 describe.each(testedReleases)('from %s', (release) => {
   let checkout;
   beforeAll(() => void (checkout = buildRelease(release)), 900_000);
@@ -147,8 +158,9 @@ describe.each(testedReleases)('from %s', (release) => {
         closeWriters();
       }
 
+      const releasedVersion = reportedVersion(checkout);
       await restartUnderLoad('S1', repository); // a new server among old ones
-      await expectVersions([ownBuild().version, 'older', 'older']);
+      await expectVersions([ownBuild().version, releasedVersion, releasedVersion]);
       await restartUnderLoad('S3', checkout); // an old and a new server are the majority
       await restartUnderLoad('S2', repository);
       await restartUnderLoad('S3', checkout); // an old server among new ones

@@ -1,4 +1,4 @@
-/** Shared by the releases from a0db18cf on. */
+/** Shared by the releases from a0db18cf to 732965d9. */
 const addedToOurValues = {
   reason: 'Only Synod makes these values. The type `TestKv`, which a fake would implement, has `setTime` as optional.',
   changes: [
@@ -142,4 +142,5 @@ export const reviewedTypeChanges = {
   '5a8709b2': [addedToOurValues],
   '08a39da3': [addedToOurValues],
   '732965d9': [addedToOurValues],
+  '87e3de1f': [],
 };

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
 import { ids, restore, startCluster, synod, unpack } from './cluster.mjs';
-import { plain, systems } from './systems.mjs';
+import { plain, systems, untilLatestTickIsDone, yearly } from './systems.mjs';
 
 /**
  * What the writer of a fixture has noted about it.
@@ -156,6 +156,20 @@ const continueWith = {
     const finished = { id: 'begun', state: 'done', attempts: [{ outcome: 'lost' }, { outcome: 'done' }] };
     expect(await call('S3', 'runsOf', 'second-unfinished')).toMatchObject([finished]);
     expect(await call('S1', 'contendersOf', 'held/second')).toEqual(['holder']);
+  },
+  async schedules({ call }, { runs }) {
+    // In the year of the fixture, the tick has run already. In a later one, the stored schedule makes it a missed tick.
+    const job = 'second-late';
+    await call('S3', 'schedule', { job, pattern: yearly });
+    await untilLatestTickIsDone(call, job);
+    const [caughtUp] = runs[job];
+    expect(await call('S3', 'runJob', { job, id: caughtUp.id })).toBe(false);
+    expect(await call('S3', 'runsOf', job)).toContainEqual(expect.objectContaining(caughtUp));
+
+    // A worker catches a tick up only if it understands the stored pattern and zone, and finds them the same as its own.
+    await call('S3', 'backdateSchedule', { job: 'first-new', lastTick: Date.UTC(2020, 0) });
+    await call('S3', 'schedule', { job: 'first-new', pattern: yearly });
+    await untilLatestTickIsDone(call, 'first-new');
   },
 };
 

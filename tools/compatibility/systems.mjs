@@ -51,6 +51,9 @@ const layouts = {
   ],
 };
 
+/** The pattern of the system `schedules`. It ticks so rarely that a fixture stays the same while it is read. */
+export const yearly = '0 0 1 1 *';
+
 /** @type {System} */
 const leases = {
   files: (servers) => ({ 'cluster.yaml': { cluster: 'fixture', servers } }),
@@ -281,7 +284,48 @@ export const systems = {
     },
     observe: async ({ call }) => ({ applied: await agreed((id) => call(id, 'applied')) }),
   },
+  /** The key-value store, with schedules of `scheduleJob`: new ones, and ones that have dropped ticks and caught one up. */
+  schedules: {
+    runsOn: 'kv',
+    files: leases.files,
+    async write({ call }, phase) {
+      await call('S1', 'schedule', { job: `${phase}-new`, pattern: yearly });
+      await call('S1', 'storedSchedule', `${phase}-new`);
+
+      const job = `${phase}-late`;
+      await call('S1', 'schedule', { job, pattern: yearly });
+      await call('S1', 'backdateSchedule', { job, lastTick: Date.UTC(2020, 0) });
+      // A worker looks for missed ticks when it starts.
+      await call('S2', 'schedule', { job, pattern: yearly });
+      await untilLatestTickIsDone(call, job);
+    },
+    async observe({ call, synod }) {
+      const address = String(await call('S1', 'clientAddress'));
+      /** @type {{ schedules: { job: string, pattern: string, timeZone: string, dropped?: object }[] }} */
+      const { schedules } = JSON.parse(await synod('kv', 'jobs', '--json', '--connect', address));
+      const jobs = phases.flatMap((phase) => [`${phase}-new`, `${phase}-late`]);
+      return {
+        // The other fields depend on today's date.
+        schedules: schedules.map(({ job, pattern, timeZone, dropped }) => ({ job, pattern, timeZone, dropped })),
+        runs: await each(jobs, (job) => agreed((id) => call(id, 'runsOf', job))),
+      };
+    },
+  },
 };
+
+/**
+ * Waits until a job with the pattern `yearly` has run this year's tick.
+ *
+ * @param {import('./cluster.mjs').Cluster['call']} call
+ * @param {string} job
+ */
+export async function untilLatestTickIsDone(call, job) {
+  await until(async () => {
+    const tick = `${new Date().getUTCFullYear()}-01-01T00:00:00.000Z`;
+    const runs = /** @type {import('@synod/kv').JobRun[]} */ (await call('S1', 'runsOf', job));
+    return runs.some(({ id, state }) => id === tick && state === 'done');
+  }, `${job} has run its latest tick`);
+}
 
 /** `value` as JSON holds it: bytes in hex, big integers as text. @param {unknown} value */
 export function plain(value) {

@@ -1,5 +1,6 @@
-// The methods with which the system `workers` runs jobs and holds locks in a key-value server's process.
+// The methods with which the systems `workers` and `schedules` run jobs and hold locks in a key-value server's process.
 import { once } from 'node:events';
+import { until } from '@synod/kernel/testing';
 
 /** @typedef {import('@synod/kv').JobContext} JobContext */
 
@@ -33,6 +34,17 @@ export function workerMethods(kv, defineJob, scheduleJob) {
     return job;
   }
 
+  /**
+   * Waits until a worker has stored the job's schedule, and resolves to it.
+   *
+   * @param {string} job
+   * @returns {Promise<object>}
+   */
+  async function storedSchedule(job) {
+    const { value } = await until(() => kv.get(scheduleKey(job)), `${job} has a stored schedule`);
+    return JSON.parse(value);
+  }
+
   return {
     /** Resolves to whether this call ran the task, or to the message of its failure. @param {{ job: string, id: string }} run */
     async runJob({ job, id }) {
@@ -49,6 +61,15 @@ export function workerMethods(kv, defineJob, scheduleJob) {
     schedule({ job, pattern }) {
       jobs.set(job, scheduleJob(kv, job, pattern, task, { ...jobOptions, timeZone: 'UTC' }));
     },
+    storedSchedule,
+    /**
+     * Moves the last tick of a stored schedule, as if no worker had been running since that time.
+     *
+     * @param {{ job: string, lastTick: number }} schedule
+     */
+    async backdateSchedule({ job, lastTick }) {
+      await kv.put(scheduleKey(job), { ...(await storedSchedule(job)), lastTick });
+    },
     /** Begins a run that lasts until the server ends. @param {{ job: string, id: string }} run */
     beginRun: ({ job, id }) => untilBegun((endless) => defineJob(kv, job, endless, jobOptions).run(id)),
     /** Takes a lock, and holds it until the server ends. @param {string} name */
@@ -59,6 +80,11 @@ export function workerMethods(kv, defineJob, scheduleJob) {
       return contenders.map(({ value }) => value);
     },
   };
+}
+
+/** @param {string} job */
+function scheduleKey(job) {
+  return `run-once/schedule/${job}`;
 }
 
 /**
