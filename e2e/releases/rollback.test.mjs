@@ -1,5 +1,5 @@
-// A deploy can be rolled back. Today's code adds no stored format to those of 0.6.0, so that release opens all it writes.
-import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+// A deploy can be rolled back. Today's code adds no stored format to those of 0.7.0, so that release opens all it writes.
+import { mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
@@ -20,7 +20,7 @@ let directory;
 const hosts = [];
 
 beforeAll(() => {
-  released = buildRelease('732965d9');
+  released = buildRelease('87e3de1f');
 }, buildTimeoutMs);
 
 beforeEach(() => {
@@ -32,15 +32,7 @@ afterEach(async () => {
   rmSync(directory, { recursive: true });
 });
 
-/** The answers of 0.6.0 have no `reasonCode`. */
-function dropNewFields(file) {
-  const description = JSON.parse(readFileSync(file, 'utf8'), (key, value) =>
-    key === 'reasonCode' ? undefined : value,
-  );
-  writeFileSync(file, JSON.stringify(description));
-}
-
-describe('0.6.0 opens a cluster of today, finds everything, and takes new writes', () => {
+describe('0.7.0 opens a cluster of today, finds everything, and takes new writes', () => {
   test.each([
     ['ledger', 'restored'],
     ['accounts', 'killed'],
@@ -53,16 +45,17 @@ describe('0.6.0 opens a cluster of today, finds everything, and takes new writes
     ['instances', 'killed'],
     ['workers', 'killed'],
     ['workers', 'restored'],
+    ['schedules', 'killed'],
+    ['schedules', 'restored'],
   ])('%s, %s', async (system, history) => {
     await writeFixture({ checkout: repository, system, history, folder: directory });
-    dropNewFields(join(directory, `${system}-${history}.json`));
     const fixtures = readdirSync(directory).filter((file) => !file.endsWith('.json'));
     expect(fixtures).toHaveLength(history === 'restored' ? 2 : 1);
     for (const fixture of fixtures) await expectOpensWhole(released, join(directory, fixture));
   });
 });
 
-describe('0.6.0 opens a single-node store of today with its keys, leases, locks and jobs', () => {
+describe('0.7.0 opens a single-node store of today with its keys, leases, locks and jobs', () => {
   test.each(['stop', 'kill'])('after a %s', async (end) => {
     const store = await open(repository, { system: 'kv' });
     const contents = await fill(store);
@@ -95,41 +88,46 @@ describe('0.6.0 opens a single-node store of today with its keys, leases, locks 
   });
 });
 
-test('0.6.0 shares the ticks of a schedule, and a second upgrade repeats no tick that it has run and forgotten', async () => {
-  const yearly = { job: 'yearly', pattern: '0 0 1 1 *' };
-  const often = { job: 'often', pattern: '* * * * * *' };
-  const doneRunOf = async (store, { job }) => (await store.call('runsOf', job)).find(({ state }) => state === 'done');
-  const upgraded = await open(repository, { system: 'kv' });
-  await upgraded.call('schedule', yearly);
-  await upgraded.call('schedule', often);
-  const { id } = await until(() => doneRunOf(upgraded, often), 'a tick is done');
-  await upgraded.kill();
+test(
+  '0.6.0 shares the ticks of a schedule, and a second upgrade repeats no tick that it has run and forgotten',
+  async () => {
+    const withoutSchedules = buildRelease('732965d9');
+    const yearly = { job: 'yearly', pattern: '0 0 1 1 *' };
+    const often = { job: 'often', pattern: '* * * * * *' };
+    const doneRunOf = async (store, { job }) => (await store.call('runsOf', job)).find(({ state }) => state === 'done');
+    const upgraded = await open(repository, { system: 'kv' });
+    await upgraded.call('schedule', yearly);
+    await upgraded.call('schedule', often);
+    const { id } = await until(() => doneRunOf(upgraded, often), 'a tick is done');
+    await upgraded.kill();
 
-  const rolledBack = await open(released, { system: 'kv' });
-  expect(await rolledBack.call('runJob', { job: often.job, id })).toBe(false);
-  const newYear = `${new Date().getUTCFullYear()}-01-01T00:00:00.000Z`;
-  expect(await rolledBack.call('runJob', { job: yearly.job, id: newYear })).toBe(true);
-  // As if the rollback had been before that tick, and its `keep` had passed. Nobody has run the job `missed`.
-  const kv = await openKv({ endpoints: await rolledBack.call('clientAddress') });
-  try {
-    const { value } = await kv.get('run-once/schedule/yearly');
-    const schedule = { ...JSON.parse(value), lastTick: Date.parse(newYear) - 1 };
-    for (const job of ['yearly', 'missed']) await kv.put(`run-once/schedule/${job}`, schedule);
-    await kv.delete('run-once/ended/', { prefix: true });
-  } finally {
-    await kv.close();
-  }
-  await rolledBack.stop();
+    const rolledBack = await open(withoutSchedules, { system: 'kv' });
+    expect(await rolledBack.call('runJob', { job: often.job, id })).toBe(false);
+    const newYear = `${new Date().getUTCFullYear()}-01-01T00:00:00.000Z`;
+    expect(await rolledBack.call('runJob', { job: yearly.job, id: newYear })).toBe(true);
+    // As if the rollback had been before that tick, and its `keep` had passed. Nobody has run the job `missed`.
+    const kv = await openKv({ endpoints: await rolledBack.call('clientAddress') });
+    try {
+      const { value } = await kv.get('run-once/schedule/yearly');
+      const schedule = { ...JSON.parse(value), lastTick: Date.parse(newYear) - 1 };
+      for (const job of ['yearly', 'missed']) await kv.put(`run-once/schedule/${job}`, schedule);
+      await kv.delete('run-once/ended/', { prefix: true });
+    } finally {
+      await kv.close();
+    }
+    await rolledBack.stop();
 
-  const again = await open(repository, { system: 'kv' });
-  const missed = { ...yearly, job: 'missed' };
-  await again.call('schedule', yearly);
-  await again.call('schedule', missed);
-  expect(await until(() => doneRunOf(again, missed), 'the missed tick is done')).toMatchObject({ id: newYear });
-  expect(await again.call('runsOf', yearly.job)).toEqual([]);
-});
+    const again = await open(repository, { system: 'kv' });
+    const missed = { ...yearly, job: 'missed' };
+    await again.call('schedule', yearly);
+    await again.call('schedule', missed);
+    expect(await until(() => doneRunOf(again, missed), 'the missed tick is done')).toMatchObject({ id: newYear });
+    expect(await again.call('runsOf', yearly.job)).toEqual([]);
+  },
+  buildTimeoutMs,
+);
 
-test('0.6.0 reads the structured commands of a replica of today, and repeats their results from snapshot and log', async () => {
+test('0.7.0 reads the structured commands of a replica of today, and repeats their results from snapshot and log', async () => {
   const writer = await open(repository, { system: 'replica' });
   const outcomes = await writer.call('submitValues', 'in the snapshot');
   await writer.call('takeSnapshot');
