@@ -24,6 +24,10 @@ const store = await startTestKv();
 store.setTime('2030-01-01T06:00:00Z');
 export const setMidnight = (given: Awaited<ReturnType<typeof startTestKv>>): void => given.setTime(0);
 
+// A store that is plainly not shared has a replica.
+const alone = await openKv({ dataDirectory: 'd', shared: undefined });
+alone.replica.status();
+
 // A wallet tells missing money from a missing majority, and follows its account.
 export const lacksMoney = (outcome: TransferOutcome): boolean => outcome.reasonCode === 'insufficient_funds';
 const { ledger } = connect({ servers: ['localhost:7001'] });

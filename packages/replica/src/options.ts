@@ -200,17 +200,21 @@ export interface ReplicaOptions<Command, Result>
 }
 
 /**
- * A DNS name with a port, a list of `host:port` as an array or separated by commas, or a function that returns such an
- * array. A string without a comma is a DNS name.
+ * No entry point exports this name, so the option spells its type out. Otherwise the compiler could not write the
+ * declarations of a program that spreads the options into an exported value.
  */
-export type Discover = string | readonly string[] | (() => readonly string[] | PromiseLike<readonly string[]>);
+export type Discover = InstanceOptions['discover'];
 
 /** Options of identical instances, which form, heal and scale their cluster themselves. They replace `servers` and `join`. */
 export interface InstanceOptions {
   /** The `host:port` at which the other instances reach this one. It may change between starts. */
   readonly address: string;
-  /** Where the instances are. It is asked again while needed, and may be stale, partial or failing. */
-  readonly discover: Discover;
+  /**
+   * Where the instances are: a DNS name with a port, a list of `host:port` as an array or separated by commas, or a
+   * function that returns such an array. A string without a comma is a DNS name. It is asked again while needed, and may
+   * be stale, partial or failing.
+   */
+  readonly discover: string | readonly string[] | (() => readonly string[] | PromiseLike<readonly string[]>);
   /** Default: the id in the data directory, and for an empty one a random id. */
   readonly id?: NodeId | undefined;
   /** How many instances vote, and how many it takes to found the cluster. The others are learners. Default 3. */
