@@ -49,6 +49,13 @@ describe('installed from the tarball (large)', () => {
     await run(join(binOf(repository), 'tsc'), [...options, `@${join(project, 'declarations.txt')}`], installed);
   });
 
+  // Those that do are private to the terminal UI, whose `files` leaves them out.
+  test('no declaration needs the types of React, which are not installed', () => {
+    const declarations = [...textsIn(join(project, 'node_modules', 'synod'), /\.d\.ts$/)];
+    const needingReact = declarations.filter(([, text]) => /(from |import\()['"](react|ink)['"/]/.test(text));
+    expect(needingReact.map(([file]) => file)).toEqual([]);
+  });
+
   test('the commands work in the project', () => tryCommands(binOf(project)));
 
   test.each(examplePrograms)('examples/%s runs in the project', (program) => tryExample(project, program));
