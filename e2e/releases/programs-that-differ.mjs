@@ -528,7 +528,16 @@ export const differences = {
       tests: ['calls with `timeoutMs: 0` give up on a frozen server long before the time limit of their client'],
     },
   ],
-  '87e3de1f': [],
+  '87e3de1f': [
+    {
+      file: 'packages/kernel/src/build-info.test.ts',
+      reason: "Each release reports its own version, which this test compares with the earlier release's manifests.",
+      tests: [
+        'the reported version is that of ../package.json',
+        'the reported version is that of ../../../package.json',
+      ],
+    },
+  ],
 };
 
 /**
