@@ -1,5 +1,5 @@
-// Jest gives each test file a new context, and compiles every module again for it, its own included. That is a third of the
-// time before a file's first test. Here a process keeps what it has compiled. Each context still evaluates the modules itself.
+// Jest gives each test file a new context, and compiles every module again for it, its own included. That is a sixth of the
+// processor time of the quick tests. Here a process keeps what it has compiled. Each context still evaluates the modules itself.
 import { cachedDataVersionTag } from 'node:v8';
 import vm from 'node:vm';
 

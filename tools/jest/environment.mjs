@@ -15,7 +15,8 @@ const builtIns =
 
 /**
  * Jest tracks the running test in an `AsyncLocalStorage`, makes a new one for each test file, and never disables it. Before
- * Node 24, every promise costs time for each enabled storage, so a worker would get slower with every file.
+ * Node 24, every promise costs time for each enabled storage, so a worker would get slower with every file. That would cost
+ * over a tenth of the processor time of the quick tests.
  *
  * @type {Set<AsyncLocalStorage<unknown>>}
  */
