@@ -7,6 +7,8 @@ inputs:
 plugins:
   - local: protoc-gen-ts_proto
     out: ../packages/rpc/src/gen
+    # By default, buf starts the plugin again for each folder.
+    strategy: all
     opt:
       - env=node
       - outputServices=grpc-js

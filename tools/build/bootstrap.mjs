@@ -28,7 +28,9 @@ if (!isCurrent(installed)) {
 const built = { file: join(root, '.nx', 'synod-built'), stamp: workspaceStamp };
 if (process.argv[2] !== 'install' && !isCurrent(built)) {
   const slow = setTimeout(() => say('building'), 2000);
-  const { code, output } = await run(process.execPath, [nx, 'run', 'synod:build', '--outputStyle=static']);
+  // The build starts Node fifty times, and each start would read these certificates.
+  const env = { ...process.env, NODE_EXTRA_CA_CERTS: undefined };
+  const { code, output } = await run(process.execPath, [nx, 'run', 'synod:build', '--outputStyle=static'], { env });
   clearTimeout(slow);
   if (code !== 0) fail(`the build failed:\n${output}`);
   markCurrent(built);
