@@ -29,7 +29,7 @@ describe.each(documents)('%s', (document) => {
 
   test('names npm scripts that exist, at the root or in its own package', () => {
     const scripts = { ...scriptsIn(''), ...scriptsIn(dirname(document)) };
-    const named = [...codeIn(text).matchAll(/\bnpm (?:run )?([a-z]+(?::[a-z]+)?)\b/g)].map(([command, name]) => ({
+    const named = [...codeIn(text).matchAll(/\bnpm (?:run )?([a-z][a-z\d:-]*)\b/g)].map(([command, name]) => ({
       command,
       name,
     }));

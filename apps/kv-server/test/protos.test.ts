@@ -11,7 +11,7 @@ interface Descriptor {
   enumType?: (Descriptor & { name: string })[];
 }
 
-const inRepository = (path: string) => fileURLToPath(new URL(`../../../../${path}`, import.meta.url));
+const inRepository = (path: string) => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
 const ours = loadProto('etcdserverpb/rpc.proto', [inRepository('proto')]);
 const theirs = loadProto(createRequire(import.meta.url).resolve('etcd3/proto/rpc.proto'));
 
