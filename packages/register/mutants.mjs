@@ -8,6 +8,7 @@ const votes = 'src/coordinator/quorum-read-votes.test.ts';
 const diskPaths = 'src/disk-paths.test.ts';
 const diskSearch = 'src/disk-search.disks.test.ts';
 const earlierRecovery = 'src/earlier-recovery.test.ts';
+const groups = 'src/layout/groups.test.ts';
 const layouts = 'src/layout/layouts.test.ts';
 const lifecycle = 'src/lifecycle-simulation.slow.test.ts';
 const machine = 'src/machine.test.ts';
@@ -143,7 +144,7 @@ const directed = [
     name: 'the local clock as timestamp',
     rule: 'known mistake: local clock as timestamp',
     file: 'src/coordinator/writer.ts',
-    find: 'Math.max(counterOf(round.highest), counterOf(own)) + round.operations.length',
+    find: 'Math.max(counterOf(highest), this.#leap(round.set, highest)) + round.operations.length',
     replace: 'Math.floor(now)',
     killedBy: { file: atomicity, test: 'a write that follows a write stands above it, whatever the clocks' },
   },
@@ -151,16 +152,16 @@ const directed = [
     name: 'a counter above the quorum alone',
     rule: 'counter = max(quorum, own highest issued) + 1',
     file: 'src/coordinator/writer.ts',
-    find: 'Math.max(counterOf(round.highest), counterOf(own))',
-    replace: 'counterOf(round.highest ?? own)',
+    find: 'own && isNewer(own, round.highest) ? own : round.highest',
+    replace: 'round.highest ?? own',
     killedBy: { file: scenarios, test: '03-many-writers' },
   },
   {
     name: 'a counter above its own alone',
     rule: 'counter = max(quorum, own highest issued) + 1',
     file: 'src/coordinator/writer.ts',
-    find: 'Math.max(counterOf(round.highest), counterOf(own))',
-    replace: 'counterOf(own)',
+    find: 'own && isNewer(own, round.highest) ? own : round.highest',
+    replace: 'own',
     killedBy: { file: atomicity, test: 'a write that follows a write stands above it' },
   },
   {
@@ -431,8 +432,8 @@ const directed = [
     name: 'two nodes replaced at once',
     rule: 'refused while another one copies',
     file: 'src/checks.ts',
-    find: 'if (!other.done && isListed) {',
-    replace: 'if (other.version === 0 && isListed) {',
+    find: 'if (!other.done && standing.isInGroup(other.node)) {',
+    replace: 'if (other.version === 0 && standing.isInGroup(other.node)) {',
     killedBy: { file: scenarios, test: '15-who-is-replaced' },
   },
   {
@@ -529,8 +530,8 @@ const directed = [
     name: 'combined writes that share a timestamp',
     rule: 'Each combined write takes its own timestamp',
     file: 'src/coordinator/writer.ts',
-    find: 'counterOf(own)) + round.operations.length',
-    replace: 'counterOf(own)) + 1',
+    find: 'highest)) + round.operations.length',
+    replace: 'highest)) + 1',
     killedBy: { file: scenarios, test: '05-combining' },
   },
   {
@@ -794,16 +795,16 @@ const directed = [
     name: 'a layout that a minority chooses',
     rule: 'only one layout is chosen for each number',
     file: 'src/layout/change-layout.ts',
-    find: 'remembering.length >= quorumSize(nodes.length)',
-    replace: 'remembering.length >= quorumSize(nodes.length) - 1',
+    find: 'remembering.size >= quorumSize(layout.nodes.length)',
+    replace: 'remembering.size >= quorumSize(layout.nodes.length) - 1',
     killedBy: { file: layouts, test: 'needs a majority of all nodes' },
   },
   {
     name: 'a refilled disk that votes as if it remembered',
     rule: 'only one layout is chosen for each number',
     file: 'src/membership/refill.ts',
-    find: ' && !this.#recovery.isVoting',
-    replace: '',
+    find: 'return !this.#recovery.isVoting;',
+    replace: 'return true;',
     killedBy: { file: layouts, test: 'does not count a disk whose predecessor' },
   },
   {
@@ -842,8 +843,8 @@ const directed = [
     name: 'a founder that follows another disk of a peer',
     rule: 'a founder takes a history only from a disk that has recorded it',
     file: 'src/membership/standing.ts',
-    find: 'return isFounder && (isOtherDisk || ',
-    replace: 'return isFounder && (',
+    find: 'return isFounder && this.hasKeys && (isOtherDisk || ',
+    replace: 'return isFounder && this.hasKeys && (',
     killedBy: { file: scenarios, test: '27-confirmed-by-the-recorded-disk' },
   },
   {
@@ -934,10 +935,74 @@ const directed = [
     replace: 'void running;',
     killedBy: { file: scenarios, test: '06-no-quorum' },
   },
+  {
+    name: 'a layout that is relayed before the replacements are merged',
+    rule: "a layout never travels without its sender's replacements",
+    file: 'src/layout/layout-keeper.ts',
+    find: 'this.#take(latest, replacements, isInHistory, effects);',
+    replace: 'this.#take(latest, [], isInHistory, effects);',
+    killedBy: { file: groups, test: 'passes a layout on only with' },
+  },
+  {
+    name: 'a replacement without peers that ends at once',
+    rule: 'a replacement ends only when a majority of each of its sets knows of it',
+    file: 'src/membership/refill.ts',
+    find: 'if (others.length === 0) return hasKeys && isNamed;',
+    replace: '',
+    killedBy: { file: diskPaths, test: 'has lost its keys' },
+  },
+  {
+    name: 'a layout that a majority of the nodes chooses',
+    rule: 'a layout is chosen by a majority of each replica set',
+    file: 'src/layout/change-layout.ts',
+    find: 'return isMajorityOfNodes && setsIn(layout).every((set) => hasMajority(set, (node) => remembering.has(node)));',
+    replace: 'return isMajorityOfNodes;',
+    killedBy: { file: groups, test: 'has forgotten no choice' },
+  },
+  {
+    name: 'a new disk that takes the cluster id of any sender',
+    rule: 'a disk takes its cluster id from its own group',
+    file: 'src/layout/layout-keeper.ts',
+    find: 'return group.has(peer) || group.size === 1;',
+    replace: 'return true;',
+    killedBy: { file: groups, test: 'only once its group has sent it a layout' },
+  },
+  {
+    name: 'a group that learns a layout which names other disks',
+    rule: 'a group that has bootstrapped again does not pass for the old one',
+    file: 'src/layout/layout-keeper.ts',
+    find: 'if (namesOtherDisks(layout, [ownDisk, ...membership.registration.peers])) return false;',
+    replace: '',
+    killedBy: { file: groups, test: 'learns no layout that names its former disks' },
+  },
+  {
+    name: 'a new writer that counts on from the last write it sees',
+    rule: "a former writer's failed writes do not outrank later ones",
+    file: 'src/coordinator/writer.ts',
+    find: 'Math.max(followsAnother ? leapsSoFar + 1 : 0, layoutNumber)',
+    replace: 'layoutNumber',
+    killedBy: { file: layouts, test: 'a restored key has had other writers' },
+  },
+  {
+    name: 'a new writer that leaps only over the last write it sees',
+    rule: "a former writer's failed writes do not outrank later ones",
+    file: 'src/coordinator/writer.ts',
+    find: 'Math.max(followsAnother ? leapsSoFar + 1 : 0, layoutNumber)',
+    replace: '(followsAnother ? leapsSoFar + 1 : 0)',
+    killedBy: { file: layouts, test: 'none of its writes was seen' },
+  },
 ];
 
 export const mutants = [
   ...directed,
+  bySearch('a layout that is relayed before the replacements are merged', 'a layout that is relayed'),
+  bySearch('a replacement without peers that ends at once', 'loses its keys and gets them again'),
+  bySearch('a layout that a majority of the nodes chooses', 'servers without keys that are a majority'),
+  alsoKilledBy('a layout that a majority of the nodes chooses', 'when a group is lost', {
+    file: diskSearch,
+    test: 'a group that is a majority',
+  }),
+  bySearch('a new disk that takes the cluster id of any sender', 'two groups, of which one gains a node'),
   bySearch('a new disk that supersedes the lost one before it can recover', 'two nodes with further empty disks'),
   bySearch('a missing node that is admitted by a first meeting', 'a missing node, and two replacements'),
   byChance('a deletion that is always refused', '3 nodes'),

@@ -1,7 +1,8 @@
-import { numberOf, stageOf, type Layout } from '@synod/register/internal/layouts';
+import type { NodeId } from '@synod/kernel';
+import { groupsOf, numberOf, stageOf, type Group, type Layout } from '@synod/register/internal/layouts';
 import type { Instruments } from '@synod/server';
 import type { RegisterConfig, TokenManager } from '@synod/tokens';
-import { keysIn } from '@synod/tokens/internal/layouts';
+import { keysIn, placementOf } from '@synod/tokens/internal/layouts';
 import { writeInitial } from './initial-writes.js';
 import { LayoutFinisher } from './layout-finisher.js';
 import type { LayoutFollower } from './layout-follower.js';
@@ -37,12 +38,15 @@ export class CurrentLayout {
   #phase: Phase = 'recovering';
   #layout: Layout | undefined;
   #config: RegisterConfig;
+  /** Undefined while this node has no keys. */
+  #group: Group | undefined;
   #isFetching = false;
 
   /** `file`: the configuration that this node was started with. */
   constructor(file: RegisterConfig, instruments: Instruments, parts: Parts) {
     this.#file = file;
     this.#config = file;
+    this.#group = groupsOf(placementOf(file)).get(instruments.server);
     this.#instruments = instruments;
     this.#parts = parts;
     this.#finisher = new LayoutFinisher(instruments, parts.follower, parts.gate);
@@ -58,6 +62,11 @@ export class CurrentLayout {
     return this.#config;
   }
 
+  /** Whether shared keys connect a node with this one. */
+  isInGroup(node: NodeId): boolean {
+    return this.#group?.has(node) ?? false;
+  }
+
   /** Why a sealed layout could not be opened at the last attempt. */
   get obstacle(): string {
     return this.#finisher.obstacle;
@@ -68,6 +77,7 @@ export class CurrentLayout {
     const isNewStage = stageOf(layout) !== stageOf(this.#layout);
     this.#layout = layout;
     this.#config = { ...this.#file, ...keysIn(layout, this.#file) };
+    this.#group = groupsOf(layout).get(this.#instruments.server);
     this.#updateParts(layout);
     if (this.#phase === 'started') this.#finisher.follow(layout);
     if (!isNewStage) return;

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError } from '@synod/kernel';
-import { nodesIn, numberOf, stageOf, stepAfterSeal } from '@synod/register/internal/layouts';
+import { groupsOf, nodesIn, numberOf, stageOf, stepAfterSeal } from '@synod/register/internal/layouts';
 import type { Layout, LayoutNode } from '@synod/register/internal/layouts';
 import type { Instruments } from '@synod/server';
 import type { LayoutFollower, LayoutState } from './layout-follower.js';
@@ -83,8 +83,10 @@ export class LayoutFinisher {
     try {
       const state = await connection.registers.fetchLayout(options);
       if (state.node !== id) return undefined;
-      // A new node has no links before it has the layout, and the command may have died before it told that node.
-      if (state.isEmpty) return await connection.registers.fetchLayout(options, sealed);
+      // No link reaches a new node, or another group, and the command may have died before it told them.
+      const isOfGroup = groupsOf(sealed).get(this.#instruments.server)?.has(id) === true;
+      const isOfOtherGroup = !isOfGroup && state.generation === this.#follower.history.generation;
+      if (state.isEmpty || isOfOtherGroup) return await connection.registers.fetchLayout(options, sealed);
       return this.#follower.sharesHistory(state) ? state : undefined;
     } finally {
       connection.close();

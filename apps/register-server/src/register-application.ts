@@ -66,6 +66,7 @@ export function registerApplication(options: RegisterServerOptions, instruments:
   return {
     fingerprint,
     onOtherFingerprint: () => current.fetchIfMissing(),
+    mayHaveOtherId: (peer) => !current.isInGroup(peer),
     store: storeConfiguration(options.config),
     async beforeRecovery(access) {
       isRestored = isNewlyRestored(access.storage);

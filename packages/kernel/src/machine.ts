@@ -33,6 +33,8 @@ export interface ClusterView {
   readonly role: 'empty founder' | 'empty joiner' | 'sole founder' | 'voter' | 'other';
   readonly members: readonly NodeId[];
   readonly voters: readonly NodeId[];
+  /** @internal Further servers of its configuration. They are not its members, but what they claim must not be forgotten. */
+  readonly listed?: readonly NodeId[];
   /** The founders of which this node knows no disk, so that it would record the first one that it meets. */
   readonly vacant: readonly NodeId[];
   /** The name of the history that this node has just founded, if the founders have agreed on one. */

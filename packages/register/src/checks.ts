@@ -1,5 +1,4 @@
 import { isText, SynodError, type NodeId } from '@synod/kernel';
-import { nodesIn } from './layout/layout.js';
 import type { Configuration, Replacement } from './membership/configuration.js';
 import type { Incarnation } from './membership/incarnation.js';
 import type { KeyCommand, ReplaceCommand } from './protocol.js';
@@ -73,11 +72,12 @@ const diskForm = /^[0-9a-f]{16}$/;
 /** Why this node does not begin a replacement; undefined: it does. */
 export function validateReplacement(
   self: NodeId,
-  others: readonly NodeId[],
+  standing: { readonly others: readonly NodeId[]; isInGroup(node: NodeId): boolean },
   { node, disk, address }: ReplaceCommand,
   configuration: Configuration,
   diskOf: (node: NodeId) => Incarnation | undefined,
 ): SynodError | undefined {
+  const { others } = standing;
   if (node === self)
     return new SynodError('invalid_argument', `node: ${self} cannot replace itself: send the request to another node`);
   if (!others.includes(node))
@@ -92,14 +92,12 @@ export function validateReplacement(
   const isItsOwn = owner === node && configuration.of(node)?.disk === disk;
   if (owner !== undefined && !isItsOwn)
     return new SynodError('invalid_argument', `disk: ${disk} already belongs to ${owner}`);
-  const { layout } = configuration;
   for (const other of configuration.replacements) {
     if (other.node === node) continue;
     const hasAddress = other.address === address && !other.isClaim;
     if (hasAddress) return new SynodError('invalid_argument', `address: ${other.node} is at ${address}`);
-    // A node that was removed while it copied will never finish.
-    const isListed = !layout || nodesIn(layout, layout.previous).some(({ id }) => id === other.node);
-    if (!other.done && isListed) {
+    // A node that has lost its keys while it copied does not finish, and another group may never say that it has.
+    if (!other.done && standing.isInGroup(other.node)) {
       const message = `${other.node} at ${other.address} has not finished copying its registers: wait for it, or replace it again`;
       return new SynodError('not_ready', `${message}; ${node} is not replaced`);
     }

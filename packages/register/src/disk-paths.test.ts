@@ -22,12 +22,12 @@ describe('a node that was missing when it was added', () => {
   };
 
   test('gets no second disk through the confirmations of empty stand-ins', () => {
-    follow(registerSubject('last'), 'C0 D0 ; A1 D0 ; C0 D0 ; A0 D1 ; C1 D1 ; A0 D1');
+    follow(registerSubject({ laterFile: 'last' }), 'C0 D0 ; A1 D0 ; C0 D0 ; A0 D1 ; C1 D1 ; A0 D1');
     follow(registerSubject(), 'A0 C1 D0 ; A1 C0 D1');
   });
 
   test('gets no second disk through stand-ins that it has met before it knew the layout', () => {
-    follow(registerSubject('last'), 'A1 D0 ; C1 D1 ; C0 D0 ; A0 D1');
+    follow(registerSubject({ laterFile: 'last' }), 'A1 D0 ; C1 D1 ; C0 D0 ; A0 D1');
   });
 
   test('helps no lost disk to recover before it has claimed its own place', () => {
@@ -38,6 +38,14 @@ describe('a node that was missing when it was added', () => {
     const disks: Bound['disks'] = { A: ['replacement'], C: ['replacement'], D: ['empty', 'empty'] };
     follow(registerSubject(), 'A1 C0 D0 replace A ; A0 C1 D1 replace C', disks);
   });
+});
+
+test('a replacement whose node has lost its keys copies when a later layout gives them back', () => {
+  const disks: Bound['disks'] = { A: ['replacement'], D: ['empty'] };
+  const bound: Bound = { founders: ['A', 'B', 'C'], disks, changes: ['BD,AC', 'ABD,C'], brokenLinks: 1 };
+  const path =
+    'A1 C0 replace A ; A0 B0 D0 apply BD,AC ; B0 C0 without B-C ; A0 B0 D0 apply ABD,C ; A0 B0 ; A1 C0 D0 ; A1 B0 C0 D0 heal';
+  expect(new DiskSearch(registerSubject(), bound).follow(path.split(' ; ')).changed).toBe(2);
 });
 
 describe('the search over disks', () => {

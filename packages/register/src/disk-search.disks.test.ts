@@ -1,10 +1,11 @@
-// `A1` is the second disk of the node A. A change lists the nodes of the next layout.
+// `A1` is the second disk of the node A. test/disk-search/files.ts explains the names of files and changes.
 import { describe, expect, test } from '@jest/globals';
 import { DiskSearch, type Bound } from '@synod/simulator/internal/testing/disk-search';
-import type { LaterFile } from '../test/disk-search/register-servers.js';
+import { fileOf } from '../test/disk-search/files.js';
+import type { Starts } from '../test/disk-search/register-servers.js';
 import { registerSubject } from '../test/disk-search/register-subject.js';
 
-type Search = Omit<Bound, 'founders'> & { readonly laterFile?: LaterFile };
+type Search = Omit<Bound, 'founders'> & Starts;
 
 const longestMs = 1_800_000;
 /** A lost disk beside a node that has never started is such a pair too. */
@@ -67,9 +68,74 @@ describe('no sequence of starts on the disks of three founders loses a write, re
   test.each(searches)(
     'with %s',
     (name, { laterFile, ...bound }) => {
-      const report = new DiskSearch(registerSubject(laterFile), { founders: ['A', 'B', 'C'], ...bound }).exhaust();
+      const report = new DiskSearch(registerSubject({ laterFile }), { founders: ['A', 'B', 'C'], ...bound }).exhaust();
       process.stderr.write(`${name}: ${JSON.stringify(report)}\n`);
       expect(report.refused).toBeGreaterThan(0);
+    },
+    longestMs,
+  );
+});
+
+const searchesOfShapes: [string, Search & { readonly firstFile: string }][] = [
+  [
+    'a layout that is relayed to a node which could form a majority with a replaced disk',
+    {
+      firstFile: 'ABC/BCD/BCE',
+      disks: { A: ['replacement'] },
+      changes: ['ABE/BCD/BCE slowly', 'resume'],
+      after: ['A0 B0 C0 D0 E0 apply ABE/BCD/BCE slowly', 'A1 B0 C0 replace A', 'A1 B0 C0 apply resume'],
+      retired: ['C'],
+      fetches: false,
+      cuts: 1,
+      brokenLinks: 1,
+    },
+  ],
+  [
+    'a replacement whose node loses its keys and gets them again',
+    {
+      firstFile: 'ABC',
+      disks: { A: ['replacement'], D: ['empty'] },
+      changes: ['BD,AC', 'ABD,C'],
+      after: ['A1 C0 replace A', 'A0 B0 D0 apply BD,AC', 'B0 C0 without B-C'],
+      brokenLinks: 1,
+    },
+  ],
+  [
+    'servers without keys that are a majority, and lose their disks',
+    {
+      firstFile: 'A,BC',
+      disks: { B: ['empty'], C: ['empty'] },
+      changes: ['AB,C losing A', 'AC,B'],
+      mayFoundAgain: ['B', 'C'],
+    },
+  ],
+  [
+    'a group that is a majority, and loses all its disks',
+    {
+      firstFile: 'A/BC',
+      disks: { B: ['empty'], C: ['empty'] },
+      changes: ['A/BC/A losing A', 'A/BC/B'],
+      mayFoundAgain: ['B', 'C'],
+    },
+  ],
+  [
+    'two groups, of which one gains a node and loses a disk',
+    { firstFile: 'AB/C', disks: { A: ['empty'], D: ['empty'] }, changes: ['ABD/C'], ceilings: twoLost },
+  ],
+  [
+    'a recovery and a replacement while a link fails',
+    { firstFile: 'ABC', disks: { A: ['empty', 'replacement'] }, brokenLinks: 1, ceilings: twoLost },
+  ],
+];
+
+describe('no sequence of starts on several replica sets loses a write, stops serving or gives two layouts one number', () => {
+  test.each(searchesOfShapes)(
+    'with %s',
+    (name, { firstFile, fetches, ...bound }) => {
+      const founders = fileOf(firstFile).nodes.map(({ id }) => id);
+      const report = new DiskSearch(registerSubject({ firstFile, fetches }), { founders, ...bound }).exhaust();
+      process.stderr.write(`${name}: ${JSON.stringify(report)}\n`);
+      expect(report.written).toBeGreaterThan(1);
     },
     longestMs,
   );

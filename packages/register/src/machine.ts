@@ -229,6 +229,8 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     if (message.type === 'configuration') {
       const hasNewLayout = this.#keeper.heard(from, message, effects);
       if (hasNewLayout) this.#relocate(effects, now);
+      // Replacements would tie the disk to the sender's cluster id, which may be that of another group.
+      if (!standing.isPeer(from) && !standing.hasHistory && !this.#keeper.hasLayout) return;
     }
     if (standing.isPeer(from) || isOfLayoutChange(message)) this.#dispatch(delivery, effects, now);
   }

@@ -91,6 +91,8 @@ export interface LayoutReport extends VoteState {
   readonly replaced?: readonly LayoutNode[] | undefined;
   /** The nodes of the layout as they are stored, if a server has put the addresses that it dials into `layout`. */
   readonly storedNodes?: readonly LayoutNode[] | undefined;
+  /** @internal The cluster id of its disk, which its server adds. Empty while it has none. */
+  readonly founding?: readonly string[] | undefined;
 }
 
 export interface WriteCommand {

@@ -2,6 +2,7 @@ import type { NodeId } from '@synod/kernel';
 import { changeLayout, latestLayout, type Target } from '../src/layout/change-layout.js';
 import { patternsIn, type Layout, type Placement } from '../src/layout/layout.js';
 import type { Poll, Polls } from '../src/layout/polls.js';
+import { initialConfigId } from '../src/membership/configuration.js';
 import type { LayoutReport, RegisterCommand, RegisterResult } from '../src/protocol.js';
 import { LoneNode } from './lone-node.js';
 
@@ -57,6 +58,13 @@ export class LayoutNodes {
     return () => void this.#nodes.set(self, node);
   }
 
+  /** Gives a node a cell of `x` with this counter, as a write of A under the first layout would. */
+  plant(at: NodeId, counter: number): void {
+    const incarnation = '0'.repeat(16);
+    const items = [{ number: 0, key: 'x', cell: { counter, writer: 'A', incarnation, value: Buffer.from('planted') } }];
+    this.#nodes.get(at)!.deliver('A', { type: 'write', mark: initialConfigId, incarnation, items });
+  }
+
   /** Tells both nodes that their link is new. */
   connect(a: NodeId, b: NodeId): void {
     this.#nodes.get(a)!.step({ kind: 'link', peer: b, up: true });
@@ -86,6 +94,16 @@ export class LayoutNodes {
   write(at: NodeId, key: string, text: string, group: string): string {
     const result = this.ask(at, { type: 'write', key, value: Buffer.from(text) }, group);
     return result.type === 'error' ? result.error.code : result.type;
+  }
+
+  /** Lets three writes of `x` ask the group for its timestamp, and then reach only their own node. */
+  failAfterConsulting(at: NodeId, group: string): void {
+    const node = this.#nodes.get(at)!;
+    for (let i = 0; i < 3; i++) {
+      const id = node.invoke({ type: 'write', key: 'x', value: Buffer.from('failed') });
+      while (!node.sent.some(({ message }) => message.type === 'write')) this.run(group, 20);
+      while (!node.answers.has(id)) this.run(at, 20);
+    }
   }
 
   /** Returns the value, or the code of the error. */

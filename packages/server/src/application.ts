@@ -27,6 +27,8 @@ export interface Application<P extends ServedProtocol> {
   explainFingerprint?(theirs: string, peer: NodeId): string;
   /** @internal Called each time that a peer is refused because it has another fingerprint. */
   onOtherFingerprint?(): void;
+  /** @internal Whether a peer shares no data with this server, and so may have bootstrapped separately. */
+  mayHaveOtherId?(peer: NodeId): boolean;
   /** Peers that speak only older link versions are refused. The answer may rise while the server runs. */
   oldestLinkVersion?(): number | undefined;
   /**

@@ -151,6 +151,7 @@ function linksOf<P extends ServedProtocol>(
     generation,
     explainFingerprint: application.explainFingerprint?.bind(application),
     onOtherFingerprint: () => application.onOtherFingerprint?.(),
+    mayHaveOtherId: (peer) => application.mayHaveOtherId?.(peer) ?? false,
     versions: {
       get min() {
         return application.oldestLinkVersion?.() ?? linkVersions.min;

@@ -2,6 +2,8 @@
 // compared within one cluster, so all must be shown to belong to the same.
 import { existsSync, statSync } from 'node:fs';
 import { historyRecord, RollbackDetector, rollbackDetectorKey, SynodError, type NodeId } from '@synod/kernel';
+import { nameInKey, registerKeys } from '@synod/register';
+import { groupsAmong, type Group } from '@synod/register/internal/layouts';
 import { generationKey } from '@synod/server';
 import type { Image } from '@synod/server/internal/backup';
 import { readBackup, type Backup } from './backup-file.js';
@@ -33,7 +35,7 @@ export async function readSurvivors<T>(
       );
     }
     return readDisks(directories, async (disks) => {
-      requireOneCluster(disks);
+      await requireOneCluster(disks);
       for (const backup of backups) await requireBackupOf(disks, backup);
       const images = [...disks, ...backups.flatMap((backup) => backup.images)];
       return use({ images, servers: disks.map(({ server }) => server), backups });
@@ -46,14 +48,19 @@ function readBackups<T>([path, ...rest]: readonly string[], use: (backups: Named
   return readBackup(path, (backup) => readBackups(rest, (others) => use([{ ...backup, path }, ...others])));
 }
 
-function requireOneCluster(disks: readonly Disk[]): void {
+async function requireOneCluster(disks: readonly Disk[]): Promise<void> {
   const origins = disks.map(({ cluster, format, generation }) => JSON.stringify([cluster, format, generation]));
   if (new Set(origins).size > 1) throw wrong('the directories belong to different clusters');
-  for (const { server, founding } of disks) {
-    const other = disks.find((disk) => historyRecord.differ(founding, disk.founding));
-    if (!other) continue;
-    const advice = 'name only those of one, and keep the others';
-    throw wrong(`${server} and ${other.server} belong to different histories of the cluster: ${advice}`);
+  const groups = await groupsIn(disks);
+  for (const disk of disks) {
+    const ofOtherIds = disks.filter(({ founding }) => historyRecord.differ(disk.founding, founding));
+    for (const other of ofOtherIds) {
+      // Separate groups of registers have a cluster id each, but never a key in common.
+      const isOfGroup = groups.get(disk.server)!.has(other.server);
+      if (!isOfGroup && !(await haveCommonKey(disk, other))) continue;
+      const advice = 'name only those of one, and keep the others';
+      throw wrong(`${disk.server} and ${other.server} belong to different histories of the cluster: ${advice}`);
+    }
   }
   if (new Set(disks.map(({ server }) => server)).size < disks.length) {
     throw wrong('two of the directories belong to the same server: name only the newer one');
@@ -83,17 +90,53 @@ async function requireBackupOf(disks: readonly Disk[], { path, images }: NamedBa
   }
   // A backup holds no cluster id. But its servers remember the disks that they have met, and a disk serves one cluster.
   const known = new Set([...disks.flatMap(({ founding }) => founding), ...(await disksMetBy(disks))]);
-  const metInBackup = await disksMetBy(images);
-  if (metInBackup.some((met) => known.has(met))) return;
-  const problem = `${path} knows none of the disks that the directories know`;
-  throw wrong(`${problem}, so it counts as a backup of another cluster with the same name. ${advice}`);
+  const isUnknown = (met: readonly string[]): boolean => !met.some((one) => known.has(one));
+  const conclusion = `so it counts as a backup of another cluster with the same name. ${advice}`;
+  if (isUnknown(await disksMetBy(images))) {
+    throw wrong(`${path} knows none of the disks that the directories know, ${conclusion}`);
+  }
+  // One group may have bootstrapped again since the backup, while the others have not.
+  for (const group of new Set((await groupsIn([...disks, ...images])).values())) {
+    const survivors = disks.filter(({ server }) => group.has(server));
+    const ofGroup = images.filter(({ server }) => group.has(server));
+    const metInBackup = await disksMetBy(ofGroup, group);
+    if (survivors.length === 0 || metInBackup.length === 0) continue;
+    const knownInGroup = [...survivors.flatMap(({ founding }) => founding), ...(await disksMetBy(survivors, group))];
+    if (metInBackup.some((met) => knownInGroup.includes(met))) continue;
+    throw wrong(`${path} knows other disks of ${[...group].join(', ')} than the directories do, ${conclusion}`);
+  }
 }
 
-async function disksMetBy(images: readonly Image[]): Promise<string[]> {
+/** The group of each server, going by the peers that the stores have on record. Other systems are a single group. */
+async function groupsIn(images: readonly Image[]): Promise<Map<NodeId, Group>> {
+  if (systemOf(images).name !== 'registers') return groupsAmong([images.map(({ server }) => server)]);
+  const lists: NodeId[][] = [];
+  for (const image of images) {
+    const list = [image.server];
+    for await (const name of namesIn(image, registerKeys.peer(''))) list.push(name);
+    lists.push(list);
+  }
+  return groupsAmong(lists);
+}
+
+async function haveCommonKey(one: Image, other: Image): Promise<boolean> {
+  const keys = new Set<string>();
+  for await (const key of namesIn(one, registerKeys.cell(''))) keys.add(key);
+  for await (const key of namesIn(other, registerKeys.cell(''))) if (keys.has(key)) return true;
+  return false;
+}
+
+async function* namesIn(image: Image, prefix: string): AsyncGenerator<string> {
+  for await (const [key] of image.scan({ from: prefix, to: `${prefix}\x7f` })) yield nameInKey(key);
+}
+
+/** The disks that these stores remember: of the servers in `group`, or else of all. */
+async function disksMetBy(images: readonly Image[], group?: Group): Promise<string[]> {
   const met: string[] = [];
   for (const image of images) {
     const record = await recordOf(image, rollbackDetectorKey);
-    met.push(...new RollbackDetector({ disk: '', incarnation: 0n, recovered: 0 }, record).disksOf());
+    const detector = new RollbackDetector({ disk: '', incarnation: 0n, recovered: 0 }, record);
+    met.push(...(group ? [...group].flatMap((server) => detector.disksOf(server)) : detector.disksOf()));
   }
   return met;
 }

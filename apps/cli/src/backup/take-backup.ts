@@ -1,5 +1,6 @@
 import { quorumSize, SynodError, systemClock, type NodeId } from '@synod/kernel';
 import { paxosKeys } from '@synod/paxos';
+import { groupsAmong } from '@synod/register/internal/layouts';
 import type { BackupPage, ServerConnection, StoreDescription } from '@synod/transport/client';
 import { areOfOtherHistories } from '@synod/transport/internal/other-history';
 import { reachServer } from '../commands/target.js';
@@ -37,7 +38,7 @@ class Copier {
   /** The addresses that respond, but not as a server does to its peers. They may be client ports of a key-value store. */
   readonly clientPorts: string[] = [];
   readonly #timeoutMs: number;
-  readonly #copied = new Set<NodeId>();
+  readonly #copied = new Map<NodeId, StoreDescription>();
   readonly #failures: SynodError[] = [];
   #first: StoreDescription | undefined;
   /** Ledger servers have the same blocks, so those up to this height are not copied again. Their keys sort first. */
@@ -76,8 +77,9 @@ class Copier {
       });
     }
     if (this.needsClientPorts) return;
-    const reasons = this.skipped.join('; ');
-    if (!this.#first) throw new SynodError(this.#failures[0]!.code, `no backup was written: ${reasons}`);
+    const reasons = this.skipped.join('; ') || 'no server holds keys';
+    if (!this.#first)
+      throw new SynodError(this.#failures[0]?.code ?? 'unavailable', `no backup was written: ${reasons}`);
     for (const { servers } of this.#first.replicaSets) {
       if (servers.filter((server) => this.#copied.has(server)).length >= quorumSize(servers.length)) continue;
       throw new SynodError(
@@ -93,16 +95,21 @@ class Copier {
       const opening = await pages.next();
       const store = opening.done ? undefined : opening.value.store;
       if (!store) throw new SynodError('internal', 'it did not describe its store');
+      const group = groupsAmong(store.replicaSets.map(({ servers }) => servers)).get(store.server);
+      // A register server without keys holds nothing that a restore needs.
+      if (store.replicaSets.length > 0 && !group) return;
       if (store.fingerprint !== (this.#first ??= store).fingerprint) {
         throw new SynodError('refused', `it has another configuration or generation than ${this.#first.server}`);
       }
-      if (areOfOtherHistories(store, this.#first)) {
-        throw new SynodError('refused', `it belongs to another history of the cluster than ${this.#first.server}`);
+      // Groups that share no keys have a cluster id each.
+      const firstOfGroup = [...this.#copied.values()].find(({ server }) => group?.has(server));
+      if (firstOfGroup && areOfOtherHistories(store, firstOfGroup)) {
+        throw new SynodError('refused', `it belongs to another history of the cluster than ${firstOfGroup.server}`);
       }
       this.#isCopying = true;
       await add(store, this.#records(pages));
       this.#isCopying = false;
-      this.#copied.add(store.server);
+      this.#copied.set(store.server, store);
     } finally {
       await pages.return(undefined);
     }

@@ -30,3 +30,24 @@ test('a disk that only a layout admits is not refused, but its messages carry it
 test('a disk that may not serve with this node claims nothing', () => {
   expect(greetWith({ identity: 'new', by: ['C'], namedTo: ['D'] })).toEqual({ refusal: undefined, claim: undefined });
 });
+
+test('the claims of listed servers are kept however many there are, and those of strangers are not', () => {
+  const listed = [...'BCDEFGHI'];
+  const strangers = [...'JKLMNOPQ'];
+  const disks = new PeerDisks({
+    self: 'A',
+    detector: new RollbackDetector({ disk: 'a', incarnation: 1n, recovered: 0 }, undefined),
+    history: undefined,
+    machine: {
+      clusterView: () => ({ role: 'voter', members: ['A'], voters: ['A'], vacant: [], admittedBy: [], listed }),
+    },
+    clock: {} as Clock,
+    write: () => true,
+  });
+  disks.stop();
+  for (const peer of [...listed, ...strangers]) {
+    const admission = { identity: peer, by: ['A'] };
+    disks.greet(peer, { disk: peer, incarnation: 2n, recovered: 0, earlier: [], admission });
+  }
+  expect([...listed, ...strangers].flatMap((peer) => disks.claimOf(peer) ?? []).join('')).toBe('BCDEFGHINOPQ');
+});

@@ -99,8 +99,9 @@ export class PeerDisks {
 
   #forgetStrangers(): void {
     const { detector, history, machine } = this.#options;
-    const members = machine.clusterView?.().members ?? [];
-    const strangers = detector.peers.filter((peer) => !members.includes(peer) && !this.#linked.has(peer));
+    const { members = [], listed = [] } = machine.clusterView?.() ?? {};
+    const known = new Set([...members, ...listed, ...this.#linked]);
+    const strangers = detector.peers.filter((peer) => !known.has(peer));
     for (const peer of members.length === 0 ? [] : strangers.slice(0, -strangersRemembered)) {
       detector.forget(peer);
       history?.forget(peer);

@@ -5,7 +5,10 @@ import { Coordinator, type CoordinatorParts } from './coordinator.js';
 import type { Incarnation } from '../membership/incarnation.js';
 import type { RegisterProtocol } from '../protocol.js';
 import type { Round, WriteOperation } from './round.js';
-import { counterOf, type Timestamp } from '../timestamp.js';
+import { counterOf, isNewer, type Timestamp } from '../timestamp.js';
+
+/** The counters of a key's successive writers are this far apart. See `Writer.#leap`. */
+const leapSize = 1_000_000_000;
 
 /**
  * Writes registers. A single writer knows the highest timestamp of its register, once it has asked for it in this
@@ -65,6 +68,19 @@ export class Writer extends Coordinator<WriteOperation> {
     return own?.writer !== this.parts.self || own.incarnation !== this.#incarnation;
   }
 
+  /**
+   * The counter above which a key is written once its writer has changed. The failed writes of a former writer may be on
+   * a minority, with counters that no quorum shows. If one of them outranked the writes that follow, a read would bring it back.
+   */
+  #leap({ isHandedOver, writer }: ReplicaSet, highest: Timestamp | undefined): number {
+    if (!isHandedOver) return 0;
+    const followsAnother = writer !== 'any' && highest?.writer !== writer;
+    const leapsSoFar = Math.floor(counterOf(highest) / leapSize);
+    // The former writer's own leap may be among its failed writes, but it was made under an earlier layout.
+    const { layoutNumber } = this.parts.membership.standing;
+    return Math.max(followsAnother ? leapsSoFar + 1 : 0, layoutNumber) * leapSize;
+  }
+
   /** Each operation takes a timestamp of its own, above all that was ever issued here or seen; the last is imposed. */
   #issue(
     round: Round<WriteOperation>,
@@ -72,7 +88,8 @@ export class Writer extends Coordinator<WriteOperation> {
     effects: Effects<RegisterProtocol>,
     now: Time,
   ): void {
-    const counter = Math.max(counterOf(round.highest), counterOf(own)) + round.operations.length;
+    const highest = own && isNewer(own, round.highest) ? own : round.highest;
+    const counter = Math.max(counterOf(highest), this.#leap(round.set, highest)) + round.operations.length;
     const { value } = round.operations.at(-1)!;
     this.impose(round, { counter, writer: this.parts.self, incarnation: this.#incarnation, value }, effects, now);
   }

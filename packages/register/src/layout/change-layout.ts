@@ -3,7 +3,9 @@ import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import { layoutErrors } from '../internal/error-fields.js';
 import type { LayoutReport } from '../protocol.js';
 import { awaitNewRoles, openLayout, spreadLayout } from './finish-layout.js';
-import { gainersOf, nodesIn, numberOf, readdressed, stageOf, successorOf } from './layout.js';
+import { refuseJoiningLineages, refuseOtherLineages } from './groups.js';
+import { gainersOf, hasMajority, holdsKeys, nodesIn, numberOf, readdressed, setsIn } from './layout.js';
+import { stageOf, successorOf } from './layout.js';
 import type { Layout, LayoutNode, Placement } from './layout.js';
 import { absentFrom, isSame, lackIn, laterThan, replacedIn, showNodes, silenceOf, undisputed } from './polls.js';
 import type { Polls } from './polls.js';
@@ -16,13 +18,22 @@ export interface Target extends Placement {
   readonly allowsMissing?: boolean | undefined;
 }
 
-/** Finds the latest layout of a cluster, starting from one that it once had. */
+/**
+ * Finds the latest layout of a cluster, starting from one that it once had. Throws `SynodError` `refused` if the nodes
+ * are of lineages that the target cannot be applied to.
+ */
 export function* latestLayout(known: Layout, target: Placement): Polls<Layout> {
   for (let layout = known; ;) {
     const reports = yield { nodes: nodesIn(layout, layout.previous, target), request: {} };
     const later = laterThan(layout, reports);
-    if (!later) return withWrongAddresses(layout, target, reports);
-    layout = later;
+    if (later) {
+      layout = later;
+      continue;
+    }
+    refuseOtherLineages(layout, reports);
+    // A sealed layout is opened first, whatever becomes of the target.
+    if (!layout.previous) refuseJoiningLineages(layout, target, reports);
+    return withWrongAddresses(layout, target, reports);
   }
 }
 
@@ -81,7 +92,10 @@ function* choose(learn: Layout, target: Target, nonce: string): Polls<Layout> {
     const reports = yield { nodes: nodesIn(learn, target), request: { learn }, problem };
     const later = laterThan(learn, reports);
     if (later) return later;
-    const newcomers = reports.filter(({ node }) => !lists(learn, node));
+    refuseOtherLineages(learn, reports);
+    refuseJoiningLineages(learn, target, reports);
+    // A listed node without keys has nothing to lose, so it may come back on any disk and with either file.
+    const newcomers = reports.filter(({ node }) => !holdsKeys(learn, node));
     for (const newcomer of newcomers) refuseForeign(newcomer, learn);
     const usable = [...voters(reports), ...newcomers];
     const atNewAddresses = moved.length > 0 ? yield { nodes: moved, request: { learn } } : [];
@@ -130,9 +144,16 @@ function lackOfMajority(
   return silent.length === 0 ? lack : `${lack}; ${silenceOf(silent)}`;
 }
 
-function isQuorum({ nodes }: Layout, votes: readonly LayoutReport[]): boolean {
-  const remembering = votes.filter(({ mayHaveForgotten }) => !mayHaveForgotten);
-  return votes.length === nodes.length || remembering.length >= quorumSize(nodes.length);
+/**
+ * A vote needs a majority of every replica set, because only a node's peers notice that it has lost its disk. Two choices
+ * then share a node that remembers, unless every group has lost all its disks.
+ */
+function isQuorum(layout: Layout, votes: readonly LayoutReport[]): boolean {
+  if (votes.length === layout.nodes.length) return true;
+  const remembering = new Set(votes.filter(({ mayHaveForgotten }) => !mayHaveForgotten).map(({ node }) => node));
+  // A command of release 0.7.0 or earlier counts only this majority, so the two must overlap.
+  const isMajorityOfNodes = remembering.size >= quorumSize(layout.nodes.length);
+  return isMajorityOfNodes && setsIn(layout).every((set) => hasMajority(set, (node) => remembering.has(node)));
 }
 
 /** Describes the first new node that answers from a replaced disk. Peers refuse that disk, so it could never fill its role. */
@@ -186,11 +207,12 @@ function admissionOf(
   reports: readonly LayoutReport[],
 ): Pick<LayoutNode, 'version' | 'isClaim'> {
   const listed = current.nodes.find((node) => node.id === id);
-  if (listed) {
-    // The node may first hear of its admission from a later layout.
+  // The node may first hear of its admission from a later layout.
+  if (listed?.version !== undefined && listed.disk === disk) {
     const { version, isClaim } = listed;
-    return listed.disk === disk && version !== undefined ? { version, ...(isClaim && { isClaim }) } : {};
+    return { version, ...(isClaim && { isClaim }) };
   }
+  if (holdsKeys(current, id)) return {};
   const replacement = lastReplacementOf(id, reports);
   // A node that is missing claims its place when it starts.
   if (!replacement || disk === undefined || disk === replacement.disk) return {};

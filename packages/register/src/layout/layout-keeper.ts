@@ -1,10 +1,11 @@
 import { SynodError, type Effects, type NodeId, type Time } from '@synod/kernel';
-import type { StoredLayouts } from '../membership/configuration.js';
+import { replacementsSentWith, type Replacement, type StoredLayouts } from '../membership/configuration.js';
 import type { ConfigurationMessage, Page } from '../messages.js';
 import type { RegisterOptions } from '../options.js';
 import type { LayoutCommand, LayoutReport, RegisterProtocol, RegisterResult, RegisterStatus } from '../protocol.js';
+import { groupsOf, namesOtherDisks } from './groups.js';
 import { Handover, type HandoverParts } from './handover.js';
-import { numberOf, stageOf, validateLayout, type Layout, type LayoutNode } from './layout.js';
+import { numberOf, stageOf, validateLayout, type Layout } from './layout.js';
 import type { Vote } from './vote.js';
 
 interface KeeperParts extends HandoverParts {
@@ -27,6 +28,10 @@ export class LayoutKeeper {
 
   get isIdle(): boolean {
     return this.#isInformed && this.isComplete;
+  }
+
+  get hasLayout(): boolean {
+    return this.#parts.configuration.layout !== undefined;
   }
 
   /** Whether this node has copied all that its layout gives it. */
@@ -54,7 +59,8 @@ export class LayoutKeeper {
   /** The first effects of an incarnation. */
   begin(effects: Effects<RegisterProtocol>): void {
     const { configuration, layouts } = this.#parts;
-    if (configuration.layout) this.#store(layouts?.fetched?.replaced, effects);
+    if (!configuration.layout) return;
+    this.#store(replacementsSentWith({ ...configuration.layout, replaced: layouts?.fetched?.replaced }), effects);
   }
 
   link(peer: NodeId, up: boolean, effects: Effects<RegisterProtocol>): void {
@@ -84,13 +90,17 @@ export class LayoutKeeper {
   }
 
   /** Handles a peer's layout. Returns whether this node's has changed. */
-  heard(from: NodeId, { layout, sender }: ConfigurationMessage, effects: Effects<RegisterProtocol>): boolean {
+  heard(from: NodeId, message: ConfigurationMessage, effects: Effects<RegisterProtocol>): boolean {
     const { configuration, membership, layouts } = this.#parts;
+    const { layout, replacements, sender } = message;
     const [own, theirs] = [stageOf(configuration.layout), stageOf(layout)];
     if (theirs < own && configuration.isInHistory) effects.to(from, configuration.message);
     if (!layout || !layouts || (own === 0 && membership.standing.isStranger(from, sender))) return false;
     if (theirs <= own && configuration.isInHistory) return false;
-    this.#take(theirs > own ? layout : configuration.layout!, true, effects);
+    const latest = theirs > own ? layout : configuration.layout!;
+    const isInHistory = membership.standing.hasHistory || this.#mayTakeIdFrom(from, latest);
+    if (theirs <= own && !isInHistory) return false;
+    this.#take(latest, replacements, isInHistory, effects);
     return true;
   }
 
@@ -102,7 +112,7 @@ export class LayoutKeeper {
       : new SynodError('invalid_argument', 'this node was started without the option `layouts`');
     if (error) return { type: 'error', error };
     if (learn && stageOf(learn) > stageOf(configuration.layout) && this.#belongsTo(learn)) {
-      this.#take(learn, membership.standing.hasHistory, effects);
+      this.#take(learn, replacementsSentWith(learn), membership.standing.hasHistory, effects);
     }
     const own = this.#layout;
     const isCurrent = learn?.fingerprints.join() === own.fingerprints.join() && !own.previous;
@@ -116,7 +126,18 @@ export class LayoutKeeper {
   /** Whether it has no reason to expect another layout from its peers. */
   get #isInformed(): boolean {
     const { layout, isInHistory } = this.#parts.configuration;
-    return !layout || (isInHistory && !layout.previous);
+    if (!layout) return true;
+    const lacksId = !isInHistory && this.#parts.membership.standing.hasKeys;
+    return !lacksId && !layout.previous;
+  }
+
+  /** A disk gets the cluster id of the peer that brings it into the history, and another group may have another id. */
+  #mayTakeIdFrom(peer: NodeId, layout: Layout): boolean {
+    const group = groupsOf(layout).get(this.#parts.self);
+    // A node without keys needs no id, and can still join any group as long as it has none.
+    if (!group) return false;
+    // The id of a node that is alone with its keys has to fit nobody's.
+    return group.has(peer) || group.size === 1;
   }
 
   get #layout(): Layout {
@@ -129,9 +150,13 @@ export class LayoutKeeper {
   }
 
   /** A node without a stored layout may have been started with the configuration of any layout. */
-  #belongsTo({ nodes, fingerprints }: Layout): boolean {
-    const { self, configuration } = this.#parts;
+  #belongsTo(layout: Layout): boolean {
+    const { self, configuration, membership } = this.#parts;
+    const { nodes, fingerprints } = layout;
     if (this.#isEmpty) return nodes.some(({ id }) => id === self) || configuration.layout !== undefined;
+    const ownDisk = { node: self, identity: membership.standing.diskOf(self)! };
+    // Its links tell it the layouts of its own lineage in any case.
+    if (namesOtherDisks(layout, [ownDisk, ...membership.registration.peers])) return false;
     const own = this.#layout.fingerprints;
     return configuration.layout ? own.every((one, i) => one === fingerprints[i]) : fingerprints.includes(own[0]!);
   }
@@ -163,9 +188,15 @@ export class LayoutKeeper {
     };
   }
 
-  #take(layout: Layout, isInHistory: boolean, effects: Effects<RegisterProtocol>): void {
+  /** `replacements` are those of the layout's sender. They are merged before anything is sent, so that they travel on with it. */
+  #take(
+    layout: Layout,
+    replacements: readonly Replacement[],
+    isInHistory: boolean,
+    effects: Effects<RegisterProtocol>,
+  ): void {
     this.#use(layout, isInHistory);
-    this.#store(layout.replaced, effects);
+    this.#store(replacements, effects);
     if (isInHistory) effects.toAll(this.#linked, this.#parts.configuration.message);
   }
 
@@ -181,12 +212,12 @@ export class LayoutKeeper {
     layouts?.onLayout?.(layout);
   }
 
-  #store(replaced: readonly LayoutNode[] | undefined, effects: Effects<RegisterProtocol>): void {
+  #store(replacements: readonly Replacement[], effects: Effects<RegisterProtocol>): void {
     const { configuration, membership } = this.#parts;
     const isNew = configuration.layoutNumber > this.#storedNumber;
     this.#storedNumber = configuration.layoutNumber;
     membership.save(effects);
-    membership.meetLayout({ ...this.#layout, replaced }, isNew, this.#linked, effects);
+    membership.meetLayout(this.#layout, replacements, isNew, this.#linked, effects);
     this.#noteCopy(effects);
   }
 

@@ -15,7 +15,7 @@ export interface LayoutNode {
   /** Its disk when the layout was proposed, if that was known. A replacement of the node outranks it. */
   readonly disk?: Incarnation | undefined;
   /**
-   * Set if the node was replaced, removed, and added again with this disk. The layout then counts as its replacement with this
+   * Set if the node was replaced, lost all its keys, and has come back with this disk. The layout then counts as its replacement with this
    * version, because peers never forget the earlier one.
    */
   readonly version?: number | undefined;
@@ -87,6 +87,11 @@ export function setsIn(...placements: readonly (Placement | undefined)[]): Layou
 export function nodesIn(...placements: readonly (Placement | undefined)[]): LayoutNode[] {
   const all = placements.flatMap((placement) => placement?.nodes ?? []);
   return all.filter(({ id }, i) => all.findIndex((node) => node.id === id) === i);
+}
+
+/** Whether the node is a replica of any key. */
+export function holdsKeys(placement: Placement, node: NodeId): boolean {
+  return setsIn(placement).some(({ writer, replicas }) => writer === node || replicas.includes(node));
 }
 
 export function isSameSet(a: Replication | undefined, b: Replication | undefined): boolean {

@@ -4,7 +4,7 @@ import { LayoutNodes, placement } from '../../test/layout-nodes.js';
 import { incarnationOf, LoneNode } from '../../test/lone-node.js';
 import type { LayoutReport } from '../protocol.js';
 import { stepAfterSeal } from './finish-layout.js';
-import { movesBetween, patternsIn, successorOf, type Layout } from './layout.js';
+import { movesBetween, patternsIn, successorOf, type Layout, type Placement } from './layout.js';
 import type { Poll } from './polls.js';
 
 const isAccept = ({ request }: Poll) => request.proposal !== undefined;
@@ -52,13 +52,47 @@ describe('keys that move', () => {
 
   test("get a writer that asks before every write, because the old one's unfinished writes may surface", () => {
     const nodes = new LayoutNodes(placement('ABC'));
-    for (const text of ['a', 'b', 'c']) nodes.write('A', 'x', text, text === 'a' ? 'ABC' : 'A');
+    // The old writer's failed writes pass the billion at which the new one begins.
+    for (const node of 'BC') nodes.plant(node, 999_999_998);
+    for (const text of ['a', 'b', 'b', 'b', 'c']) nodes.write('A', 'x', text, text === 'a' ? 'ABC' : 'A');
     nodes.drive(nodes.command(placement('BAC'), 'next'), 'BCDE');
     nodes.write('B', 'x', 'first', 'BC');
     expect(nodes.read('C', 'x', 'AC')).toBe('c');
     nodes.write('B', 'x', 'second', 'BC');
     nodes.write('A', 'x', 'refused', 'ABC');
-    expect(nodes.ask('C', { type: 'read', key: 'x' }, 'AC')).toMatchObject({ tag: [4, 'B'] });
+    expect(nodes.ask('C', { type: 'read', key: 'x' }, 'AC')).toMatchObject({ tag: [2_000_000_001, 'B'] });
+  });
+});
+
+describe('failed writes of a former writer do not outrank later ones', () => {
+  function fail(nodes: LayoutNodes, at: string): void {
+    nodes.write(at, 'x', 'written', 'ABC');
+    for (let i = 0; i < 4; i++) expect(nodes.write(at, 'x', 'failed', at)).toBe('no_quorum');
+  }
+
+  test.each([
+    ['it is absent during the change', 'BCDE', 0],
+    ['it takes part in the change, but is in no quorum', 'ABCDE', 0],
+    ['a restored key has had other writers', 'BCDE', 5_000_000_000],
+  ])('if %s', (_, group, counter) => {
+    const nodes = new LayoutNodes(placement('ABC'));
+    if (counter > 0) for (const node of 'BC') nodes.plant(node, counter);
+    fail(nodes, 'A');
+    const command = nodes.command(placement('BAC'), 'next');
+    const seal = nodes.drive(command, group, isSeal) as Poll;
+    nodes.drive(command, 'BCDE', undefined, nodes.poll(seal, 'BCDE'));
+    nodes.write('B', 'x', 'last', 'BC');
+    expect(nodes.read('C', 'x', 'AC')).toBe('last');
+  });
+
+  test('if it has followed another writer, and none of its writes was seen', () => {
+    const nodes = new LayoutNodes(placement('CAB'));
+    nodes.write('C', 'x', 'written', 'ABC');
+    nodes.drive(nodes.command(placement('ABC'), 'next'), nodes.all);
+    nodes.failAfterConsulting('A', 'ABC');
+    nodes.drive(nodes.command(placement('BAC'), 'third'), 'BCDE');
+    nodes.write('B', 'x', 'last', 'BC');
+    expect(nodes.read('C', 'x', 'AC')).toBe('last');
   });
 });
 
@@ -190,7 +224,7 @@ test('under a layout, an empty disk supplies no page to the only other replica',
   const fetched = { ...first, fingerprints: ['first', 'next'] };
   const layouts = { first: { ...first, fingerprints: ['first'] }, fetched };
   const node = new LoneNode({ self: 'A', members: [...'AB'], replicaSetOf: patternsIn(first), layouts });
-  node.deliver('C', { type: 'configuration', replacements: [], layout: fetched });
+  node.deliver('B', { type: 'configuration', replacements: [], layout: fetched });
   const request = { incarnation: incarnationOf(20), number: 1 };
   const copy = { type: 'copy', request, mark: '2'.padStart(16, '0'), from: 0, members: [...'AB'] } as const;
   node.deliver('B', copy);
@@ -329,10 +363,10 @@ describe('a layout that names two superseded disks', () => {
 
 describe('a disk that is superseded between the choice of a layout and its seal', () => {
   /** The layout names the former disk of A, and only A, B and C know that it has a successor. */
-  function superseded(from: string, to: string) {
-    const nodes = new LayoutNodes(placement(from));
+  function superseded(from: string, to: string, place = placement) {
+    const nodes = new LayoutNodes(place(from));
     nodes.write(from[0]!, 'x', 'old', from);
-    const command = nodes.command(placement(to), 'next');
+    const command = nodes.command(place(to), 'next');
     const seal = nodes.drive(command, nodes.all, isSeal) as Poll;
     const mountFormer = nodes.keepDisk('A');
     nodes.startEmpty('A');
@@ -340,9 +374,15 @@ describe('a disk that is superseded between the choice of a layout and its seal'
     return { nodes, command, seal, mountFormer };
   }
 
+  /** D has keys of its own, and so belongs to the cluster's history. */
+  function withKeysOnD(replicas: string): Placement {
+    const { registers, ...rest } = placement(replicas);
+    return { ...rest, registers: [...registers, { key: 'd', writer: 'any', replicas: [...'BCD'] }] };
+  }
+
   /** The layout has opened without D, which is to hold `x` with A and B. */
   function openedWithoutD() {
-    const { nodes, command, seal, mountFormer } = superseded('ABC', 'BAD');
+    const { nodes, command, seal, mountFormer } = superseded('ABC', 'BAD', withKeysOnD);
     const opening = nodes.drive(command, 'ABC', (poll) => !isSeal(poll), nodes.poll(seal, 'ABC')) as Poll;
     nodes.poll(opening, 'ABC');
     expect(nodes.write('B', 'x', 'new', 'AB')).toBe('written');
@@ -352,12 +392,12 @@ describe('a disk that is superseded between the choice of a layout and its seal'
   const waysToLearn: Record<string, (nodes: LayoutNodes, opening: Poll) => unknown> = {
     'the command that opens it': (nodes, opening) => nodes.poll(opening, 'D'),
     "a peer's report": (nodes) => nodes.ask('D', { type: 'layout', learn: nodes.layoutAt('B') }, ''),
-    'a node that shares no keys with it': (nodes) => {
+    'a node that is not in the new set': (nodes) => {
       nodes.connect('C', 'D');
       nodes.run('CD');
     },
     'the seal of the next layout': (nodes) => {
-      const next = nodes.command(placement('BAD'), 'third');
+      const next = nodes.command(withKeysOnD('BAD'), 'third');
       nodes.poll(nodes.drive(next, 'ABC', isSeal) as Poll, 'D');
     },
   };

@@ -5,7 +5,7 @@ import { nodesIn, type Layout } from '../layout/layout.js';
 import type { Acquainted, ConfigurationMessage, Copy, Introduce, Page } from '../messages.js';
 import type { RegisterProtocol, ReplaceCommand } from '../protocol.js';
 import { registerKeys, type MemberState } from '../replica/records.js';
-import { admissionsIn, initialConfigId, replacementsSentWith } from './configuration.js';
+import { admissionsIn, initialConfigId } from './configuration.js';
 import type { ConfigId, Configuration, Replacement } from './configuration.js';
 import { DiskRegistration } from './disk-registration.js';
 import { noDisk, type Incarnation } from './incarnation.js';
@@ -51,25 +51,30 @@ export class Membership {
     this.#configuration = options.configuration;
     this.registration = new DiskRegistration(others, identity);
     this.standing = new Standing(options, others, this.registration);
-    this.#replacements = new Replacements({ ...options, others });
+    this.#replacements = new Replacements({ ...options, standing: this.standing });
     this.#refill = new Refill(options, this.standing, this.registration);
   }
 
   /** Takes its peers from a layout. */
   setLayout(layout: Layout): void {
     const members = this.standing.setLayout(layout);
-    const { others } = this.standing;
-    this.#replacements.others = others;
-    this.registration.setOthers(others);
+    this.registration.setOthers(this.standing.others);
     this.#refill.setMembers(members);
   }
 
   /**
    * Stores what follows from the layout that was set. A node that has waited for it becomes a member.
    *
+   * @param replacements - Those that have come with the layout.
    * @param isNew - No layout with this number was stored before.
    */
-  meetLayout(layout: Layout, isNew: boolean, linked: ReadonlySet<NodeId>, effects: Effects<RegisterProtocol>): void {
+  meetLayout(
+    layout: Layout,
+    replacements: readonly Replacement[],
+    isNew: boolean,
+    linked: ReadonlySet<NodeId>,
+    effects: Effects<RegisterProtocol>,
+  ): void {
     // A disk outside the history may have met only other empty disks.
     if (!this.#configuration.isInHistory) this.registration.forgetPeers(effects);
     // The node may have been removed and added again while this disk was away.
@@ -78,7 +83,7 @@ export class Membership {
     this.registration.meet(nodesIn(layout, layout.previous), linked, effects);
     const admissions = admissionsIn(layout);
     const isNews = ({ node, version }: Replacement): boolean => version > (this.#configuration.of(node)?.version ?? 0);
-    this.#take([...admissions.filter(isNews), ...replacementsSentWith(layout)], effects);
+    this.#take([...admissions.filter(isNews), ...replacements], effects);
     this.registration.renew(this.#configuration.replacements, this.standing.otherReplicas, effects);
     // A disk that is to replace another goes on waiting, unless the layout itself names it.
     const isAdded = this.standing.isNamed || !this.#options.replacement;
@@ -117,6 +122,7 @@ export class Membership {
   }
 
   get isIdle(): boolean {
+    if (!this.standing.hasKeys) return true;
     if (this.standing.state !== 'member') return false;
     return !this.registration.isIncomplete && this.#replacements.isIdle;
   }

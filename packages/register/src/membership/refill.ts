@@ -81,17 +81,16 @@ export class Refill {
   }
 
   get isComplete(): boolean {
+    const { others, hasKeys, isNamed } = this.#standing;
+    // Copying is also what makes a majority know of the replacement. Without peers nobody would, so the former disk could get
+    // keys from a later layout, and acknowledge writes. A layout that gives keys to this very disk rules that out.
+    if (others.length === 0) return hasKeys && isNamed;
     return this.#areEnough((peer) => this.#recovery.copied.has(peer));
   }
 
-  /** The former disk has helped to choose no layout if a majority of the nodes has not even promised. */
+  /** A choice needs a majority of each replica set, so the former disk has helped with none if these peers have not even promised. */
   get rulesOutFormerVote(): boolean {
-    const { configuration, layouts } = this.#options;
-    const layout = configuration.layout ?? layouts?.first;
-    if (!layout) return true;
-    const nodes = layout.nodes.map(({ id }) => id);
-    const copied = nodes.filter((node) => this.#recovery.copied.has(node));
-    return copied.length >= copiesNeeded(nodes.length) && !this.#recovery.isVoting;
+    return !this.#recovery.isVoting;
   }
 
   get #isCopying(): boolean {

@@ -6,9 +6,10 @@ import type { Incarnation } from './incarnation.js';
 import type { RegisterOptions, Timing } from '../options.js';
 import type { RegisterProtocol, ReplaceCommand } from '../protocol.js';
 import { registerKeys } from '../replica/records.js';
+import type { Standing } from './standing.js';
 
 interface ReplacementsOptions extends Pick<RegisterOptions, 'self' | 'onReplacements' | 'layouts'> {
-  readonly others: readonly NodeId[];
+  readonly standing: Pick<Standing, 'others' | 'isInGroup'>;
   readonly timing: Timing;
   readonly configuration: Configuration;
 }
@@ -23,7 +24,7 @@ interface Waiting {
 /** Keeps and spreads what is known of replacements, and begins those that the operator or a lost disk asks for. */
 export class Replacements {
   readonly #self: NodeId;
-  others: readonly NodeId[];
+  readonly #standing: ReplacementsOptions['standing'];
   readonly #timing: Timing;
   readonly #configuration: Configuration;
   readonly #onReplacements: RegisterOptions['onReplacements'];
@@ -33,9 +34,9 @@ export class Replacements {
   #claim: Replacement | undefined;
   #askedAt: Time = Number.NEGATIVE_INFINITY;
 
-  constructor({ self, others, timing, configuration, onReplacements, layouts }: ReplacementsOptions) {
+  constructor({ self, standing, timing, configuration, onReplacements, layouts }: ReplacementsOptions) {
     this.#self = self;
-    this.others = others;
+    this.#standing = standing;
     this.#timing = timing;
     this.#configuration = configuration;
     this.#onReplacements = onReplacements;
@@ -54,7 +55,10 @@ export class Replacements {
   }
 
   get isIdle(): boolean {
-    return this.#waiting.length === 0 && this.#configuration.replacements.every(({ done }) => done);
+    return (
+      this.#waiting.length === 0 &&
+      this.#configuration.replacements.every(({ node, done }) => done || !this.#standing.isInGroup(node))
+    );
   }
 
   /** Stores new replacements and sends them to all peers, even those that know them. Returns the new ones. */
@@ -64,7 +68,7 @@ export class Replacements {
     for (const { node, ...replacement } of changed) {
       effects.put(registerKeys.replacement(node), { kind: 'replacement', ...replacement });
     }
-    effects.toAll(this.others, this.#configuration.message);
+    effects.toAll(this.#standing.others, this.#configuration.message);
     this.#answerDone(effects);
     this.announce();
     return changed;
@@ -91,7 +95,7 @@ export class Replacements {
     const { message } = this.#configuration;
     const others = message.replacements.filter(({ node }) => node !== this.#self);
     this.#claim = this.claimOf(this.#self, disk);
-    effects.toAll(this.others, { ...message, replacements: [...others, this.#claim] });
+    effects.toAll(this.#standing.others, { ...message, replacements: [...others, this.#claim] });
   }
 
   /** The replacement that a command is for; undefined: it is refused, and answered. */
@@ -107,7 +111,7 @@ export class Replacements {
     const isKnown = known?.disk === disk && known.address === address && !known.isClaim;
     const rejection = isKnown
       ? undefined
-      : validateReplacement(this.#self, this.others, command, this.#configuration, diskOf);
+      : validateReplacement(this.#self, this.#standing, command, this.#configuration, diskOf);
     if (rejection) {
       effects.answer(id, { type: 'error', error: rejection });
       return undefined;

@@ -1,6 +1,7 @@
 import { compareNatural, quorumSize } from '@synod/kernel';
 import type { Admission, ClusterView, NodeId, SynodError } from '@synod/kernel';
 import { notReady } from '../checks.js';
+import { groupsOf, type Group } from '../layout/groups.js';
 import { nodesIn, setsIn, type Layout } from '../layout/layout.js';
 import type { RegisterStatus } from '../protocol.js';
 import { replicasOf, type ReplicaSet } from '../replica-set.js';
@@ -14,6 +15,12 @@ import type { MembershipOptions } from './membership-options.js';
 /**
  * Where this node stands in its cluster, and what follows from that: what it may serve, what it claims, and which disks
  * it counts. It sends and stores nothing, and only `Membership` changes it.
+ *
+ * One rule says who must know what: **a majority of each replica set**. A disk serves a set only when a majority of it knows
+ * that disk, and the first disk of a node even waits for all. A replacement ends only when a majority of each of its sets has
+ * supplied copies, and so knows of it. A layout is chosen, and opened, only by a majority of each set, so it meets every such
+ * replacement and every earlier vote, and it travels with those replacements. A node without keys is in no set, so nothing may
+ * rest on it: it is always ready, it takes no cluster id, its vote is never enough, and its replacement does not end.
  *
  * The disk that counts for a node is the one that its latest replacement names. Without one, it is the one that the layout
  * names, or that all peers have confirmed at the founding. Every other disk must become a replacement before it serves.
@@ -45,6 +52,8 @@ export class Standing {
   others: readonly NodeId[];
   /** The replicas of each set that this node belongs to; undefined if it is not known which sets there are. */
   ownSets: readonly (readonly NodeId[])[] | undefined;
+  /** The nodes that shared keys connect with this one. Undefined if it is not known which sets there are. */
+  #group: Group | undefined;
   readonly #options: MembershipOptions;
   readonly #self: NodeId;
   readonly #identity: Incarnation;
@@ -57,6 +66,7 @@ export class Standing {
     this.state = options.standing;
     this.others = others;
     this.ownSets = options.replicaSets?.map(replicasOf).filter((replicas) => replicas.includes(self));
+    if (options.layouts) this.#group = groupsOf(options.layouts.first).get(self) ?? new Set();
     this.#options = options;
     this.#self = self;
     this.#identity = options.identity;
@@ -74,6 +84,7 @@ export class Standing {
     const members = [...new Set([self, ...ownSets.flat()])].sort(compareNatural);
     this.ownSets = [...distinct.values()];
     this.others = members.filter((member) => member !== self);
+    this.#group = groupsOf(layout).get(self) ?? new Set();
     this.isNamed = layout.nodes.some(({ id, disk }) => id === self && disk === this.#identity);
     return members;
   }
@@ -82,8 +93,21 @@ export class Standing {
     return this.#configuration.mark;
   }
 
+  get layoutNumber(): number {
+    return this.#configuration.layoutNumber;
+  }
+
   isPeer(node: NodeId): boolean {
     return node === this.#self || this.others.includes(node);
+  }
+
+  isInGroup(node: NodeId): boolean {
+    return this.#group?.has(node) ?? true;
+  }
+
+  /** Whether it is a replica of any key, or was until a sealed layout. */
+  get hasKeys(): boolean {
+    return this.ownSets?.length !== 0;
   }
 
   /** With whom this node serves registers: the others of each replica set. */
@@ -120,6 +144,7 @@ export class Standing {
 
   /** Whether it may serve all its sets. */
   get isReady(): boolean {
+    if (!this.hasKeys) return true;
     return this.isAdmitted && this.otherReplicas.every((others) => this.isKnownTo(others));
   }
 
@@ -155,6 +180,7 @@ export class Standing {
   /** See `Machine.hasHistory`. Replica sets need not overlap, so a founder must be known to a majority of all nodes. */
   get hasHistory(): boolean {
     if (this.#configuration.layout) return this.#configuration.isInHistory;
+    if (!this.hasKeys) return false;
     if (this.#configuration.replacements.length > 0) return true;
     if (this.state !== 'member') return this.state === 'lost' && this.#registers.size > 0;
     const needed = this.#registers.size > 0 ? quorumSize(this.others.length + 1) - 1 : this.others.length;
@@ -184,7 +210,9 @@ export class Standing {
   view(): ClusterView & { readonly admittedBy: readonly NodeId[] } {
     const members = [this.#self, ...this.others];
     const vacant = this.others.filter((node) => this.diskOf(node) === undefined);
-    return { role: this.#role, members, voters: members, vacant, admittedBy: this.#registration.knownTo };
+    const { layout = this.#options.layouts?.first } = this.#configuration;
+    const listed = nodesIn(layout, layout?.previous).map(({ id }) => id);
+    return { role: this.#role, members, voters: members, listed, vacant, admittedBy: this.#registration.knownTo };
   }
 
   /**
@@ -194,7 +222,7 @@ export class Standing {
   isStranger(peer: NodeId, disk: Incarnation | undefined): boolean {
     const isFounder = this.state === 'member' && !this.hasHistory && !this.#configuration.layout;
     const isOtherDisk = disk !== undefined && disk !== this.diskOf(peer);
-    return isFounder && (isOtherDisk || !this.#registration.isKnownTo([peer]));
+    return isFounder && this.hasKeys && (isOtherDisk || !this.#registration.isKnownTo([peer]));
   }
 
   /** Whether the disk of a peer must be refused for good. `knownAs` is the disk by which it knows this node. */

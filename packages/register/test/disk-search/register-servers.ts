@@ -2,12 +2,14 @@ import { historyRecord, SynodError } from '@synod/kernel';
 import type { MachineDefinition, NodeId, Observer, Random } from '@synod/kernel';
 import type { Records, Servers, World } from '@synod/simulator/internal/testing/disk-search';
 import { changeLayout, latestLayout } from '../../src/layout/change-layout.js';
-import { stepAfterSeal } from '../../src/layout/finish-layout.js';
+import { openLayout, stepAfterSeal } from '../../src/layout/finish-layout.js';
+import { groupsOf } from '../../src/layout/groups.js';
 import { nodesIn, patternsIn, type Layout } from '../../src/layout/layout.js';
 import type { Polls } from '../../src/layout/polls.js';
 import { registerMachine } from '../../src/machine.js';
 import type { LayoutCommand, LayoutReport, RegisterProtocol } from '../../src/protocol.js';
-import { key, latestLayoutIn, membersOf, nodeIn } from './stored-disk.js';
+import { fileOf } from './files.js';
+import { foundingIn, key, latestLayoutIn, membersOf, nodeIn } from './stored-disk.js';
 
 /** How long a poll waits for its answers, and the pause after a failed attempt, in virtual ms. */
 const pollMs = 8;
@@ -15,22 +17,32 @@ const pauseMs = 150;
 /** The operator interrupts a command after this many failed attempts. */
 const attempts = 3;
 
-/** The file with which a founder starts on a later disk. A node that a change adds always has the file of that change. */
-export type LaterFile = 'first' | 'last';
+/** How the servers of a search start. */
+export interface Starts {
+  /** The name of the file that the cluster is founded with. By default all founders hold the register. */
+  readonly firstFile?: string;
+  /** The file with which a founder starts on a later disk. A node that a change adds always has the file of that change. */
+  readonly laterFile?: 'first' | 'last';
+  /** False for servers that learn layouts only through their links, as if they had kept running. */
+  readonly fetches?: boolean;
+}
 
 /**
  * The register servers of one step, with what the real ones do around their machines: they fetch the layout before they
- * start, link only under one fingerprint, and open sealed layouts. A change names its nodes, such as `ABD`.
+ * start, link only under one fingerprint, and open sealed layouts.
+ *
+ * A change is the name of its file. With ` slowly` after that, the command pauses once its layout is chosen, and the change
+ * `resume` lets it go on. With ` losing A`, the command no longer reaches A once the vote begins.
  */
 export class RegisterServers implements Servers<RegisterProtocol> {
   readonly #world: World<RegisterProtocol>;
-  readonly #laterFile: LaterFile;
+  readonly #starts: Starts;
   /** The layouts of the running machines. */
   readonly #layouts = new Map<NodeId, Layout>();
 
-  constructor(world: World<RegisterProtocol>, laterFile: LaterFile) {
+  constructor(world: World<RegisterProtocol>, starts: Starts) {
     this.#world = world;
-    this.#laterFile = laterFile;
+    this.#starts = starts;
   }
 
   define(self: NodeId, random: Random): MachineDefinition<RegisterProtocol> {
@@ -40,9 +52,10 @@ export class RegisterServers implements Servers<RegisterProtocol> {
       this.#layouts.set(self, layout);
       if (isFirst) this.#world.reviewLinks(self);
     };
+    const ownSets = first.registers.map(({ replicas }) => replicas).filter((replicas) => replicas.includes(self));
     return registerMachine({
       self,
-      members: membersOf(first),
+      members: [...new Set([self, ...ownSets.flat()])].sort(),
       replicaSetOf: patternsIn(first),
       replicaSets: first.registers,
       replacement: this.#world.mounted.get(self)!.kind === 'replacement',
@@ -51,10 +64,11 @@ export class RegisterServers implements Servers<RegisterProtocol> {
     });
   }
 
-  observer(): Observer<RegisterProtocol> {
+  observer(node: NodeId): Observer<RegisterProtocol> {
     const { admit, admitFirst } = this.#world;
     return {
-      released({ persist }) {
+      released: ({ persist }) => {
+        if (persist.length === 0 || this.#isInSecondHistory(node)) return;
         for (const { value } of persist) {
           if (value?.kind === 'replacement')
             admit(value.disk, `${String(value.version).padStart(4, '0')} ${value.disk}`);
@@ -70,15 +84,24 @@ export class RegisterServers implements Servers<RegisterProtocol> {
   }
 
   read(node: NodeId, done: (value: number) => void): void {
+    if (this.#isInSecondHistory(node)) return;
     this.#world.simulation.invoke(node, { type: 'read', key }, (result) => {
       if (result.type === 'value') done(result.value?.[0] ?? 0);
     });
   }
 
   write(node: NodeId, value: number, done: () => void): void {
+    if (value === 1) this.#fillOtherSets();
     this.#world.simulation.invoke(node, { type: 'write', key, value: Uint8Array.of(value) }, ({ type }) => {
       if (type === 'written') done();
     });
+  }
+
+  /** A superseded disk without any cell claims its place again, so two of them could take turns without end. */
+  #fillOtherSets(): void {
+    for (const set of fileOf(this.#firstFile).registers.slice(1)) {
+      this.#world.simulation.invoke(set.replicas[0]!, { type: 'write', key: set.key, value: Uint8Array.of(1) });
+    }
   }
 
   replace(by: NodeId, node: NodeId, disk: string): void {
@@ -88,18 +111,30 @@ export class RegisterServers implements Servers<RegisterProtocol> {
   /** `synod cluster apply --allow-missing` */
   change(change: string): void {
     const { simulation } = this.#world;
-    const polls = applying(fileOf(this.#firstNodes), change, String(simulation.seed));
+    const [file = '', trouble, lost] = change.split(' ');
+    const polls =
+      change === 'resume' ? this.#resumed() : applying(fileOf(this.#firstFile), file, String(simulation.seed));
     let failures = 0;
+    let unreachable: NodeId | undefined;
     try {
       for (let next = polls.next([]); !next.done;) {
         const { nodes, request, problem } = next.value;
+        if (trouble === 'slowly' && request.learn?.previous) return;
         if (problem !== undefined && ++failures > attempts) return;
         if (problem !== undefined) simulation.run({ for: pauseMs });
-        next = polls.next(this.#poll(membersOf({ nodes }), request));
+        if (request.ballot !== undefined) unreachable = lost;
+        const reached = membersOf({ nodes }).filter((node) => node !== unreachable);
+        next = polls.next(this.#poll(reached, request));
       }
     } catch (error) {
       if (!(error instanceof SynodError && error.code === 'refused')) throw error;
     }
+  }
+
+  /** The rest of a command that has paused. The layout that it has in memory is the one that the nodes have accepted. */
+  #resumed(): Polls<Layout> {
+    const [chosen] = this.#poll(this.#running, {}).flatMap(({ accepted }) => accepted ?? []);
+    return openLayout(chosen!.layout);
   }
 
   tend(): void {
@@ -119,8 +154,14 @@ export class RegisterServers implements Servers<RegisterProtocol> {
 
   #openLayout(node: NodeId, sealed: Layout): void {
     const reports = this.#poll(membersOf({ nodes: nodesIn(sealed, sealed.previous) }), {});
-    const empty = reports.filter(({ isEmpty }) => isEmpty).map((report) => report.node);
-    if (empty.length > 0) this.#poll(empty, { learn: sealed });
+    const group = groupsOf(sealed).get(node);
+    const unlinked = reports.filter((report) => report.isEmpty || !group?.has(report.node));
+    const learn = { ...sealed, replaced: reports.find((report) => report.node === node)?.replaced };
+    if (unlinked.length > 0)
+      this.#poll(
+        unlinked.map((report) => report.node),
+        { learn },
+      );
     const { next } = stepAfterSeal(sealed, reports);
     if (next) this.#poll([node], { learn: next });
   }
@@ -130,7 +171,7 @@ export class RegisterServers implements Servers<RegisterProtocol> {
     const reports: LayoutReport[] = [];
     for (const node of nodes.filter((each) => this.#running.includes(each))) {
       simulation.invoke(node, { type: 'layout', ...request }, (result) => {
-        if (result.type === 'layout') reports.push(result.report);
+        if (result.type === 'layout') reports.push({ ...result.report, founding: this.#foundingOf(node) });
       });
     }
     simulation.run({ for: pollMs });
@@ -139,7 +180,10 @@ export class RegisterServers implements Servers<RegisterProtocol> {
 
   /** The latest layout of the peers that know this node's file. */
   #fetch(node: NodeId): Layout | undefined {
-    const layout = latestLayoutIn(this.#peersWithHistory(node));
+    if (this.#starts.fetches === false) return undefined;
+    const own = this.#foundingOf(node);
+    const peers = this.#peersWithHistory(node).filter((records) => !historyRecord.differ(own, foundingIn(records)));
+    const layout = latestLayoutIn(peers);
     return layout?.fingerprints.includes(this.#fileOf(node).fingerprints[0]!) ? layout : undefined;
   }
 
@@ -147,7 +191,7 @@ export class RegisterServers implements Servers<RegisterProtocol> {
   #isNewNode(node: NodeId): boolean {
     const own = nodeIn(this.#world.simulation.durable(node));
     const isEmpty = own === undefined || own.standing === 'waiting';
-    const isUnknown = this.#fileOf(node).fingerprints[0] !== this.#firstNodes && !this.#fetch(node);
+    const isUnknown = this.#fileOf(node).fingerprints[0] !== this.#firstFile && !this.#fetch(node);
     return isEmpty && isUnknown && this.#peersWithHistory(node).length > 0;
   }
 
@@ -155,6 +199,16 @@ export class RegisterServers implements Servers<RegisterProtocol> {
     const { simulation, mounted } = this.#world;
     const peers = membersOf(this.#fileOf(node)).filter((peer) => peer !== node && mounted.has(peer));
     return peers.map((peer) => simulation.durable(peer)).filter((records) => records.has(historyRecord.key));
+  }
+
+  #foundingOf(node: NodeId): readonly string[] {
+    return foundingIn(this.#world.simulation.durable(node));
+  }
+
+  /** Such a node owes nothing to the writes of the first history. */
+  #isInSecondHistory(node: NodeId): boolean {
+    const firstDisks = this.#world.bound.founders.map((founder) => `${founder}0`);
+    return historyRecord.differ(this.#foundingOf(node), firstDisks);
   }
 
   #fingerprintOf(node: NodeId): string {
@@ -166,30 +220,18 @@ export class RegisterServers implements Servers<RegisterProtocol> {
     const { bound, mounted } = this.#world;
     const isFounder = bound.founders.includes(node);
     const isFirstDisk = mounted.get(node)!.name === `${node}0`;
-    const hasFirstFile = isFounder && (isFirstDisk || this.#laterFile === 'first');
-    return fileOf(hasFirstFile ? this.#firstNodes : bound.changes!.findLast((change) => change.includes(node))!);
+    const hasFirstFile = isFounder && (isFirstDisk || this.#starts.laterFile !== 'last');
+    return fileOf(hasFirstFile ? this.#firstFile : bound.changes!.findLast((change) => change.includes(node))!);
   }
 
-  get #firstNodes(): string {
-    return this.#world.bound.founders.join('');
+  get #firstFile(): string {
+    return this.#starts.firstFile ?? this.#world.bound.founders.join('');
   }
 
   get #running(): NodeId[] {
     const { simulation, mounted } = this.#world;
     return [...mounted.keys()].filter((node) => simulation.isUp(node));
   }
-}
-
-const files = new Map<string, Layout>();
-
-/** The configuration in which these nodes hold the register. Their names are also its fingerprint. */
-function fileOf(names: string): Layout {
-  if (!files.has(names)) {
-    const replicas = names.split('');
-    const nodes = replicas.map((id) => ({ id, address: id }));
-    files.set(names, { nodes, registers: [{ key, writer: 'any', replicas }], tokens: [], fingerprints: [names] });
-  }
-  return files.get(names)!;
 }
 
 function* applying(first: Layout, change: string, nonce: string): Polls<Layout> {

@@ -1,28 +1,45 @@
 import type { NodeId } from '@synod/kernel';
 import type { Records, SearchSubject } from '@synod/simulator/internal/testing/disk-search';
-import { nodesIn } from '../../src/layout/layout.js';
+import { nodesIn, numberOf, type Layout } from '../../src/layout/layout.js';
 import type { RegisterProtocol } from '../../src/protocol.js';
 import { registerKeys } from '../../src/replica/records.js';
 import { restore } from '../../src/simulation/register-lifecycle.js';
-import { RegisterServers, type LaterFile } from './register-servers.js';
+import { fileOf } from './files.js';
+import { RegisterServers, type Starts } from './register-servers.js';
 import { describe, key, latestLayoutIn, membersOf, nodeIn, valueIn } from './stored-disk.js';
 
 /** The registers, for the search over disks. */
-export function registerSubject(laterFile: LaterFile = 'first'): SearchSubject<RegisterProtocol> {
+export function registerSubject(starts: Starts = {}): SearchSubject<RegisterProtocol> {
   return {
     quietMs: 300,
     recovers: true,
-    create: (world) => new RegisterServers(world, laterFile),
+    create: (world) => new RegisterServers(world, starts),
     identityIn: (records) => nodeIn(records)?.identity,
     valueIn,
     describe,
     membersIn(disks, { founders }) {
-      const layout = latestLayoutIn(disks);
-      return layout ? membersOf(layout) : founders;
+      const layout = latestLayoutIn(disks) ?? fileOf(starts.firstFile ?? founders.join(''));
+      return layout.registers[0]!.replicas;
     },
+    faultIn: twoLayoutsIn,
     restore,
     excuseFor,
   };
+}
+
+/** Describes two layouts with one number, on whichever disks they are. */
+function twoLayoutsIn(disks: readonly Records[]): string | undefined {
+  const layouts = disks.flatMap((records) => nodeIn(records)?.layouts?.layout ?? []);
+  const disksIn = ({ nodes }: Layout): string => nodes.map(({ disk }) => disk).join();
+  for (const layout of layouts) {
+    const number = numberOf(layout);
+    for (const other of layouts.filter((each) => numberOf(each) >= number)) {
+      const isOtherFile = other.fingerprints[number] !== layout.fingerprints[number];
+      const hasOtherDisks = numberOf(other) === number && disksIn(other) !== disksIn(layout);
+      if (isOtherFile || hasOtherDisks) return `two layouts have the number ${number}`;
+    }
+  }
+  return undefined;
 }
 
 /** Two disks that both need the other's keys wait for each other, until the operator replaces one. */

@@ -1,12 +1,12 @@
 // What the search reads from the records of a register node's disk.
-import type { NodeId } from '@synod/kernel';
+import { historyRecord, type NodeId } from '@synod/kernel';
 import type { Records } from '@synod/simulator/internal/testing/disk-search';
 import { stageOf, type Layout, type LayoutNode } from '../../src/layout/layout.js';
 import type { StoredLayouts } from '../../src/membership/configuration.js';
 import { liveKeys, nameInKey, registerKeys, registerRecordCodec } from '../../src/replica/records.js';
 import type { NodeRecord, RegisterRecord } from '../../src/replica/records.js';
 
-/** The only register. */
+/** The register that is read and written. */
 export const key = 'k';
 
 /** Most records outlast many steps, and that of the node is slow to decode. */
@@ -22,6 +22,10 @@ function recordIn(records: Records, storageKey: string): RegisterRecord | undefi
 export function nodeIn(records: Records): NodeRecord | undefined {
   const record = recordIn(records, registerKeys.node);
   return record?.kind === 'node' ? record : undefined;
+}
+
+export function foundingIn(records: Records): readonly string[] {
+  return historyRecord.decode(records.get(historyRecord.key)).founding;
 }
 
 export function valueIn(records: Records): number {
@@ -95,5 +99,5 @@ function describeLayouts(stored: StoredLayouts | undefined): string[] {
 function describeLayout(layout: Layout): string {
   const nodes = [...layout.nodes, ...(layout.previous?.nodes ?? [])];
   const disks = nodes.map(({ id, disk = id, version }) => (version === undefined ? disk : `${disk}v${version}`));
-  return `${stageOf(layout)}(${disks.join()})`;
+  return `${stageOf(layout)}:${layout.fingerprints.slice(1).join('>')}(${disks.join()})`;
 }

@@ -12,7 +12,7 @@ import type { PeerLinksOptions } from './peer-links-options.js';
 interface Links {
   readonly links: ReadonlyMap<NodeId, PeerLink>;
   readonly log: LinkLog;
-  readonly histories?: Pick<LinkHistories, 'gate' | 'others'>;
+  readonly histories?: Pick<LinkHistories, 'gate' | 'others' | 'isUnrelated'>;
   readonly isGuest: (link: PeerLink) => boolean;
   readonly allows: (peer: NodeId) => boolean;
   /** An injected fault: nothing is sent to this peer. */
@@ -21,7 +21,7 @@ interface Links {
 
 type Options = Pick<PeerLinksOptions<unknown>, 'versions' | 'isSilent'>;
 
-/** Sends the heartbeats of a node, and reports the state of its links: in natural order, and without guests. */
+/** Sends the heartbeats of a node, and reports the state of its links: in natural order, and without those that it does not need. */
 export class LinkHealth {
   readonly #options: Options;
   readonly #of: Links;
@@ -101,8 +101,9 @@ export class LinkHealth {
   }
 
   #listed(): PeerLink[] {
-    const { links, isGuest } = this.#of;
-    return [...links.values()].filter((link) => !isGuest(link)).sort((a, b) => compareNatural(a.peer, b.peer));
+    const { links, isGuest, histories } = this.#of;
+    const isNeeded = (link: PeerLink): boolean => !isGuest(link) && (link.up || !histories?.isUnrelated(link.peer));
+    return [...links.values()].filter(isNeeded).sort((a, b) => compareNatural(a.peer, b.peer));
   }
 
   #whyDown({ peer, sends }: PeerLink): string {

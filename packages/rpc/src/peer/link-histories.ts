@@ -13,6 +13,8 @@ const maxReported = 1_000;
  */
 const refusalPattern = /^another (history|generation) of the cluster: | starts on an empty disk, but /;
 
+const otherIdPattern = /^another history of the cluster: /;
+
 type Accepts = (peer: NodeId, founding: readonly string[]) => boolean;
 
 /** The links' part in keeping histories apart: carries the claims, and knows which peers are of another history. */
@@ -20,9 +22,13 @@ export class LinkHistories {
   gate: TransportEvents<unknown>['history'];
   readonly #log: LinkLog;
   readonly #accepts: Accepts;
+  readonly #mayHaveOtherId: (peer: NodeId) => boolean;
   readonly #refusedAt = new Map<NodeId, number>();
+  /** When each peer was last found to have another id, if that was no fault. */
+  readonly #unrelatedAt = new Map<NodeId, number>();
 
-  constructor(log: LinkLog, accepts: Accepts = () => true) {
+  constructor(log: LinkLog, accepts: Accepts = () => true, mayHaveOtherId: (peer: NodeId) => boolean = () => false) {
+    this.#mayHaveOtherId = mayHaveOtherId;
     this.#log = log;
     this.#accepts = accepts;
   }
@@ -63,9 +69,21 @@ export class LinkHistories {
     this.gate?.accept(hello.from, claimIn(hello));
   }
 
+  /** Whether a refusal is no fault. See `PeerLinksOptions.mayHaveOtherId`. */
+  isExpected(peer: NodeId, reason: string): boolean {
+    return otherIdPattern.test(reason) && this.#mayHaveOtherId(peer);
+  }
+
+  /** Whether such a refusal, in either direction, has lately kept the link to a peer down. */
+  isUnrelated(peer: NodeId): boolean {
+    const at = this.#unrelatedAt.get(peer) ?? -Infinity;
+    return performance.now() - at < reportedMs && this.#mayHaveOtherId(peer);
+  }
+
   /** Takes note of a refusal in either direction, if its reason is the history. */
   noteRefusal(peer: NodeId, reason: string): void {
-    if (refusalPattern.test(reason)) this.noteOther(peer, reason);
+    if (this.isExpected(peer, reason)) this.#unrelatedAt.set(peer, performance.now());
+    else if (refusalPattern.test(reason)) this.noteOther(peer, reason);
   }
 
   /** Takes note of a server of another history. */

@@ -52,21 +52,21 @@ export class LinkLog {
   }
 
   refused(peer: NodeId, address: string, reason: string, what = `${peer} refuses this node`): void {
-    if (!this.#noteRefusal(peer, reason)) return;
+    if (!this.noteRefusal(peer, reason)) return;
     const message = `${what}: ${reason}`;
     this.#report({ level: 'error', kind: 'link-refused', peer, message, address, reason });
   }
 
   /** Where members come and go, a new server often gets the address of one that is gone. */
   addressTaken(peer: NodeId, address: string, reason: string): void {
-    if (!this.#noteRefusal(peer, reason)) return;
+    if (!this.noteRefusal(peer, reason)) return;
     const advice = `If ${peer} is gone permanently, remove that member; instances do so by themselves`;
     const message = `another server has the address of ${peer}, ${address}: ${reason}. ${advice}`;
     this.#report({ level: 'warn', kind: 'link-refused', peer, message, address, reason });
   }
 
-  /** Returns whether the reason is a new one. */
-  #noteRefusal(peer: NodeId, reason: string): boolean {
+  /** Remembers a refusal without reporting it. Returns whether the reason is a new one. */
+  noteRefusal(peer: NodeId, reason: string): boolean {
     const isNew = this.#refusals.get(peer) !== reason;
     this.#failures.set(peer, reason);
     this.#refusals.set(peer, reason);

@@ -28,6 +28,11 @@ export interface PeerLinksOptions<M> extends LinkIdentity, PeerTlsOptions {
   readonly audible?: (message: M) => M | undefined;
   /** While this returns true, no heartbeats are sent. */
   readonly isSilent?: () => boolean;
+  /**
+   * @internal Whether a peer may rightly have another cluster id, because the two share no data. Their link is refused all
+   * the same, but that is reported as no fault.
+   */
+  readonly mayHaveOtherId?: (peer: NodeId) => boolean;
   /** Receives the events of the links. */
   readonly report?: (event: LinkEvent) => void;
   /**

@@ -66,13 +66,13 @@ export class PeerLinks<M> implements Transport<M> {
 
   constructor(options: PeerLinksOptions<M>) {
     const { peers, dynamic, codec, limits, audible = (same) => same, report, replaced, ...rest } = options;
-    const { tls, refusals, ...own } = rest;
+    const { tls, refusals, mayHaveOtherId, ...own } = rest;
     this.#security = { tls, refusals };
     this.#own = own;
     this.#dynamic = dynamic;
     this.#limits = { ...defaultLinkLimits, ...limits };
     this.#log = new LinkLog(report);
-    this.#histories = new LinkHistories(this.#log, dynamic?.accepts);
+    this.#histories = new LinkHistories(this.#log, dynamic?.accepts, mayHaveOtherId);
     this.#replaced = replaced ?? (() => {});
     const others = [...peers].filter(([peer]) => peer !== own.self);
     this.#links = new Map(others.map(([peer, address]) => [peer, this.#newLink(peer, address)]));
@@ -335,6 +335,7 @@ export class PeerLinks<M> implements Transport<M> {
     // A refusal crosses the link only as text.
     const isAnotherServer = reason.startsWith('this is ') && reason.endsWith(`, not '${peer}'`);
     if (isAnotherServer && this.#dynamic) this.#log.addressTaken(peer, address, reason);
+    else if (this.#histories.isExpected(peer, reason)) this.#log.noteRefusal(peer, reason);
     else this.#log.refused(peer, address, reason);
     this.#histories.noteRefusal(peer, reason);
     this.#own.generation?.refused(reason);

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { historyRecord, SynodError, type ErrorCode, type NodeId } from '@synod/kernel';
+import { SynodError, type ErrorCode, type NodeId } from '@synod/kernel';
 import { numberOf, stageOf } from '@synod/register/internal/layouts';
 import type { CopyProgress, LayoutNode, Poll, Polls } from '@synod/register/internal/layouts';
 import { ServerConnection } from '../client/index.js';
@@ -39,7 +39,7 @@ export class LayoutNodes {
   silent: readonly NodeId[] = [];
   readonly #options: LayoutNodesOptions;
   readonly #connections = new Map<string, ServerConnection>();
-  /** The node that was found first. All others must be of its history. */
+  /** The node that was found first. All others must be of its generation. */
   #first: LayoutState | undefined;
   #mayHaveChanged = false;
   /** The number of a layout that a node has reported as chosen, but not yet open. */
@@ -57,8 +57,16 @@ export class LayoutNodes {
 
   /** The state of the first of these addresses at which a member answers. */
   async first(addresses: readonly string[]): Promise<LayoutState> {
-    const answers = await Promise.all(addresses.map((address) => this.#ask(address, {})));
-    this.#first = answers.find((one): one is LayoutState => !(one instanceof SynodError) && !one.isEmpty);
+    const askAll = (asked: readonly string[]): Promise<(LayoutState | SynodError)[]> =>
+      Promise.all(asked.map((address) => this.#ask(address, {})));
+    const answers = await askAll(addresses);
+    let states = answers.filter(isState);
+    // Only a node without keys is ready on an empty disk. It has no cluster id, but it knows the other nodes.
+    if (states.every(({ isEmpty }) => isEmpty)) {
+      const others = states.filter(({ isReady }) => isReady).flatMap(({ layout }) => layout.nodes);
+      states = (await askAll(others.map(({ address }) => address))).filter(isState);
+    }
+    this.#first = states.find(({ isEmpty }) => !isEmpty);
     if (this.#first) return this.#first;
     const reasons = answers.map((one, i) =>
       one instanceof SynodError ? one.message : `${addresses[i]} is a new node`,
@@ -170,11 +178,13 @@ export class LayoutNodes {
     if (state instanceof SynodError) return state;
     if (state.layout.previous) this.#learned = numberOf(state.layout);
     const first = this.#first;
-    if (!first || state.isEmpty) return state; // there are no two histories to compare
-    const isSameGeneration = state.generation === first.generation;
-    const isSameFounding = !historyRecord.differ(first.founding, state.founding);
-    if (isSameGeneration && isSameFounding) return state;
-    const advice = 'Start a new node on an empty data directory, with --replacement';
+    // The steps themselves compare the cluster ids, because that takes the groups of the layout.
+    if (!first || state.isEmpty || state.generation === first.generation) return state;
+    const advice = 'Restore the same backup for both, or start a new node on an empty data directory';
     throw refusal('invalid_argument', `${state.node} belongs to another history than ${first.node}. ${advice}`);
   }
+}
+
+function isState(answer: LayoutState | SynodError): answer is LayoutState {
+  return !(answer instanceof SynodError);
 }

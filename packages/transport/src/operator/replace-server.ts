@@ -60,7 +60,10 @@ export async function replaceServer(order: ReplaceOrder): Promise<ReplaceOutcome
     throw new SynodError('invalid_argument', `${address}: ${server} knows no other server; name one with --connect`);
   }
   const statuses = status.founding === undefined ? [] : await Promise.all(asked.map(statusOf));
-  const stranger = asked.find((_, i) => areOfOtherHistories(status, statuses[i] ?? {}));
+  // Of the servers that it lists, its status leaves out those that share no keys with it and may have another cluster id.
+  const unrelated = others.filter(({ id }) => status.peers?.every(({ peer }) => peer !== id));
+  const isRelated = (at: string): boolean => !unrelated.some((other) => other.address === at);
+  const stranger = asked.find((at, i) => isRelated(at) && areOfOtherHistories(status, statuses[i] ?? {}));
   if (stranger !== undefined) {
     const advice = 'Mount the data directory that it had in that cluster, or start a replacement on a new one';
     throw new SynodError(

@@ -64,9 +64,8 @@ export class DiskSearch<P extends Protocol> {
   exhaust(): SearchReport {
     const queue = new Fifo<State>();
     const visit = (state: State): void => {
-      const key = keyOf(state.outline);
-      if (this.#seen.has(key)) return;
-      this.#seen.add(key);
+      if (this.#hasSeen(state.outline)) return;
+      this.#seen.add(keyOf(state.outline));
       queue.push(state);
     };
     const { bound, subject } = this.#context;
@@ -120,13 +119,19 @@ export class DiskSearch<P extends Protocol> {
     return state;
   }
 
+  /** All that can follow a state can also follow the same one with a broken link to spare. */
+  #hasSeen(outline: Outline): boolean {
+    if (this.#seen.has(keyOf(outline))) return true;
+    return outline.brokenLinks > 0 && this.#hasSeen({ ...outline, brokenLinks: outline.brokenLinks - 1 });
+  }
+
   /** Whether the step is known to be harmless, and to lead only to states that have been seen. */
   #leadsNowhereNew(outline: Outline, step: Step): boolean {
     const effects = this.#effects.get(keyOfStep(step, outline));
     if (!effects) return false;
     return effects.every((effect) => {
       const after = outlineAfter(outline, effect);
-      return this.#seen.has(keyOf(after)) && !refusedLatest(after, effect);
+      return this.#hasSeen(after) && !refusedLatest(after, effect);
     });
   }
 
@@ -135,10 +140,12 @@ export class DiskSearch<P extends Protocol> {
     const label = labelOf(step);
     const successors = new Map<string, Successor>();
     for (const [number, outcome] of this.#run(state, step).entries()) {
-      const successor = this.#successor(state, outcome, outcome.isCut ? `${label} cut ${number}` : label);
+      const successor = this.#successor(state, step, outcome, outcome.isCut ? `${label} cut ${number}` : label);
       const { outline } = successor.state;
       const refused = refusedLatest(outline, successor.effect);
       if (refused) throw this.#fault(`${refused.name} is refused, although it is the latest disk`, state, label);
+      const fault = this.#context.subject.faultIn?.([...successor.state.images.values()].map(({ records }) => records));
+      if (fault !== undefined) throw this.#fault(fault, state, successor.state.path.at(-1)!);
       successors.set(keyOf(outline), successor);
     }
     const effects = [...successors.values()].map(({ effect }) => effect);
@@ -171,12 +178,13 @@ export class DiskSearch<P extends Protocol> {
     if (end.hasChanged) report.changed++;
   }
 
-  #successor(before: State, outcome: Outcome, label: string): Successor {
+  #successor(before: State, step: Step, outcome: Outcome, label: string): Successor {
     const { value, admitted, refused, hasChanged, isCut } = outcome;
     const hasSnapshot = before.outline.snapshotOf !== undefined;
     const snapshot = hasSnapshot ? before.images.get(this.#snapshot!.name) : undefined;
     const disks = this.#outlinesOf(outcome.images, value, snapshot);
-    const effect = { disks, admitted, refused, hasWritten: value > before.value, hasChanged, isCut };
+    const hasBrokenLink = step.brokenLink !== undefined;
+    const effect = { disks, admitted, refused, hasWritten: value > before.value, hasChanged, isCut, hasBrokenLink };
     const outline = outlineAfter(before.outline, effect);
     const images = new Map([...before.images, ...outcome.images]);
     return { state: { outline, images, value, path: [...before.path, label] }, effect };
@@ -220,7 +228,8 @@ export class DiskSearch<P extends Protocol> {
     const images = new Map(disks.map(({ name }) => [name, newImage(name, new Map())]));
     const latest = new Map(bound.founders.map((node) => [node, disks.find((disk) => disk.node === node)!]));
     const outlines = this.#outlinesOf(images, 0);
-    const outline = { disks: outlines, latest, ranks: new Map(), snapshotOf: undefined, changes: 0, cuts: 0 };
+    const used = { changes: 0, cuts: 0, brokenLinks: 0 };
+    const outline = { disks: outlines, latest, ranks: new Map(), snapshotOf: undefined, ...used };
     return { outline, images, value: 0, path: [] };
   }
 

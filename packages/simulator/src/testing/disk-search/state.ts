@@ -24,9 +24,10 @@ export interface Outline {
   readonly ranks: ReadonlyMap<NodeId, string>;
   /** The disk of which the snapshot was taken, once it is. */
   readonly snapshotOf: string | undefined;
-  /** How many changes and cuts of the bound are used. */
+  /** How many changes, cuts and broken links of the bound are used. */
   readonly changes: number;
   readonly cuts: number;
+  readonly brokenLinks: number;
 }
 
 /** All disks while no server runs. */
@@ -59,6 +60,7 @@ export interface Effect {
   readonly hasWritten: boolean;
   readonly hasChanged: boolean;
   readonly isCut: boolean;
+  readonly hasBrokenLink: boolean;
 }
 
 /** All disks of a bound. The first one of each node comes before its others. */
@@ -80,7 +82,8 @@ export function outlineAfter(before: Outline, effect: Effect): Outline {
   }
   const changes = before.changes + Number(effect.hasChanged);
   const cuts = before.cuts + Number(effect.isCut);
-  return { disks, ...latestAfter(before, effect.admitted), snapshotOf: before.snapshotOf, changes, cuts };
+  const brokenLinks = before.brokenLinks + Number(effect.hasBrokenLink);
+  return { disks, ...latestAfter(before, effect.admitted), snapshotOf: before.snapshotOf, changes, cuts, brokenLinks };
 }
 
 export function latestAfter(before: Outline, admitted: readonly Admission[]): Pick<Outline, 'latest' | 'ranks'> {
@@ -97,8 +100,8 @@ export function latestAfter(before: Outline, admitted: readonly Admission[]): Pi
 }
 
 /** Equal for equal outlines. */
-export function keyOf({ disks, latest, snapshotOf, changes, cuts }: Outline): string {
-  const parts = [snapshotOf, changes, cuts];
+export function keyOf({ disks, latest, snapshotOf, changes, cuts, brokenLinks }: Outline): string {
+  const parts = [snapshotOf, changes, cuts, brokenLinks];
   parts.push(...[...latest.values()].map(({ name }) => name).sort());
   for (const disk of disks.values()) parts.push(keyOfDisk(disk));
   return parts.join();

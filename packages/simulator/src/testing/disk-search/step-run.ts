@@ -94,9 +94,11 @@ export class StepRun<P extends Protocol> {
 
   /** Returns the disks after each write, if the step may be cut, and then those at its end. */
   run(): Outcome[] {
-    const { replacement, change, mustServe } = this.#step;
+    const { replacement, change, brokenLink, mustServe } = this.#step;
     const simulation = this.#simulation;
     for (const [node, { name }] of this.#mounted) simulation.loseDisk(node, this.#state.images.get(name));
+    if (brokenLink) simulation.cut(brokenLink.from, brokenLink.to);
+    if (brokenLink?.isOneWay === false) simulation.cut(brokenLink.to, brokenLink.from);
     simulation.start([...this.#mounted.keys()]);
     this.#settle();
     if (replacement) this.#replace(replacement);
@@ -160,8 +162,10 @@ export class StepRun<P extends Protocol> {
 
   /** Empty disks that suffice to found a cluster cannot know of the first one (docs/internals/disks.md). */
   get #hasSecondHistory(): boolean {
-    const firstDisks = this.#context.bound.founders.map((node) => `${node}0`);
+    const { founders, mayFoundAgain = [] } = this.#context.bound;
+    const firstDisks = founders.map((node) => `${node}0`);
     return this.#step.mounted.some((disk) => {
+      if (mayFoundAgain.includes(disk.node)) return false;
       const { founding } = historyRecord.decode(this.#recordsOf(disk).get(historyRecord.key));
       return historyRecord.differ(founding, firstDisks);
     });

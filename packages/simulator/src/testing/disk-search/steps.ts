@@ -1,5 +1,14 @@
+import type { NodeId } from '@synod/kernel';
 import { keyOfDisk, type Outline } from './state.js';
 import type { Bound, SearchDisk } from './subject.js';
+
+/** No message passes from one server to the other. Both still reach the rest, and the operator's command reaches both. */
+export interface BrokenLink {
+  readonly from: NodeId;
+  readonly to: NodeId;
+  /** Messages still pass in the opposite direction. */
+  readonly isOneWay: boolean;
+}
 
 /** Some servers start, talk until nothing changes, get the operator's command if there is one, are used, and stop. */
 export interface Step {
@@ -9,6 +18,7 @@ export interface Step {
   readonly replacement?: SearchDisk;
   /** The one of `Bound.changes` that the operator applies. */
   readonly change?: string;
+  readonly brokenLink?: BrokenLink;
   /** Every node runs on its latest disk, or one on an empty disk that can recover, so all members must serve. */
   readonly mustServe: boolean;
   readonly mayBeCut: boolean;
@@ -21,19 +31,22 @@ export function* stepsFrom(
   bound: Bound,
   recovers = false,
 ): Generator<Step> {
-  const { changes = [], cuts = 0 } = bound;
+  const { changes = [], cuts = 0, brokenLinks = 0 } = bound;
   const mayBeCut = outline.cuts < cuts;
   const change = changes[outline.changes];
   for (const mounted of selectionsOf(disks.filter((disk) => canStart(disk, outline, disks)))) {
     // A server that runs alone learns nothing.
     if (mounted.length < 2 || !isSnapshotDetectable(mounted, outline)) continue;
-    const step = { mounted, mustServe: false, mayBeCut };
-    yield step;
-    if (change !== undefined) yield { ...step, change };
+    const plain: Step = { mounted, mustServe: false, mayBeCut };
+    const steps = [plain];
+    if (change !== undefined) steps.push({ ...plain, change });
     for (const disk of mounted) {
       const isWaiting = disk.kind === 'replacement' && outline.latest.get(disk.node) !== disk;
-      if (isWaiting) yield { ...step, replacement: disk };
+      if (isWaiting) steps.push({ ...plain, replacement: disk });
     }
+    yield* steps;
+    if (outline.brokenLinks >= brokenLinks) continue;
+    for (const brokenLink of waysToBreakLink(mounted)) yield* steps.map((step) => ({ ...step, brokenLink }));
   }
   const latest = disks.filter((disk) => isDiskToHealOn(disk, outline));
   yield { mounted: latest, mustServe: true, mayBeCut: false };
@@ -44,9 +57,21 @@ export function* stepsFrom(
   }
 }
 
-/** For example `A0 B1 C0`, `A0 B1 replace B` or `A0 B0 apply ABD`. */
-export function labelOf({ mounted, replacement, change, mustServe }: Step): string {
+function waysToBreakLink(mounted: readonly SearchDisk[]): BrokenLink[] {
+  const ways: BrokenLink[] = [];
+  for (const { node: from } of mounted) {
+    for (const { node: to } of mounted) {
+      if (from !== to) ways.push({ from, to, isOneWay: true });
+      if (from < to) ways.push({ from, to, isOneWay: false });
+    }
+  }
+  return ways;
+}
+
+/** For example `A0 B1 C0`, `A0 B1 replace B`, `A0 B0 apply ABD`, `A0 B0 C0 without A-B` or `A0 B0 without A>B`. */
+export function labelOf({ mounted, brokenLink, replacement, change, mustServe }: Step): string {
   const words = mounted.map(({ name }) => name);
+  if (brokenLink) words.push('without', `${brokenLink.from}${brokenLink.isOneWay ? '>' : '-'}${brokenLink.to}`);
   if (replacement) words.push('replace', replacement.node);
   if (change !== undefined) words.push('apply', change);
   if (mustServe) words.push('heal');

@@ -29,6 +29,10 @@ export interface Bound {
   readonly changes?: readonly string[];
   /** How often the power may fail in the middle of a step. */
   readonly cuts?: number;
+  /** How many steps may run while the link between two of their servers fails, in one direction or in both. */
+  readonly brokenLinks?: number;
+  /** The nodes that the search follows into a second history. For any other node, that ends the path with an excuse. */
+  readonly mayFoundAgain?: readonly NodeId[];
   /** The steps after which the search begins, such as `A0 B0 apply ABD`. By default it begins after the founding. */
   readonly after?: readonly string[];
   /** The nodes that never start again after those steps. */
@@ -89,6 +93,8 @@ export interface SearchSubject<P extends Protocol> {
   membersIn(disks: readonly Records[], bound: Bound): readonly NodeId[];
   /** What a restore makes of one disk's records. */
   restore(records: Records, founders: readonly NodeId[]): Records | undefined;
+  /** What is wrong with all disks of a state taken together, if anything is. It must follow from their descriptions. */
+  faultIn?(disks: readonly Records[]): string | undefined;
   /** Why the cluster need not serve when it starts on these disks, if there is a documented reason. */
   excuseFor?(disks: ReadonlyMap<NodeId, Records>): string | undefined;
 }
