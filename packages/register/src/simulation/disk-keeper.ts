@@ -4,6 +4,7 @@ import { setsIn } from '../layout/layout.js';
 import { Configuration, type Replacement, type StoredLayouts } from '../membership/configuration.js';
 import type { RegisterProtocol } from '../protocol.js';
 import { registerKeys, registerRecordCodec, type RegisterRecord } from '../replica/records.js';
+import type { Replication } from '../replica-set.js';
 import { nodeAt, type Place } from './place.js';
 
 /** How long a node that its peers refuse is down until it has another disk. */
@@ -22,16 +23,16 @@ export class DiskKeeper {
   /** How often the disk of each node was exchanged. */
   readonly exchanges = new Map<NodeId, number>();
   readonly #cluster: Cluster;
-  readonly #founders: readonly NodeId[];
+  readonly #firstSets: readonly Replication[];
   /** All replacements that any node has stored. */
   readonly #replacements = new Configuration();
 
   /** The nodes whose disk a fault or the operator has taken, and that have not filled another one since. */
   readonly #struck = new Set<NodeId>();
 
-  constructor(cluster: Cluster, founders: readonly NodeId[]) {
+  constructor(cluster: Cluster, firstSets: readonly Replication[]) {
     this.#cluster = cluster;
-    this.#founders = founders;
+    this.#firstSets = firstSets;
   }
 
   /** A node has written a replacement. Returns whether it is the first to give the node this disk. */
@@ -121,7 +122,7 @@ export class DiskKeeper {
     const { damaged, swapped } = this.#cluster.simulation.disk(place);
     if (damaged || swapped || this.isToBeGivenUp(place)) return true;
     const { layout, isInHistory } = this.layoutsOf(node) ?? {};
-    const sets = layout ? setsIn(layout, layout.previous).map(({ replicas }) => replicas) : [this.#founders];
+    const sets = (layout ? setsIn(layout, layout.previous) : this.#firstSets).map(({ replicas }) => replicas);
     const nodes = sets.filter((replicas) => replicas.includes(node)).flat();
     if (!nodes.includes(node)) return this.#cluster.isSettled(node) && !this.#isMember(place);
     if (!this.#isMember(place) || (layout && !isInHistory)) return true;

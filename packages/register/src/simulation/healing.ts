@@ -187,7 +187,7 @@ export class Healing {
       this.#cluster.excuse('too few disks are left to refill the others');
       this.#demandService(lost);
     } else {
-      this.#moves.endFormer();
+      this.#moves.endFormer([...this.#replication.keys()]);
       if (abandoned !== undefined && !isAbandonedAtOnce) this.#abandon(abandoned);
       this.#demandService([]);
       this.#demandDeletions();
@@ -203,7 +203,7 @@ export class Healing {
     if (simulation.isUp(this.#cluster.placeOf(node))) simulation.crash(this.#cluster.placeOf(node));
     simulation.run({ for: 2000 });
     // A replaced server that still runs must stop at its first request, and so owes no answer.
-    this.#moves.endFormer();
+    this.#moves.endFormer([...this.#replication.keys()]);
     this.#demandService([node, ...this.#cluster.nodes.filter((other) => this.#cluster.isRecovering(other))]);
     this.#replaceLost(node, this.#cluster.nodes);
     invariant(this.heal().length === 0, `${node} can be replaced after healing`);

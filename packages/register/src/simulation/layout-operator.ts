@@ -1,13 +1,14 @@
 import { invariant, type NodeId, type Random } from '@synod/kernel';
-import { drawIndex, type Simulation } from '@synod/simulator';
+import type { Simulation } from '@synod/simulator';
 import { layoutErrors } from '../internal/error-fields.js';
 import { changeLayout, latestLayout, type Target } from '../layout/change-layout.js';
 import { stepAfterSeal } from '../layout/finish-layout.js';
-import { nodesIn, numberOf, patternsIn, stageOf, type Layout, type Placement } from '../layout/layout.js';
+import { holdsKeys, nodesIn, numberOf, patternsIn, stageOf, type Layout, type Placement } from '../layout/layout.js';
 import type { Polls } from '../layout/polls.js';
 import type { RegisterOptions, Replication } from '../options.js';
 import type { LayoutReport, RegisterProtocol } from '../protocol.js';
 import type { Place } from './place.js';
+import { drawSets, membersAround, type Sets, type Shape } from './shapes.js';
 
 /** How long a poll waits for answers, and the longest pause after a failed attempt, in virtual ms. */
 const [pollMs, pauseMs] = [400, 200];
@@ -27,6 +28,7 @@ export interface LayoutSurroundings {
 /** Operators who change the layout, at the same time too, and whose commands may be killed. */
 export class LayoutOperator {
   readonly #nodes: readonly NodeId[];
+  readonly #shape: Shape;
   readonly #around: LayoutSurroundings;
   /** What was chosen, by number. */
   readonly #chosen: Layout[];
@@ -38,10 +40,11 @@ export class LayoutOperator {
   #commands = 0;
   #running = 0;
 
-  constructor(nodes: readonly NodeId[], founders: ReadonlyMap<string, Replication>, around: LayoutSurroundings) {
+  constructor(nodes: readonly NodeId[], shape: Shape, founders: Sets, around: LayoutSurroundings) {
+    this.#shape = shape;
     this.#nodes = nodes;
     this.#around = around;
-    this.#open = { ...placementOf(founders), fingerprints: ['first'] };
+    this.#open = { ...this.#placementOf(founders), fingerprints: ['first'] };
     this.#chosen = [this.#open];
   }
 
@@ -57,10 +60,10 @@ export class LayoutOperator {
   ): Pick<RegisterOptions, 'members' | 'replicaSetOf' | 'replicaSets' | 'layouts'> {
     const isNewNode = !lists(this.#chosen[0]!, self);
     const everywhere = new Map([['any', { writer: 'any', replicas: this.#nodes }]]);
-    const first = isNewNode ? { ...placementOf(everywhere), fingerprints: ['new'] } : this.#chosen[0]!;
+    const first = isNewNode ? { ...this.#placementOf(everywhere), fingerprints: ['new'] } : this.#chosen[0]!;
     const fetched = numberOf(this.#open) > 0 && lists(this.#open, self) && random() < 0.5 ? this.#open : undefined;
     return {
-      members: first.nodes.map(({ id }) => id),
+      members: membersAround(self, first.registers),
       replicaSetOf: patternsIn(first),
       replicaSets: first.registers,
       layouts: { first, fetched, isNewNode, onLayout },
@@ -120,36 +123,23 @@ export class LayoutOperator {
     return this.#chosen.some((layout) => !patternsIn(layout)(key)!.replicas.includes(node));
   }
 
-  /** In how many of the layouts that are or may come into force the node is listed. */
+  /** In how many of the layouts that are or may come into force the node has keys. */
   belongs(node: NodeId): 'all' | 'some' | 'none' {
     const layouts = [this.#open, ...this.#proposed.map(({ target }) => target)];
-    const count = layouts.filter((layout) => lists(layout, node)).length;
+    const count = layouts.filter((layout) => holdsKeys(layout, node)).length;
     return count === layouts.length ? 'all' : count > 0 ? 'some' : 'none';
   }
 
-  /** Draws a layout of at least three nodes if there are so many, with those in `kept`. The key `any` is on all of them. */
-  draw(random: Random, kept: readonly NodeId[]): ReadonlyMap<string, Replication> {
-    const some = (nodes: readonly NodeId[], least: number, always: readonly NodeId[] = []): NodeId[] => {
-      for (;;) {
-        const drawn = nodes.filter((node) => always.includes(node) || random() < 0.6);
-        if (drawn.length >= least) return drawn;
-      }
-    };
-    const nodes = some(this.#nodes, Math.min(3, this.#nodes.length), kept);
-    const [one, part] = [some(nodes, 2), some(nodes, 2)];
-    const any = (among: readonly NodeId[]): NodeId => among[drawIndex(random, among.length)]!;
-    return new Map([
-      ['one', { writer: any(one), replicas: one }],
-      ['any', { writer: 'any', replicas: nodes }],
-      ['part', { writer: random() < 0.5 ? 'any' : any(part), replicas: part }],
-    ]);
+  /** Draws a layout in which the nodes in `kept` have keys. */
+  draw(random: Random, kept: readonly NodeId[]): Sets {
+    return drawSets(this.#shape, this.#nodes, kept, random);
   }
 
   /** Runs the command until it ends, or is killed after `forMs`. With `done`, it waits for every node. */
-  apply(sets: ReadonlyMap<string, Replication>, forMs: number, random: Random, done?: (layout: Layout) => void): void {
+  apply(sets: Sets, forMs: number, random: Random, done?: (layout: Layout) => void): void {
     const [simulation, name] = [this.#around.simulation(), `file ${++this.#commands}`];
     const allowsMissing = !done && random() < impatientShare;
-    const target: Target = { ...placementOf(sets, this.#around.placeOf), fingerprint: name, allowsMissing };
+    const target: Target = { ...this.#placementOf(sets, this.#around.placeOf), fingerprint: name, allowsMissing };
     const proposed = { target, after: Infinity };
     const polls = (function* (known): Polls<Layout> {
       const latest = yield* latestLayout(known, target);
@@ -219,12 +209,12 @@ export class LayoutOperator {
     }
     simulation.after(pollMs, end);
   }
-}
 
-function placementOf(sets: ReadonlyMap<string, Replication>, addressOf = (node: NodeId): Place => node): Placement {
-  const ids = [...sets.get('any')!.replicas];
-  const registers = [...sets].map(([key, set]) => ({ key: `${key}*`, ...set }));
-  return { nodes: ids.map((id) => ({ id, address: addressOf(id) })), registers, tokens: [] };
+  #placementOf(sets: Sets, addressOf = (node: NodeId): Place => node): Placement {
+    const ids = this.#shape === 'whole' ? sets.get('any')!.replicas : this.#nodes;
+    const registers = [...sets].map(([key, set]) => ({ key: `${key}*`, ...set }));
+    return { nodes: ids.map((id) => ({ id, address: addressOf(id) })), registers, tokens: [] };
+  }
 }
 
 function lists(placement: Placement, node: NodeId): boolean {

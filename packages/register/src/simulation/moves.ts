@@ -78,11 +78,11 @@ export class Moves {
     this.#isHurried = true;
   }
 
-  /** Sends a request to each former disk that still runs, so that it learns of its replacement and stops. */
-  endFormer(): void {
+  /** Sends requests to each former disk that still runs, so that it learns of its replacement and stops. */
+  endFormer(keys: readonly string[]): void {
     for (const place of this.#former) {
       if (!this.#simulation.isUp(place)) continue;
-      this.#simulation.invoke(place, { type: 'read', key: 'any' });
+      for (const key of keys) this.#simulation.invoke(place, { type: 'read', key });
       this.#simulation.runUntil(() => !this.#simulation.isUp(place), {
         within: 3000,
         goal: `that the former disk of ${place} has stopped serving`,

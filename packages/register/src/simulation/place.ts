@@ -78,8 +78,9 @@ export class Neighbourhood {
       clusterView: () => {
         const view = machine.clusterView!();
         // The loop remembers only a few strangers. A real one sees both places of a node under one name.
-        const members = [...view.members, ...this.#spares];
-        return { ...view, members, admittedBy: view.admittedBy.map((node) => this.#placeOf(node)) };
+        const members = [...view.members, ...this.#spares.filter((spare) => view.members.includes(nodeAt(spare)))];
+        const listed = [...nodes, ...this.#spares];
+        return { ...view, members, listed, admittedBy: view.admittedBy.map((node) => this.#placeOf(node)) };
       },
       step: (input, now) => this.#step(machine, input, now),
     };

@@ -1,6 +1,7 @@
 import { SynodError, type NodeId, type Observer, type Random } from '@synod/kernel';
 import { seededRandom, Simulation, type SimulationOptions } from '@synod/simulator';
 import { countExcuse, Disturbances } from '@synod/simulator/internal/excuses';
+import { groupsAmong } from '../layout/groups.js';
 import { numberOf, patternsIn, setsIn, stageOf, type LayoutNode } from '../layout/layout.js';
 import { registerMachine } from '../machine.js';
 import type { Replacement } from '../membership/configuration.js';
@@ -19,6 +20,7 @@ import { Moves } from './moves.js';
 import { Neighbourhood, nodeAt, sparePlace, type Place } from './place.js';
 import { RegisterHistory, type Recorded } from './register-history.js';
 import { InvariantChecker } from './invariant-checker.js';
+import { fullSetsOf, membersAround, replicationOf, type Shape } from './shapes.js';
 
 type Answer = (typeof registerAnswers)[number] | RareAnswer;
 
@@ -30,19 +32,12 @@ export interface RegisterClusterOptions extends Pick<
   readonly nodes: readonly NodeId[];
   /** Nodes whose former disk may come back after they were replaced. */
   readonly spares?: readonly NodeId[];
-  /** The layout will change. Of four or more nodes, the last is then no founder. */
+  /** The layout will change. Of four or more nodes, the last then starts without keys, unless there are groups. */
   readonly changesLayout?: boolean;
+  /** @internal Default `whole`. */
+  readonly shape?: Shape;
   readonly limits?: RegisterOptions['limits'];
   readonly onConfirmed?: (node: NodeId) => RegisterOptions['onConfirmed'];
-}
-
-/** The replicas and writers of the registers of a simulated cluster. */
-export function replicationOf(nodes: readonly NodeId[]): ReadonlyMap<string, Replication> {
-  return new Map([
-    ['one', { writer: nodes[0]!, replicas: nodes }],
-    ['any', { writer: 'any', replicas: nodes }],
-    ['part', { writer: 'any', replicas: nodes.slice(0, Math.max(2, nodes.length - 1)) }],
-  ]);
 }
 
 /** A simulated cluster: `one` has the single writer S1, `any` all writers, `part` is not on the last of three or more nodes. */
@@ -54,6 +49,7 @@ export class RegisterCluster {
   readonly disturbances = new Disturbances();
   readonly #causes = new FailureCauses(this);
   readonly #replication: ReadonlyMap<string, Replication>;
+  readonly #shape: Shape;
   readonly #checker = new InvariantChecker();
   readonly #moves: Moves;
   readonly #layouts: LayoutOperator | undefined;
@@ -63,13 +59,17 @@ export class RegisterCluster {
   readonly #deleted = new Set<string>();
   #writes = 0;
 
-  constructor({ seed, nodes, spares = [], changesLayout, limits, onConfirmed, ...conditions }: RegisterClusterOptions) {
+  constructor(options: RegisterClusterOptions) {
+    const { seed, nodes, spares = [], changesLayout, shape = 'whole', limits, onConfirmed, ...conditions } = options;
+    this.#shape = shape;
     this.nodes = nodes;
-    this.#replication = replicationOf(nodes);
-    const founders = changesLayout && nodes.length > 3 ? nodes.slice(0, -1) : nodes;
+    this.#replication = fullSetsOf(shape, nodes);
+    const leavesOutLast = changesLayout === true && nodes.length > 3 && shape !== 'groups';
+    const firstSets = leavesOutLast ? replicationOf(nodes.slice(0, -1)) : this.#replication;
+    const founders = leavesOutLast && shape === 'whole' ? nodes.slice(0, -1) : nodes;
     this.#random = seededRandom(seed, 'operators');
     this.#layouts = changesLayout
-      ? new LayoutOperator(nodes, replicationOf(founders), {
+      ? new LayoutOperator(nodes, shape, firstSets, {
           simulation: () => this.simulation,
           placeFor: (node) => this.#moves.placeFor(node),
           placeOf: (node) => this.#moves.placeOf(node),
@@ -87,7 +87,7 @@ export class RegisterCluster {
         return neighbourhood.house(
           registerMachine({
             self,
-            members: nodes,
+            members: membersAround(self, this.#replication.values()),
             replicaSetOf: (key) => this.#replication.get(key),
             replicaSets: [...this.#replication.values()],
             ...this.#layouts?.optionsOf(self, this.#random, neighbourhood.onLayout),
@@ -108,11 +108,11 @@ export class RegisterCluster {
       },
     });
     this.#moves = new Moves(this.simulation);
-    this.#disks = new DiskKeeper(this, founders);
+    this.#disks = new DiskKeeper(this, [...firstSets.values()]);
     this.simulation.start(nodes);
     this.simulation.run({ for: 300 }); // lets the nodes introduce themselves
     this.#causes.watch();
-    const coldKeys = this.#layouts && new ColdKeys(this.simulation, replicationOf(founders));
+    const coldKeys = this.#layouts && new ColdKeys(this.simulation, firstSets);
     for (const place of this.simulation.nodes) this.#layouts?.finishAt(place, this.#random);
     this.#healing = new Healing(this, {
       replication: this.#replication,
@@ -176,7 +176,7 @@ export class RegisterCluster {
 
   /**
    * Starts a change to a random layout. It keeps one given node, and those whose disks need attention. Some of the nodes that
-   * were replaced and then removed get an empty disk before, as when their machine is gone.
+   * have no keys get an empty disk before, as when their machine is gone: listed ones, and those that were once replaced.
    */
   apply(listed: NodeId, variant: number, forMs: number): boolean {
     for (const node of this.nodes) if (this.#isRetired(node) && this.#random() < 0.5) this.#wipe(node);
@@ -189,7 +189,8 @@ export class RegisterCluster {
     const isRemoved = this.#layouts!.belongs(node) === 'none';
     // As for any lost disk: an empty one would take a running copy of another node's disk for the original.
     if (this.nodes.some((other) => this.simulation.disk(this.placeOf(other)).swapped)) return false;
-    return isRemoved && this.wasReplaced(node) && !this.isReplacing && this.simulation.isUp(this.placeOf(node));
+    const mayBeWiped = this.#shape !== 'whole' || this.wasReplaced(node);
+    return isRemoved && mayBeWiped && !this.isReplacing && this.simulation.isUp(this.placeOf(node));
   }
 
   #wipe(node: NodeId): void {
@@ -204,7 +205,7 @@ export class RegisterCluster {
     this.#disks.strike(node);
   }
 
-  /** Whether the node stays in the cluster, whichever change of layout is finished. */
+  /** Whether the node keeps some keys, whichever change of layout is finished. */
   isSettled(node: NodeId): boolean {
     return (this.#layouts?.belongs(node) ?? 'all') === 'all';
   }
@@ -284,11 +285,15 @@ export class RegisterCluster {
   }
 
   /**
-   * Whether this node must keep its disk because the only other node was replaced. An empty disk could copy from that
+   * Whether this node must keep its disk because the only other node of its group was replaced. An empty disk could copy from that
    * node's former disk, and no third node could correct it.
    */
   mustLast(node: NodeId): boolean {
-    return this.nodes.length === 2 && this.nodes.some((other) => other !== node && this.wasReplaced(other));
+    const possible = this.#layouts?.possible.map((layout) => setsIn(layout)) ?? [[...this.#replication.values()]];
+    return possible.some((sets) => {
+      const group = [...(groupsAmong(sets.map(({ replicas }) => replicas)).get(node) ?? [])];
+      return group.length === 2 && group.some((other) => other !== node && this.wasReplaced(other));
+    });
   }
 
   /** The set of a key, unless a replacement is in progress or some node of the latest layout has yet to open it. */

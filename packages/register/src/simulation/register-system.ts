@@ -19,7 +19,8 @@ import { subjectOf } from '../subject.js';
 import { sparePlace } from './place.js';
 import { registerAnswers, registerCeilings } from './answers.js';
 import { allowFault } from './disk-faults.js';
-import { RegisterCluster, replicationOf } from './register-cluster.js';
+import { RegisterCluster } from './register-cluster.js';
+import { fullSetsOf, shapeOf } from './shapes.js';
 
 /** What one client asks of one node, or the operator of all. */
 export type RegisterOperation = Access | Consult | Replace | Apply;
@@ -95,12 +96,8 @@ export const registerSystem: System<RegisterOperation> = {
   ceilings: registerCeilings,
   subjectOf: (message) => subjectOf(message as RegisterMessage),
   plan(seed, options = {}) {
-    const schedule = drawSchedule(
-      registerSystem,
-      seed,
-      options,
-      seed % 5 === 0 ? { pageCells: 1 } : {},
-      drawOperations,
+    const schedule = drawSchedule(registerSystem, seed, options, seed % 5 === 0 ? { pageCells: 1 } : {}, (draw) =>
+      drawOperations(seed, draw),
     );
     return {
       ...schedule,
@@ -114,6 +111,7 @@ export const registerSystem: System<RegisterOperation> = {
       nodes,
       spares: nodes.filter((node) => hasSpare(operations, node)),
       changesLayout: operations.some(({ type }) => type === 'apply'),
+      shape: shapeOf(seed, nodes),
       network,
       disk,
       limits,
@@ -148,8 +146,8 @@ function nodeToAbandon(seed: number, nodes: readonly NodeId[]): NodeId | undefin
   return random() < 0.5 ? nodes[drawIndex(random, nodes.length)] : undefined;
 }
 
-function drawOperations({ random, nodes, scaled, moment }: OperationDraw): Timed<RegisterOperation>[] {
-  const registers = [...replicationOf(nodes)];
+function drawOperations(seed: number, { random, nodes, scaled, moment }: OperationDraw): Timed<RegisterOperation>[] {
+  const registers = [...fullSetsOf(shapeOf(seed, nodes), nodes)];
   const deleted = new Set<string>();
   let before: Timed<Access> | undefined;
   const asked = Array.from({ length: scaled(operations) }, (): Timed<Access> => {
