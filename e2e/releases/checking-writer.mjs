@@ -24,7 +24,7 @@ export async function storeWords({ clients, tls }) {
     write: (n) => kv.put(`word/${n}`, String(n)),
     async read(server, count) {
       const one = await openKv({ endpoints: clients.slice(server, server + 1), tls, timeoutMs });
-      return readEach(count, async (key) => (await one.get(key))?.value).finally(() => one.close());
+      return readEach(count, async (n) => (await one.get(`word/${n}`))?.value).finally(() => one.close());
     },
     close: () => kv.close(),
   };
@@ -54,12 +54,13 @@ export async function ledgerWords({ peers, tls }) {
 /** @param {Access} access @returns {Promise<Words>} */
 export async function registerWords({ peers, tls }) {
   const client = connect({ servers: peers, tls, timeoutMs });
+  const keyOf = (/** @type {number} */ n) => (n % 2 === 1 ? `odd/${n}` : `word/${n}`);
   return {
-    write: (n) => client.register(`word/${n}`).write(String(n)),
+    write: (n) => client.register(keyOf(n)).write(String(n)),
     read(server, count) {
       const one = connect({ servers: peers, prefer: `S${server + 1}`, tls, timeoutMs });
-      return readEach(count, async (key) => {
-        const { value } = await one.register(key).read();
+      return readEach(count, async (n) => {
+        const { value } = await one.register(keyOf(n)).read();
         return value && Buffer.from(value).toString();
       }).finally(() => one.close());
     },
@@ -67,9 +68,9 @@ export async function registerWords({ peers, tls }) {
   };
 }
 
-/** @param {number} count @param {(key: string) => Promise<string | undefined>} get */
+/** @param {number} count @param {(n: number) => Promise<string | undefined>} get */
 async function readEach(count, get) {
-  const values = await Promise.all(Array.from({ length: count }, (_, n) => get(`word/${n}`)));
+  const values = await Promise.all(Array.from({ length: count }, (_, n) => get(n)));
   return values.filter((value) => value !== undefined).map(Number);
 }
 

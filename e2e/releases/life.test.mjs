@@ -1,13 +1,13 @@
 // One cluster of each system goes through the runbooks one after another, with the commands that the manual shows.
 import { X509Certificate } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
+import { parse, stringify } from 'yaml';
 import { until } from '@synod/kernel/testing';
 import { repository } from '../../tools/build/shipped.mjs';
-import { ids } from '../../tools/compatibility/cluster.mjs';
 import { buildRelease } from './build.mjs';
 import { CheckingWriter, ledgerWords, registerWords, storeWords } from './checking-writer.mjs';
 import { commandsIn, Operator } from './operator.mjs';
@@ -17,12 +17,13 @@ const systems = {
   store: { program: 'kv-server', initFlag: '--kv', words: storeWords },
   ledger: { program: 'paxos-server', initFlag: '', words: ledgerWords },
   registers: { program: 'register-server', initFlag: '--registers', words: registerWords },
+  'registers in two groups': { program: 'register-server', initFlag: '--registers', words: registerWords, groups: 2 },
 };
 const ofUpgrade = commandsIn('upgrading', 'Rolling upgrade', 'inline');
 const status = ofUpgrade.find((command) => command.startsWith('synod status'));
 const repair = ofUpgrade.find((command) => command.startsWith('synod cluster repair'));
 
-let release, folder, operator, writer;
+let release, folder, operator, writer, ids;
 beforeAll(() => {
   release = buildRelease(releases.at(-1));
 }, 900_000);
@@ -39,7 +40,7 @@ test.each(Object.keys(systems))(
     await writer.checkAfter(() => upgrade(system));
     // A ledger server can only be replaced.
     if (system !== 'ledger') await writer.checkAfter(() => loseDisk(system));
-    await writer.checkAfter(() => followUntilHealthy(commandsIn('replacing', 'Replacing a server')));
+    await writer.checkAfter(() => followUntilHealthy(inEachGroup(commandsIn('replacing', 'Replacing a server'))));
     await writer.checkAfter(replaceCa);
     await backUpAndRestore();
     await writer.checkAfter();
@@ -54,14 +55,45 @@ async function followUntilHealthy(commands) {
   await operator.repeat(status);
 }
 
+/** The manual's commands are for S1 to S3. These are the same ones for S4 to S6. */
+function forSecondGroup(command) {
+  return command.replace(/(?<=\bS|:700)[1-3]\b/g, (digit) => Number(digit) + 3);
+}
+
+/** A runbook for one server, followed in one group after the other. */
+function inEachGroup(commands) {
+  return ids.length > 3 ? [...commands, ...commands.map(forSecondGroup)] : commands;
+}
+
+/** A runbook for all servers. */
+function forAllServers(commands) {
+  if (ids.length === 3) return commands;
+  return commands.flatMap((command) => {
+    if (command.startsWith('synod recover')) return command.replace('data/S1', 'data/S1 data/S4');
+    if (/synod certs/.test(command)) return command.replace('S1 S2 S3', ids.join(' '));
+    return /\bS[1-3]\b/.test(command) ? [command, forSecondGroup(command)] : command;
+  });
+}
+
+/** Gives the words to S1, S2 and S3, except for the odd ones, which S4, S5 and S6 get. */
+function splitIntoGroups() {
+  const file = join(operator.directory, 'cluster.yaml');
+  const registers = [
+    { key: '*', writer: 'any', readers: ids.slice(0, 3) },
+    { key: 'odd/*', writer: 'any', readers: ids.slice(3) },
+  ];
+  writeFileSync(file, stringify({ ...parse(readFileSync(file, 'utf8')), registers }));
+}
+
 function readPem(name) {
   return readFileSync(join(operator.directory, 'certs', name));
 }
 
-async function bootstrap({ program, initFlag, words }) {
-  const free = await freeAddresses(6);
-  const peers = free.slice(0, 3);
-  const clients = free.slice(3);
+async function bootstrap({ program, initFlag, words, groups = 1 }) {
+  ids = Array.from({ length: 3 * groups }, (_, i) => `S${i + 1}`);
+  const free = await freeAddresses(2 * ids.length);
+  const peers = free.slice(0, ids.length);
+  const clients = free.slice(ids.length);
   const addresses = new Map();
   for (const i of ids.keys()) {
     addresses.set(`db${i + 1}.example.com:7001`, peers[i]);
@@ -71,13 +103,17 @@ async function bootstrap({ program, initFlag, words }) {
   folder = mkdtempSync(join(tmpdir(), 'synod-life-'));
   operator = new Operator(folder, program, addresses);
   const [init] = commandsIn('security', 'A new cluster with TLS', 'sh');
-  await operator.follow([init.replace('--kv', initFlag)]);
+  const further = ids.slice(3).map((id) => ` --server ${id}=db${id.slice(1)}.example.com:7001`);
+  await operator.follow([init.replace('--kv', initFlag) + further.join('')]);
   operator.directory = join(folder, 'store');
+  if (groups > 1) splitIntoGroups();
   // Every certificate has the loopback addresses, so only another host shows whether a new CA keeps it.
   const [renew] = commandsIn('security', 'Renewing', 'sh');
-  await operator.follow([`${renew} --host db.test`]);
+  await operator.follow(forAllServers([`${renew} --host db.test`]));
   operator.installed = release;
-  await followUntilHealthy(commandsIn('backups', 'Backups'));
+  await operator.follow(forAllServers(commandsIn('backups', 'Backups')));
+  // The previous release calls separate groups degraded, until its last server is upgraded.
+  if (groups === 1) await operator.repeat(status);
   const tls = () => ({ ca: readPem('ca.pem'), cert: readPem('admin.pem'), key: readPem('admin.key') });
   writer = new CheckingWriter(() => words({ peers, clients, tls }));
 }
@@ -89,15 +125,16 @@ async function upgrade(system) {
     // A ledger's account cannot pay while its home is down.
     if (system !== 'ledger') await writer.progress();
     operator.startAgain(id);
-    await operator.repeat(status);
+    const isReady = `${status} | grep "${id} .* ready"`;
+    await operator.repeat(ids.length === 3 || id === ids.at(-1) ? status : isReady);
   }
-  if (system === 'registers') await operator.follow([repair]);
+  if (system.startsWith('registers')) await operator.follow([repair]);
 }
 
 async function loseDisk(system) {
-  await operator.stop(['S2'], 'SIGKILL');
+  await operator.stop(inEachGroup(['S2']), 'SIGKILL');
   const isNeeded = (command) => system === 'store' || !command.startsWith('synod cluster remove');
-  await operator.follow(commandsIn('replacing', 'A lost disk').filter(isNeeded));
+  await operator.follow(inEachGroup(commandsIn('replacing', 'A lost disk').filter(isNeeded)));
   await operator.repeat(status);
   if (system === 'store') await operator.repeat('synod cluster list --config cluster.yaml | grep "S2 .* voter"');
 }
@@ -107,7 +144,7 @@ async function replaceCa() {
   const reloadsOf = (id) => operator.countEvents(id, 'tls-reloaded');
   for (const step of commandsIn('security', 'Replacing the CA', 'sh')) {
     const before = ids.map(reloadsOf);
-    await operator.follow([step]);
+    await operator.follow(forAllServers([step]));
     await until(() => ids.every((id, i) => reloadsOf(id) > before[i]), 'every server has reloaded its files');
   }
   await operator.repeat(status);
@@ -125,15 +162,16 @@ async function backUpAndRestore() {
     await operator.follow(commandsIn('backups', 'Taking a backup'));
     backup.ended = writer.count;
   });
-  await followUntilHealthy(commandsIn('backups', 'Restoring'));
+  await followUntilHealthy(forAllServers(commandsIn('backups', 'Restoring')));
   writer.goBackTo(backup);
 }
 
 /** The last check has shown that S1 has the whole log. For registers, the backup supplies what S1 lacks. */
 async function loseMajority(system) {
   const commands = commandsIn('backups', 'A lost majority');
-  if (system !== 'registers') return followUntilHealthy(commands);
+  if (!system.startsWith('registers')) return followUntilHealthy(commands);
   await operator.follow(commandsIn('backups', 'Taking a backup'));
   const [withBackup] = commandsIn('backups', 'A lost majority', 'sh');
-  return followUntilHealthy(commands.map((command) => (command.startsWith('synod recover') ? withBackup : command)));
+  const merged = commands.map((command) => (command.startsWith('synod recover') ? withBackup : command));
+  return followUntilHealthy(forAllServers(merged));
 }

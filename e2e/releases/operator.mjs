@@ -1,4 +1,4 @@
-// An operator who types the commands of docs/operating, for three servers in one folder.
+// An operator who types the commands of docs/operating, for servers in one folder.
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
