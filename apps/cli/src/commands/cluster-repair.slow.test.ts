@@ -111,6 +111,9 @@ describe('cluster repair', () => {
       code: exitCodes.failed,
       servers: [{}, { stale: 1, repaired: 0, problem: expect.any(String) }, {}],
     });
+    const { stdout } = await synod('cluster', 'repair', '--timeout', '3');
+    expect(stdout).toContain('S2 answers, but could not take part: ');
+    expect(stdout).not.toContain('could not reach');
   });
 
   test('with --check does not count the writes that are in flight', async () => {

@@ -29,7 +29,10 @@ export async function repairCluster(choices: RepairChoices, signal: AbortSignal)
   const repair = new Repair({ cluster: found.id, layout, isCheck, timeoutMs, signal });
   const timer = json ? undefined : showProgress(repair);
   const report = await repair.run().finally(() => clearInterval(timer));
-  await writeFound({ cluster: found.id, check: isCheck, ...report }, { json, render: () => render(report, isCheck) });
+  await writeFound(
+    { cluster: found.id, check: isCheck, ...report },
+    { json, render: () => render(repair, report, isCheck) },
+  );
   return report;
 }
 
@@ -46,14 +49,16 @@ function showProgress(repair: Repair): NodeJS.Timeout {
   return setInterval(show, progressMs);
 }
 
-function render(report: RepairReport, isCheck: boolean): string[] {
+function render(repair: Repair, report: RepairReport, isCheck: boolean): string[] {
   const rows = report.servers.map(({ id, stale, repaired, problem }) => {
     const isUnknown = problem !== undefined && stale === 0;
     return [id, isUnknown ? '?' : String(stale), String(repaired)];
   });
-  const problems = report.servers.flatMap(({ id, problem }) =>
-    problem === undefined ? [] : escapeLine(`could not reach ${id}: ${problem}`),
-  );
+  const problems = report.servers.flatMap(({ id, problem }) => {
+    if (problem === undefined) return [];
+    const failure = repair.hasAnswered(id) ? `${id} answers, but could not take part` : `could not reach ${id}`;
+    return escapeLine(`${failure}: ${problem}`);
+  });
   return [...table(['server', 'stale', 'repaired'], rows, [1, 2]), ...problems, verdictOf(report, isCheck)];
 }
 

@@ -88,6 +88,11 @@ export class Repair {
     return this.#servers.awaited;
   }
 
+  /** Whether a server that was given up has answered, although with an error. */
+  hasAnswered(id: NodeId): boolean {
+    return this.#servers.problemOf(id)?.hasAnswered === true;
+  }
+
   /** Rejects with `SynodError` `cancelled` or `permission_denied`. Any other failure is in the report. */
   async run(): Promise<RepairReport> {
     const servers = this.#servers;
@@ -187,7 +192,7 @@ export class Repair {
     const servers = this.#servers.all.map((id): ServerRepair => {
       const stale = staleCounts.get(id) ?? 0;
       const repaired = stale - (remainingCounts.get(id) ?? 0);
-      return { id, stale, repaired, problem: this.#servers.problemOf(id) };
+      return { id, stale, repaired, problem: this.#servers.problemOf(id)?.message };
     });
     const isUpToDate = servers.every(({ stale, repaired, problem }) => repaired === stale && problem === undefined);
     return { keys: this.#sizes.size, isUpToDate, servers };

@@ -11,6 +11,13 @@ const retryMs = 200;
 /** A timer of Node that is set for longer runs at once. */
 const longestTimerMs = 2 ** 31 - 1;
 
+/** Why a server is given up. */
+export interface ServerProblem {
+  readonly message: string;
+  /** Its last answer was an error. Otherwise it could not be reached, or was silent. */
+  readonly hasAnswered: boolean;
+}
+
 export interface ServersOfRepair {
   readonly cluster: string;
   /** With the addresses at which the servers can be reached from here. */
@@ -32,7 +39,7 @@ export class RepairServers {
   readonly #options: ServersOfRepair;
   readonly #connections = new Map<NodeId, RegisterConnection>();
   /** The servers that are given up, and why. */
-  readonly #problems = new Map<NodeId, string>();
+  readonly #problems = new Map<NodeId, ServerProblem>();
   readonly #awaited = new Set<NodeId>();
 
   constructor(options: ServersOfRepair) {
@@ -50,7 +57,7 @@ export class RepairServers {
     return [...this.#awaited];
   }
 
-  problemOf(id: NodeId): string | undefined {
+  problemOf(id: NodeId): ServerProblem | undefined {
     return this.#problems.get(id);
   }
 
@@ -129,13 +136,13 @@ export class RepairServers {
   }
 
   /** Returns why the server is given up, or undefined once it has answered. */
-  async #ask(id: NodeId, request: Request): Promise<string | undefined> {
+  async #ask(id: NodeId, request: Request): Promise<ServerProblem | undefined> {
     const { timeoutMs } = this.#options;
     const connection = this.#connections.get(id)!;
     const timer = setTimeout(() => connection.close(), Math.min(timeoutMs, longestTimerMs));
     // Only the first attempt may prolong the limit, or a listing that always breaks halfway would be repeated for ever.
     let heard = (): unknown => timer.refresh();
-    let problem = `it did not answer for ${timeoutMs / 1000} s`;
+    let problem: ServerProblem = { message: `it did not answer for ${timeoutMs / 1000} s`, hasAnswered: false };
     try {
       for (;;) {
         const failure = await request(connection, id, heard).catch(asFailure);
@@ -143,7 +150,10 @@ export class RepairServers {
         if (!failure) return undefined;
         // The connection is closed.
         if (failure.code === 'cancelled') return problem;
-        problem = failure.message;
+        problem = {
+          message: failure.message,
+          hasAnswered: failure.code !== 'unavailable' && failure.code !== 'deadline',
+        };
         heard = () => {};
         await this.pause(retryMs);
       }
