@@ -19,9 +19,10 @@ const folder = relative(repository, process.cwd()).replaceAll(sep, '/');
 const project = process.env.NX_TASK_TARGET_TARGET === 'test' ? process.env.NX_TASK_TARGET_PROJECT : undefined;
 const results = resultsFile(suite, project);
 
-const options = jestArguments(process.cwd());
 // The root also has copies of packages, in .nx and dist.
-if (folder === '') options.push(...testRoots.map((root) => `--roots=${join(repository, root)}`));
+const roots = folder === '' ? testRoots.map((root) => `--roots=${join(repository, root)}`) : [];
+// The roots come first, because Jest would take a pattern that follows them for one more.
+const options = [...roots, ...jestArguments(process.cwd())];
 // These tests spend much of their time waiting for servers.
 if (['compatibility', 'slow', 'e2e', 'processes'].includes(suite)) options.push('--maxWorkers=3');
 if (named !== undefined || args.length === 0) options.push(...optionsOfSuite());
