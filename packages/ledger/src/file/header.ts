@@ -4,7 +4,8 @@
 //    rows are read by position.
 // 2. `assignRoles` gives each of its columns a role.
 // 3. `readingOf` decides from these roles whether rows are read by position or by name, or whether the header is refused.
-// 4. If they are read by name, `columns.ts` puts each row into the default order.
+// 4. If they are read by name, `columns.ts` puts each row into the default order. If they are read by position, no row above
+//    them may name the receiver first (`refuseReversedParties`).
 // 5. If anything was refused, the header included, `transaction-file.ts` tries once more. It skips the first row, and reads the
 //    others by position. That counts only if all are valid, and the first row allows it (`mayBeHeader`, `contradictsPositions`).
 //
@@ -12,7 +13,8 @@
 // about that after step 5, or if the heading names neither the transactions nor their sender or receiver.
 import { isDefaultOrder, isIgnored, regroup, roleOf, type Role } from './column-names.js';
 import type { CsvRecord } from './csv.js';
-import { quote, type Problems } from './problems.js';
+import { hasReversedGroup, headingsReverseParties, reversesTransaction } from './parties.js';
+import { quote, refusal, type Problems } from './problems.js';
 
 type Reading = 'by position' | 'by name' | 'refused';
 
@@ -126,8 +128,26 @@ function swapsParties(roles: readonly Role[]): boolean {
 
 /** Whether a column is called like `Transfer (to, from, amount)`. */
 function putsReceiverFirst(name: string): boolean {
-  const parts = /\(([^()]*)\)/.exec(name)?.[1]?.split(',').map(roleOf) ?? [];
-  return parts.length === 3 && (parts[0] === 'to' || parts[1] === 'from');
+  return roleOf(name) === 'transaction' ? reversesTransaction(name) : hasReversedGroup(name);
+}
+
+/**
+ * Throws `SynodError` `invalid_argument` if a row above data that is read by position puts the receiver first.
+ *
+ * @param isHeading - The row is taken for the headings of the columns, and not for a title or a comment.
+ */
+export function refuseReversedParties(record: CsvRecord, isHeading: boolean): void {
+  const names = namesIn(record);
+  while (names.at(-1) === '') names.pop();
+  // The set may have no heading, and a spreadsheet may begin with empty columns.
+  const firstNamed = names.findIndex((name) => name !== '');
+  const isReversed =
+    hasReversedGroup(record.cells.join()) ||
+    headingsReverseParties(names.slice(firstNamed), isHeading) ||
+    (firstNamed > 0 && headingsReverseParties(names.slice(firstNamed - 1), false));
+  if (!isReversed) return;
+  const advice = 'name the columns Set, Receiver, Sender, Amount, Live Servers, or write (sender, receiver, amount)';
+  throw refusal([`line ${record.line}: this heading puts the receiver before the sender: ${advice}`]);
 }
 
 /** Whether a row names at least two kinds of column. */

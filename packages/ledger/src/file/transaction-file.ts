@@ -2,7 +2,7 @@ import { compareNatural, type NodeId } from '@synod/kernel';
 import type { AccountId } from '../transfer.js';
 import { Columns, transferPattern } from './columns.js';
 import { readRecords, type CsvRecord } from './csv.js';
-import { contradictsPositions, namesTransfers, readHeader } from './header.js';
+import { contradictsPositions, namesTransfers, readHeader, refuseReversedParties } from './header.js';
 import { CommandReader, menuCommands, type MenuCommand } from './menu-command.js';
 import { Names } from './names.js';
 import { isComment, mayBeHeader, readPreamble } from './preamble.js';
@@ -64,7 +64,9 @@ export function readTransactionFile(text: string, options: TransactionFileOption
       undefined,
       found,
     );
-    return found.isEmpty && sets.length > 0 ? { sets, notes: [positionNote(first)] } : undefined;
+    if (!found.isEmpty || sets.length === 0) return undefined;
+    refuseReversedParties(first, true);
+    return { sets, notes: [positionNote(first)] };
   };
 
   const records = readRecords(text, problems);
@@ -90,12 +92,15 @@ export function readTransactionFile(text: string, options: TransactionFileOption
     if (byPosition) return byPosition;
   }
   problems.throwIfAny();
-  // Add a note if no column name shows who pays whom. A skipped row of three cells was probably meant as a header.
+  // A skipped row of three cells was probably meant as a header.
+  const preamble = records.slice(0, length);
   const heading =
     header ??
-    records
-      .slice(0, length)
-      .findLast((record) => !isComment(record) && record.cells.filter((cell) => cell.trim() !== '').length >= 3);
+    preamble.findLast((record) => !isComment(record) && record.cells.filter((cell) => cell.trim() !== '').length >= 3);
+  if (!columns) {
+    for (const record of preamble) refuseReversedParties(record, record === heading);
+  }
+  // Add a note if no column name shows who pays whom.
   return !heading || namesTransfers(heading) ? { sets } : { sets, notes: [positionNote(heading)] };
 }
 
