@@ -16,7 +16,6 @@ import type {
   TransferOutcome,
 } from '@synod/ledger';
 import type { LedgerConnection, TransferResult } from '@synod/transport/client';
-import { nameOf } from '../calls/arguments.js';
 import { resultOrError } from '../calls/validation-error.js';
 import type { ClientCore } from '../client-core.js';
 import type { Deadline } from '../calls/deadline.js';
@@ -50,6 +49,7 @@ import { retry } from '../calls/retry.js';
 import { readStatement, type Page, type PageRequest } from './statement.js';
 import { TransferCall } from './transfer-call.js';
 import { gatherOf, transferCommandOf } from './transfer-command.js';
+import { transferIdOf } from './transfer-id.js';
 import { watchServer, whileListening } from '../calls/watching.js';
 
 /** Accounts per request. */
@@ -189,7 +189,7 @@ export class LedgerClient {
    */
   async lookup(account: AccountId, id: string, options: AccountReadOptions = {}): Promise<FoundTransfer | undefined> {
     warnOfUnknownOptions('lookup', options, accountReadOptions);
-    const transferId = nameOf('id', id);
+    const transferId = transferIdOf('id', id);
     return this.#atHome(account, options, (calls, rest) =>
       calls.lookup(this.#homes.exactName(account), transferId, { ...rest, requireMajority: options.requireMajority }),
     );
@@ -334,7 +334,7 @@ export class LedgerClient {
    */
   async withdraw(account: AccountId, id: string, options: CallOptions = {}): Promise<TransferOutcome> {
     warnOfUnknownOptions('withdraw', options, callOptions);
-    const transferId = nameOf('id', id);
+    const transferId = transferIdOf('id', id);
     return this.#atHome(account, options, (calls, rest) =>
       calls.withdraw(this.#homes.exactName(account), transferId, rest),
     );

@@ -2,6 +2,7 @@ import { checkList, checkString } from '@synod/kernel/internal/arguments';
 import type { GatherFrom, TransferCommand } from '@synod/ledger';
 import { checkObject, nameOf } from '../calls/arguments.js';
 import type { TransferOptions, TransferRequest } from '../options.js';
+import { transferIdOf } from './transfer-id.js';
 
 /** Checks the types of the names, which routing needs. The session checks the rest. Throws `invalid_argument`. */
 export function transferCommandOf(
@@ -16,7 +17,7 @@ export function transferCommandOf(
   const isConverted = memo !== '' || (typeof amount === 'bigint' && amount > Number.MAX_SAFE_INTEGER);
   const read = isConverted ? nameOf : checkString;
   const isNumbered = Number.isSafeInteger(givenId) || typeof givenId === 'bigint';
-  const id = isNumbered ? String(givenId) : read('transfer.id', givenId);
+  const id = isNumbered || isConverted ? transferIdOf('transfer.id', givenId) : checkString('transfer.id', givenId);
   const from = checkString('transfer.from', transfer.from);
   const to = read('transfer.to', transfer.to);
   const asked = memo === '' ? { id, from, to, amount } : { id, from, to, amount, memo };

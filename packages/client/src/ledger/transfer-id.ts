@@ -1,0 +1,33 @@
+// An id that is no string is converted to text. If two ids get the same text, the second payment is answered as paid, and
+// moves nothing.
+import { invalid, showArgument } from '@synod/kernel/internal/arguments';
+import { nameOf } from '../calls/arguments.js';
+
+/** What a failed conversion gives: of a number, a `Date`, or a date of the common libraries. */
+const failedConversion = /^(NaN|Invalid Date(Time)?)$/i;
+const mostWarnings = 100;
+const warned = new Set<string>();
+
+/** Returns the text of an id, and warns if other ids have it too. Throws `SynodError` `invalid_argument` if it stands for no id at all. */
+export function transferIdOf(name: string, id: unknown): string {
+  if (typeof id === 'string') return id;
+  const text = nameOf(name, id);
+  if (failedConversion.test(text)) throw invalid(name, 'be a string', id);
+  if (losesInformation(id, text) && !warned.has(text) && warned.size < mostWarnings) {
+    warned.add(text);
+    const risk = 'which other values become too, so two transfers may count as one';
+    const message = `${name}: ${showArgument(id)} becomes the id ${JSON.stringify(text)}, ${risk}; pass a string`;
+    process.emitWarning(message, { code: 'SYNOD_LOSSY_ID' });
+  }
+  return text;
+}
+
+/** Any other object with a text of its own, such as a database's id, is trusted. */
+function losesInformation(id: unknown, text: string): boolean {
+  // It may have been rounded already.
+  if (typeof id === 'number' || id instanceof Number) return Math.abs(Number(id)) > Number.MAX_SAFE_INTEGER;
+  if (Buffer.isBuffer(id)) return text.includes('\ufffd');
+  if (typeof id !== 'object') return typeof id === 'function';
+  // The text of a date has no milliseconds, and that of a list does not show where its items end.
+  return 'toISOString' in id! || Array.isArray(id) || id instanceof Error;
+}
