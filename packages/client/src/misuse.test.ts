@@ -1,4 +1,4 @@
-import { afterEach, expect, jest, test } from '@jest/globals';
+import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { connect } from './connect.js';
 
 const emitWarning = jest.spyOn(process, 'emitWarning').mockImplementation(() => {});
@@ -102,4 +102,49 @@ test('`tls: false` means no TLS, and any other value without certificates is ref
   for (const tls of [true, null, 0, '', 'false', {}]) {
     expect(() => connect({ servers: ['a:1'], tls: tls as never })).toThrow(/^tls/);
   }
+});
+
+test.each([
+  [{ short: 'Queue' }, `unknown value 'Queue' of the option "short"; the known values are 'queue' and 'reject'`],
+  [{ short: null }, 'unknown value null of the option "short"'],
+  [{ durability: false }, 'unknown value false of the option "durability"'],
+  ['committed', "'committed' is ignored; the options are an object with timeoutMs, signal, short, durability, gather"],
+  [5000, 'a number is ignored'],
+])('the options %j of a transfer cause one warning', async (options, warning) => {
+  await Promise.allSettled([ledger.transfer(transfer, options as never), ledger.transfer(transfer, options as never)]);
+  expect(warnings()).toEqual([expect.stringContaining(`transfer: ${warning}`)]);
+});
+
+test('a switch that is no boolean causes a warning', async () => {
+  await Promise.allSettled([ledger.balance('A', { requireMajority: 'false' as never })]);
+  expect(warnings()).toEqual([expect.stringContaining(`unknown value 'false' of the option "requireMajority"`)]);
+});
+
+describe('an id that is no string', () => {
+  const uses: Record<string, (id: never) => Promise<unknown>> = {
+    'with a memo': (id) => ledger.transfer({ ...transfer, id, memo: 'top-up' }),
+    'with a huge amount': (id) => ledger.transfer({ ...transfer, id, amount: 2n ** 60n }),
+    'in a lookup': (id) => ledger.lookup('A', id),
+    'in a withdrawal': (id) => ledger.withdraw('A', id),
+  };
+
+  test.each(Object.keys(uses))('is refused %s if it is NaN or an invalid date', async (use) => {
+    for (const id of [NaN, new Date(NaN), Object(NaN)]) {
+      await expect(uses[use]!(id as never)).rejects.toMatchObject({ code: 'invalid_argument', definite: true });
+    }
+  });
+
+  test.each([[2 ** 60], [Infinity], [new Date(0)], [['a', 'b']], [Buffer.of(255)]])(
+    'causes one warning if, like %p, it shares its text with others',
+    async (id) => {
+      await Promise.allSettled(Object.values(uses).map((use) => use(id as never)));
+      expect(warnings()).toEqual([expect.stringContaining(`becomes the id ${JSON.stringify(String(id))}`)]);
+    },
+  );
+
+  test('causes no warning if its text is its own', async () => {
+    const ids = [17, 1.5, 2n ** 70n, Buffer.from('order'), { toString: () => '507f1f77' }];
+    await Promise.allSettled(ids.map((id) => uses['with a memo']!(id as never)));
+    expect(warnings()).toEqual([]);
+  });
 });

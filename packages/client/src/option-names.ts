@@ -1,4 +1,4 @@
-import { unknownFieldCheck, unknownOptionCheck, type OptionNames } from '@synod/kernel';
+import { booleanOptions, unknownFieldCheck, wrongOptionCheck, type OptionNames } from '@synod/kernel';
 import type { AccountSelection, NewAccount } from '@synod/ledger';
 import type {
   AccountReadOptions,
@@ -10,7 +10,11 @@ import type {
   TransferRequest,
 } from './options.js';
 
-export const warnOfUnknownOptions = unknownOptionCheck(process);
+export const warnOfUnknownOptions = wrongOptionCheck(process, {
+  short: ['queue', 'reject'],
+  durability: ['local', 'committed'],
+  ...booleanOptions('useProxy', 'retryIndefinite', 'requireMajority', 'follow'),
+});
 
 export const connectOptions: OptionNames<ConnectOptions> = {
   servers: true,

@@ -74,6 +74,7 @@ export type {
 export { cachedNow } from './system-clock.js';
 export { stringInterner } from './encoding/string-interner.js';
 export { readOptions, type GivenOptions } from './input/read-options.js';
+export { booleanOptions, wrongOptionCheck } from './input/unknown-options.js';
 export { unknownFieldCheck, unknownOptionCheck, type OptionNames } from './input/unknown-options.js';
 export { isOneByte, writeVarint } from './encoding/varint.js';
 export { historyRecord } from './disk/cluster-claims.js';

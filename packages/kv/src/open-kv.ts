@@ -1,6 +1,7 @@
 import { readOptions, SynodError, type GivenOptions } from '@synod/kernel';
 import { textOf } from '@synod/kernel/internal/arguments';
 import type { EmbeddedKv, FullKv, KvInstance } from './api.js';
+import { optionCheck } from './client/requests.js';
 import { KvClient } from './client/kv-client.js';
 import { PortBackend } from './client/remote/remote-backend.js';
 import { embeddedReporter, remoteReporter } from './client/reporter.js';
@@ -16,6 +17,8 @@ import type {
 } from './options.js';
 import type { Backend } from './protocol.js';
 import { logRefusals } from './server/refusal-log.js';
+
+const checkShared = optionCheck('openKv', 'shared');
 
 type TlsMayBeOff<O extends { readonly tls?: unknown }> = GivenOptions<O, never>;
 type ServerOptions =
@@ -108,6 +111,7 @@ async function open(given: TlsMayBeOff<RemoteOptions> | ServerOptions): Promise<
   const { shared, ...serverOptions } = embedded;
   // Any other value may be a setting of the program itself, but this one comes from an environment variable.
   if (shared === 'true') throw new SynodError('config', 'shared: must be true or false, got the text "true"');
+  checkShared({ shared });
   // A remote client does not load the server and its native modules.
   if (shared === true) {
     const { openShared } = await import('./shared/open-shared.js');

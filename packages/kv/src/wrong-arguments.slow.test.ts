@@ -35,6 +35,20 @@ test('an ignored option gets one warning and has no effect, and a known one gets
   ]);
 });
 
+test('a switch that is no boolean, and options that are no object, get a warning', async () => {
+  const kv = await openKv({ dataDirectory: join(root, 'data'), shared: 'yes' as never });
+  opened.push(kv);
+  await kv.put('a', 'first', 60 as never);
+  await kv.delete('b', { prefix: 'false' as never });
+  await kv.transaction({ then: [{ get: 'a', prefix: 'no' as never }] });
+  expect(emitWarning.mock.calls.map(([message]) => message)).toEqual([
+    expect.stringContaining(`openKv: unknown value 'yes' of the option "shared"`),
+    expect.stringContaining('put: a number is ignored'),
+    expect.stringContaining(`delete: unknown value 'false' of the option "prefix"`),
+    expect.stringContaining(`transaction: unknown value 'no' of the option "prefix"`),
+  ]);
+});
+
 type Connect = () => Promise<FullKv>;
 
 /** Each starts the server that its clients need. */

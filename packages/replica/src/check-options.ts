@@ -4,7 +4,7 @@ import { checkCluster } from '@synod/cluster/check';
 import { checkServer } from '@synod/cluster/internal/check-server';
 import { parseEndpoint } from '@synod/cluster/internal/endpoint';
 import { memberOptionNames } from '@synod/cluster/internal/option-names';
-import { readOptions, SynodError, unknownOptionCheck, type OptionNames } from '@synod/kernel';
+import { readOptions, SynodError, booleanOptions, wrongOptionCheck, type OptionNames } from '@synod/kernel';
 import type { MultiOptions } from '@synod/paxos/multi';
 import type { RunOptions } from '@synod/server/embed';
 import { runOptionNames } from '@synod/server/internal/run-option-names';
@@ -17,7 +17,7 @@ type Options = ExactOptions<never, unknown> & OfInstance;
 const defaultQuorumTimeoutMs = 60_000;
 /** An election may take as long as this. */
 const minQuorumTimeoutMs = 2_000;
-const warnOfUnknownOptions = unknownOptionCheck(process);
+const warnOfUnknownOptions = wrongOptionCheck(process, booleanOptions('replacement', 'allowFaults'));
 /** Those of `RunOptions` are passed on to the server. */
 export const replicaOptionNames: OptionNames<Options & RunOptions> = {
   ...runOptionNames,

@@ -4,7 +4,7 @@ import { checkServer } from '@synod/cluster/internal/check-server';
 import {
   SynodError,
   unknownFieldCheck,
-  unknownOptionCheck,
+  wrongOptionCheck,
   type EventLevel,
   type NodeId,
   type OptionNames,
@@ -27,7 +27,7 @@ const joining = { pollMs: 20, absentMs: 1_500 };
 const callOptions: OptionNames<CallOptions> = { signal: true, timeoutMs: true };
 const submitOptions: OptionNames<SubmitOptions> = { ...callOptions, id: true, sufficientVersion: true };
 const serverFields: OptionNames<NewServer> = { id: true, address: true, learner: true };
-const warnOfUnknownOptions = unknownOptionCheck(process);
+const warnOfUnknownOptions = wrongOptionCheck(process, {});
 const warnOfUnknownFields = unknownFieldCheck(process, callOptions);
 
 /** What a replica needs from its host. */

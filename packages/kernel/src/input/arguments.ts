@@ -5,8 +5,11 @@ import { SynodError } from '../errors.js';
 
 /** The definite error for an argument. It can show any value, which a template string cannot. */
 export function invalid(name: string, must: string, value: unknown): SynodError {
-  const shown = inspect(value, { breakLength: Infinity, maxStringLength: 100, depth: 1 });
-  return new SynodError('invalid_argument', `${name}: must ${must}, got ${shown}`);
+  return new SynodError('invalid_argument', `${name}: must ${must}, got ${showArgument(value)}`);
+}
+
+export function showArgument(value: unknown): string {
+  return inspect(value, { breakLength: Infinity, maxStringLength: 100, depth: 1 });
 }
 
 /** For an object whose fields are all optional. A number passes, because `keys.map(kv.get, kv)` gives an index. */

@@ -1,3 +1,4 @@
+import { showArgument } from './arguments.js';
 import { nearestName } from './edit-distance.js';
 
 /** The names of all options of `Options`; the compiler refuses a table that lacks one. */
@@ -18,7 +19,50 @@ export function unknownOptionCheck(sink: { emitWarning(message: string, options:
   return unknownNameCheck(sink, 'option', (name, known) => `the nearest known option is "${nearestName(name, known)}"`);
 }
 
-/** @internal The same for the fields of an argument, such as a transfer. `options` are those of the calls that take it. */
+/** The values of the options that have only a few, by the option's name. */
+type OptionValues = Readonly<Record<string, readonly unknown[]>>;
+
+/** A program may pass values from its input, so they cannot all be remembered. */
+const mostValueWarnings = 100;
+
+/**
+ * @internal Makes a check like that of `unknownOptionCheck`, which also warns of options that are no object, and of an unknown
+ * value. Such a value keeps the meaning that it has always had, because programs may rely on it.
+ */
+export function wrongOptionCheck(sink: WarningSink, values: OptionValues) {
+  const warnOfNames = unknownOptionCheck(sink);
+  const listed = Object.entries(values);
+  const warned = new Set<string>();
+  const warnOnce = (message: string): void => {
+    if (warned.has(message) || warned.size >= mostValueWarnings) return;
+    warned.add(message);
+    sink.emitWarning(message, { code: 'SYNOD_UNKNOWN_OPTION' });
+  };
+  return (method: string, options: unknown, known: Names): void => {
+    if (options === undefined || options === null) return;
+    if (typeof options !== 'object') {
+      // A number is not shown, because `keys.map(kv.get, kv)` passes every index.
+      const shown = typeof options === 'number' ? 'a number' : showArgument(options);
+      return warnOnce(
+        `${method}: ${shown} is ignored; the options are an object with ${Object.keys(known).join(', ')}`,
+      );
+    }
+    warnOfNames(method, options, known);
+    for (const [name, allowed] of listed) {
+      const value = known[name] === true ? (options as Record<string, unknown>)[name] : undefined;
+      if (value === undefined || allowed.includes(value)) continue;
+      const advice = `the known values are ${allowed.map(showArgument).join(' and ')}`;
+      warnOnce(`${method}: unknown value ${showArgument(value)} of the option "${name}"; ${advice}`);
+    }
+  };
+}
+
+/** @internal The values of these options are `true` and `false`. */
+export function booleanOptions(...names: readonly string[]): OptionValues {
+  return Object.fromEntries(names.map((name) => [name, [true, false]]));
+}
+
+/** @internal Like `unknownOptionCheck`, for the fields of an argument, such as a transfer. `options` are those of the calls that take it. */
 export function unknownFieldCheck(sink: WarningSink, options: Names) {
   return unknownNameCheck(sink, 'field', (name, known) =>
     options[name] === true ? 'it belongs in the options of the call' : `the known fields are ${known.join(', ')}`,

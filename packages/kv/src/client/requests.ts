@@ -1,6 +1,6 @@
 // Checks the client's arguments and turns them into etcd's requests, and its keys into entries.
 import { isUint8Array } from 'node:util/types';
-import { readOptions, isText, SynodError, unknownOptionCheck } from '@synod/kernel';
+import { booleanOptions, readOptions, isText, SynodError, wrongOptionCheck } from '@synod/kernel';
 import { checkList, checkNotNull, invalid, textOf } from '@synod/kernel/internal/arguments';
 import { recognizeAcrossCopies, weakMapOfAllCopies } from '@synod/kernel/internal/copies';
 import type { Condition, Entry, Key, Lease, Operation, Transaction, Value } from '../api.js';
@@ -18,7 +18,10 @@ const targets = {
 };
 const emptyRange = pb.RangeRequest.create();
 const zero = Buffer.of(0);
-const warnOfUnknownOptions = unknownOptionCheck(process);
+const warnOfUnknownOptions = wrongOptionCheck(
+  process,
+  booleanOptions('stale', 'reverse', 'keysOnly', 'prefix', 'initial', 'learnEndpoints', 'shared'),
+);
 
 export { invalid };
 
@@ -69,7 +72,7 @@ export class StoredEntry implements Entry {
   }
 }
 
-/** Returns a check that refuses `null`, and warns of other options than these, because a misspelt `ttl` would make a key permanent. */
+/** Returns a check that refuses `null`, and warns of wrong values and of other options than these, because a misspelt `ttl` would make a key permanent. */
 export function optionCheck(method: string, ...names: readonly string[]): (options: object) => void {
   const known = Object.fromEntries(names.map((name) => [name, true as const]));
   return (options) => {
@@ -154,6 +157,11 @@ const conditionNames = Object.fromEntries(
   ['key', 'prefix', 'op', ...Object.keys(targets)].map((name) => [name, true as const]),
 );
 
+function keysInTransaction(key: Key, prefix: boolean | undefined): Keys {
+  warnOfUnknownOptions('transaction', { prefix }, conditionNames);
+  return keysOf(key, prefix);
+}
+
 function compareOf(condition: Condition): pb.Compare {
   const { key, prefix, op = '=', ...rest } = readOptions(condition, conditionNames);
   const [[field, value] = [], ...others] = Object.entries<unknown>(rest) as [keyof typeof targets, unknown][];
@@ -165,7 +173,7 @@ function compareOf(condition: Condition): pb.Compare {
     field === 'value'
       ? { $case: field, value: bytesOf(value) }
       : { $case: field, value: field === 'lease' ? leaseIdOf(value as Lease) : wholeNumber(field, value, 0) };
-  return { ...keysOf(key, prefix), result: results[op], target: targets[field], targetUnion };
+  return { ...keysInTransaction(key, prefix), result: results[op], target: targets[field], targetUnion };
 }
 
 function operationOf(operation: Operation): pb.RequestOp {
@@ -175,10 +183,10 @@ function operationOf(operation: Operation): pb.RequestOp {
     return { request: { $case: 'requestPut', value: putOf(operation.put, operation.value, operation.lease, true) } };
   }
   if (has('get', 'prefix') && 'get' in operation) {
-    return { request: { $case: 'requestRange', value: rangeOf(keysOf(operation.get, operation.prefix)) } };
+    return { request: { $case: 'requestRange', value: rangeOf(keysInTransaction(operation.get, operation.prefix)) } };
   }
   if (has('delete', 'prefix') && 'delete' in operation) {
-    const value = { ...keysOf(operation.delete, operation.prefix), prevKv: true };
+    const value = { ...keysInTransaction(operation.delete, operation.prefix), prevKv: true };
     return { request: { $case: 'requestDeleteRange', value } };
   }
   throw invalid('operation', 'be { get, prefix? }, { put, value, lease? } or { delete, prefix? }', operation);
