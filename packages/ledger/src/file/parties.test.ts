@@ -15,11 +15,11 @@ function payerIn(text: string): string {
 
 const senders = (
   'From Acct,FromAccount,from_acct_no,Giver,Payor,Paying Customer,Who Pays,Who Paid,Paid By,Sent By,Debited Account,Account to Debit,' +
-  'Received From,Transfer From,Source Wallet,Originator,Debtor,Spender,Remitter,Money Out,The account that sends,Sender'
+  'Received From,Transfer From,Source Wallet,Originator,Debtor,Spender,Remitter,Money Out,The account that sends,senderid,By,Sender'
 ).split(',');
 const receivers = (
   'To Acct,ToAccount,to_acct_no,TOACCT,Payee,Taker,Receiving Customer,Who Gets It,Who Is Paid,Paid To,Received By,Credited Account,' +
-  'Account to Credit,Transfer To,Sent To Account,Destination Wallet,Creditor,To Whom,Money In,The account that receives,Receiver'
+  'Account to Credit,Transfer To,Sent To Account,Destination Wallet,Creditor,To Whom,Money In,The account that receives,touser,Pay To Member,Receiver'
 ).split(',');
 const pairs = senders.flatMap((sender) => receivers.map((receiver) => [sender, receiver] as const));
 

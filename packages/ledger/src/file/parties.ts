@@ -5,9 +5,9 @@ type Party = 'sender' | 'receiver';
 
 const wordsOf: Readonly<Record<Party, RegExp>> = {
   sender:
-    /^(from|send(s|ers?|ing)?|sent|sndr|sources?|src|pay(s|[eo]rs?|ing)|origin(at(or|ing))?|debit(s|ed|or)?|debtors?|dr|giv(es?|ers?|ing)|spend(s|ers?|ing)|donors?|remitt(er|ing)|transferor|grantor|drawer|funder|funding|sponsor|charged?|withdrawn?|withdrawals?|buyer|outgoing|outbound|out|lender|loses|loser)$/,
+    /^(from|send(s|ers?|ing)?|sent|sndr|sources?|src|pay(s|[eo]rs?|ing)|origin(at(or|ing))?|debit(s|ed|or)?|debtors?|dr|giv(es?|ers?|ing)|spend(s|ers?|ing)|donors?|remitt(er|ing)|transferor|grantor|drawer|funder|funding|sponsor|charged?|withdrawn?|withdrawals?|buyer|outgoing|outbound|out|lender|loses|loser|owes)$/,
   receiver:
-    /^(rec(ei|ie)v(e[sdr]?|ers|ing)|rec[ie]pients?|re?cvr?|rcpt|destinations?|de?st|targets?|payees?|beneficiary|beneficiaries|credit(s|ed|ors?)?|cr|get(s|ter|ting)?|tak(es|ers?)|collect(s|or)|donee|remittee|transferee|grantee|addressee|acceptor|deposit(ed)?|seller|merchant|vendor|incoming|inbound|borrower|gains|winner|whom|into|towards?)$/,
+    /^(rec(ei|ie)v(e[sdr]?|ers|ing)|rec[ie]pients?|re?cvr?|rcpt|rx|destinations?|de?st|targets?|payees?|beneficiary|beneficiaries|credit(s|ed|ors?)?|cr|get(s|ter|ting)?|tak(es|ers?)|collect(s|or)|donee|remittee|transferee|grantee|addressee|acceptor|deposit(ed)?|seller|merchant|vendor|incoming|inbound|borrower|gains|winner|owed|whom|into|towards?)$/,
 };
 
 /** `To` names a party only alone or before one of these. `Transfers to run` names none. */
@@ -70,11 +70,12 @@ function partyOf(heading: string): Party | undefined {
 
 function partyIn(words: readonly string[]): Party | undefined {
   // A preposition at the end decides: `Received From`, `Sent To`.
-  if (words.at(-1) === 'from') return 'sender';
+  if (words.at(-1) === 'from' || words.join(' ') === 'by') return 'sender';
   if (words.at(-1) === 'to' || words.at(-1) === 'in') return 'receiver';
-  // So does one before a noun: `Sent To Account`.
+  // So does one before a noun, or after a verb: `Credit To Account`, `Pay To Member`.
   const preposition = words.find((word, i) => /^(from|to|into)$/.test(word) && nouns.test(words[i + 1] ?? ''));
   if (preposition !== undefined) return preposition === 'from' ? 'sender' : 'receiver';
+  if (/^(pay|paid|send|sent) to /.test(words.join(' '))) return 'receiver';
   const [party] = words.flatMap((word, i) => partyOfWord(word, words[i + 1]) ?? []);
   if (party !== undefined || !words.includes('paid')) return party;
   // `Paid By` and `Who Paid`, but `Who Is Paid`.
@@ -93,6 +94,6 @@ function splitWords(heading: string): string[] {
     .slice(0, 200)
     .replace(/(\p{Ll})(\p{Lu})/gu, '$1 $2')
     .toLowerCase()
-    .replace(/(?<=\p{L}{2})(acc(oun)?t)/gu, ' $1');
+    .replace(/(?<=\p{L}{2})(acc(oun)?t|user|client|server|node|name|wallet|(?<=to|from|er|ee|nt)id\b)/gu, ' $1');
   return spaced.match(/\p{L}+/gu) ?? [];
 }
