@@ -26,8 +26,8 @@ class Failure extends Error {
 // The recipes
 
 /** Returns only if a block holds the transfer. A lost disk could undo anything less, so no next step may rely on it. */
-async function commit(transfer, short) {
-  const outcome = await ledger.transfer(transfer, { short, durability: 'committed' });
+async function commit({ id, from, to, amount, memo }, short) {
+  const outcome = await ledger.transfer({ id, from, to, amount, memo }, { short, durability: 'committed' });
   if (outcome.status === 'rejected') throw new Failure(402, outcome.reasonCode, outcome.reason);
   if (!outcome.committed) throw new Failure(503, outcome.reasonCode, outcome.reason);
 }
@@ -47,13 +47,17 @@ async function pay({ id, from, to, amount, fee }) {
   return { status: 'paid' };
 }
 
-/** A rejection would use up the id and strand the money, so these transfers queue instead. */
+/**
+ * Splits what has reached the clearing account as its memo says: `to shop, fee 1` or `to shop, rest 20 to ann`.
+ * A rejection would use up the id and strand the money, so these transfers queue instead.
+ */
 async function forward({ id, from, amount, memo = '' }) {
-  const order = /^to (?<to>\S+), fee (?<fee>\d+)$/.exec(memo)?.groups;
+  const order = /^to (?<to>\S+), (?<kind>fee|rest) (?<share>\d+)(?: to (?<shareTo>\S+))?$/.exec(memo)?.groups;
   if (!order) throw new Failure(400, 'invalid_argument', 'its memo names no payee');
-  const fee = BigInt(order.fee);
-  await commit({ id: `${from}/${id}`, from: 'clearing', to: order.to, amount: amount - fee }, 'queue');
-  if (fee > 0n) await commit({ id: `${from}/${id}/fee`, from: 'clearing', to: 'fees', amount: fee }, 'queue');
+  const { to, kind, shareTo = 'fees' } = order;
+  const share = BigInt(order.share);
+  await commit({ id: `${from}/${id}`, from: 'clearing', to, amount: amount - share }, 'queue');
+  if (share > 0n) await commit({ id: `${from}/${id}/${kind}`, from: 'clearing', to: shareTo, amount: share }, 'queue');
 }
 
 /** Forwards whatever reaches the clearing account, so that a payment is finished even if its caller never returns. */
@@ -72,33 +76,62 @@ async function finishPayments() {
 
 async function hold({ id, from, to, amount }) {
   await mustExist(to);
+  const earlier = await ledger.lookup(from, `hold/${id}`, { requireMajority: true });
   await commit({ id: `hold/${id}`, from, to: 'escrow', amount, memo: to }, 'reject');
+  // Only a repeated request can follow a release, so a new hold does not need the home of the escrow account.
+  const released = earlier && (await committedRelease({ id, from }));
+  if (released) throw alreadyReleased({ id, from }, released);
   return { status: 'held' };
 }
 
-/** Ends a hold as `captured` or `voided`. Both ways share one id, so the ledger allows only one of them. */
-async function release({ id, from }, way) {
+/**
+ * Ends a hold as `captured` or `voided`. With an `amount`, it captures that much, and returns the rest.
+ * Every release is one transfer of the whole hold, under the same id, so the ledger allows only one of them.
+ */
+async function release({ id, from, amount }, way) {
+  const held = await committedHold({ id, from });
+  const rest = amount === undefined ? 0n : held.amount - amount;
+  if (rest < 0n) throw new Failure(400, 'invalid_argument', `amount must be at most the ${held.amount} that were held`);
+
+  const to = way === 'captured' ? held.memo : from;
+  const transfer = { id: `${from}/hold/${id}`, from: 'escrow', to, amount: held.amount, memo: way };
+  if (rest > 0n) {
+    // There are two receivers, as in a payment with a fee.
+    transfer.to = 'clearing';
+    transfer.memo = `to ${to}, rest ${rest} to ${from}`;
+  }
+  try {
+    await commit(transfer, 'queue');
+  } catch (error) {
+    if (error.code !== 'id_conflict') throw error;
+    const other = await committedRelease({ id, from });
+    if (!other) throw new Failure(503, 'not_ready', `another release of hold ${id} was interrupted`);
+    if (other.memo !== transfer.memo) throw alreadyReleased({ id, from }, other);
+  }
+  if (rest > 0n) await forward(transfer);
+  return { status: way };
+}
+
+/** Until a hold is in a block, its release would spend the money of other holds. */
+async function committedHold({ id, from }) {
   const held = await ledger.lookup(from, `hold/${id}`, { requireMajority: true });
   if (held?.to !== 'escrow' || held.status === 'rejected') {
     throw new Failure(404, 'unknown_hold', `${from} has no hold ${id}`);
   }
-  // Until the hold is in a block, its release would spend the money of other holds.
-  if (!held.committed) await hold({ id, from, to: held.memo, amount: held.amount });
+  if (!held.committed) await commit(held, 'reject');
+  return held;
+}
 
-  const to = way === 'captured' ? held.memo : from;
-  const transfer = { id: `${from}/hold/${id}`, from: 'escrow', to, amount: held.amount, memo: way };
-  try {
-    await commit(transfer, 'queue');
-    return { status: way };
-  } catch (error) {
-    if (error.code !== 'id_conflict') throw error;
-  }
-  // The other way has taken the id, but may not be paid yet. Finish it before reporting it.
-  const other = await ledger.lookup('escrow', transfer.id);
-  if (!other) throw new Failure(503, 'not_ready', `another release of hold ${id} was interrupted`);
-  await commit({ ...transfer, to: other.to, memo: other.memo }, 'queue');
-  if (other.memo === way) return { status: way };
-  throw new Failure(409, `already_${other.memo}`, `hold ${id} of ${from} was ${other.memo}`);
+/** The release of a hold, if it has one. That may have taken the id without being paid, so it is finished first. */
+async function committedRelease({ id, from }) {
+  const released = await ledger.lookup('escrow', `${from}/hold/${id}`, { requireMajority: true });
+  if (released && !released.committed) await commit(released, 'queue');
+  return released;
+}
+
+function alreadyReleased({ id, from }, { to, memo }) {
+  if (to !== 'clearing') return new Failure(409, `already_${memo}`, `hold ${id} of ${from} was ${memo}`);
+  return new Failure(409, 'already_captured', `hold ${id} of ${from} was captured in part (${memo})`);
 }
 
 /** The incoming payments of an account. Its reader saves the last `number`, and resumes with that as `after`. */
@@ -137,7 +170,7 @@ const routes = {
   'POST /deposit': (input) => deposit({ id: word(input, 'id'), ...payeeAndAmount(input) }),
   'POST /pay': (input) => pay({ ...idAndPayer(input), ...payeeAndAmount(input), fee: whole(input, 'fee', 0n) }),
   'POST /hold': (input) => hold({ ...idAndPayer(input), ...payeeAndAmount(input) }),
-  'POST /capture': (input) => release(idAndPayer(input), 'captured'),
+  'POST /capture': (input) => release({ ...idAndPayer(input), amount: optionalAmount(input) }, 'captured'),
   'POST /void': (input) => release(idAndPayer(input), 'voided'),
   'GET /balance': async (input) => ({ balance: await ledger.committedBalance(word(input, 'account')) }),
 };
@@ -190,6 +223,10 @@ function payeeAndAmount(input) {
   return { to: customer(input, 'to'), amount: whole(input, 'amount', 1n) };
 }
 
+function optionalAmount(input) {
+  return input.amount === undefined ? undefined : whole(input, 'amount', 1n);
+}
+
 /** Short and without a slash, so that the derived ids are valid and cannot collide. */
 function word(input, field) {
   const value = input?.[field];
@@ -204,7 +241,8 @@ function customer(input, field) {
 }
 
 function whole(input, field, least) {
-  const text = String(input?.[field]);
+  const value = input?.[field];
+  const text = typeof value === 'object' ? '' : String(value);
   if (/^\d{1,15}$/.test(text) && BigInt(text) >= least) return BigInt(text);
   throw new Failure(400, 'invalid_argument', `${field} must be a whole number from ${least}, of up to 15 digits`);
 }

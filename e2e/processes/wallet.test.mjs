@@ -21,6 +21,8 @@ const servers = ['S1', 'S2', 'S3'];
 const customers = ['ann', 'bob', 'cy', 'dee', 'eve', 'fay'];
 const seed = Number(process.env.SEED ?? randomInt(2 ** 31));
 const retryMs = 50;
+const room = { id: 'room', from: 'ann' };
+const holdAccounts = ['ann', 'bob', 'escrow', 'clearing'];
 
 const processes = new Map();
 let folder, addresses, port, client, testEnded;
@@ -80,6 +82,93 @@ test('a wrong request moves no money', async () => {
   expect(await balancesOf(['ann', 'clearing'])).toEqual({ ann: 100, clearing: 0 });
 }, 60_000);
 
+test('a capture of a part returns the rest once, and refuses every other end of its hold', async () => {
+  await openCustomers();
+  await ask('deposit', { id: 'card', to: 'ann', amount: 100 });
+  await ask('hold', { ...room, to: 'bob', amount: 50 });
+  for (const amount of [0, -1, 51, 1.5, '', 'ten', null, true, [30]]) {
+    expect([amount, await ask('capture', { ...room, amount })]).toEqual([amount, 400]);
+  }
+  expect(await ask('capture', { ...room, amount: 30 })).toBe(200);
+  expect(await ask('capture', { ...room, amount: 30 })).toBe(200);
+  for (const amount of [20, 50, undefined]) {
+    expect(await answerTo('capture', { ...room, amount })).toMatchObject({ status: 409, error: 'already_captured' });
+  }
+  expect(await answerTo('void', room)).toMatchObject({ status: 409, error: 'already_captured' });
+  expect(await balancesOf(holdAccounts)).toEqual({ ann: 70, bob: 30, escrow: 0, clearing: 0 });
+}, 60_000);
+
+test('a capture without an amount is a capture of the whole hold, and one transfer to the payee', async () => {
+  await openCustomers();
+  await ask('deposit', { id: 'card', to: 'ann', amount: 100 });
+  // Holds and releases outlive a version of the service, so their ids and memos must stay as they are here.
+  const held = { id: 'hold/room', from: 'ann', to: 'escrow', amount: 50n, memo: 'bob' };
+  const released = { id: 'ann/hold/room', from: 'escrow', to: 'bob', amount: 50n, memo: 'captured' };
+  await client.ledger.transfer(held);
+  expect(await ask('capture', room)).toBe(200);
+  expect(await client.ledger.lookup('escrow', released.id)).toMatchObject(released);
+  expect(await ask('capture', { ...room, amount: 50 })).toBe(200);
+  expect(await ask('capture', { ...room, amount: 30 })).toBe(409);
+  expect(await balancesOf(holdAccounts)).toEqual({ ann: 50, bob: 50, escrow: 0, clearing: 0 });
+}, 60_000);
+
+test('a repeated hold is answered as held only until it is voided or captured', async () => {
+  await openCustomers();
+  await ask('deposit', { id: 'card', to: 'ann', amount: 100 });
+  for (const [id, way, amount, error] of [
+    ['voided', 'void', undefined, 'already_voided'],
+    ['whole', 'capture', undefined, 'already_captured'],
+    ['part', 'capture', 5, 'already_captured'],
+  ]) {
+    const request = { id, from: 'ann', to: 'bob', amount: 20 };
+    expect(await ask('hold', request)).toBe(200);
+    expect(await ask('hold', request)).toBe(200);
+    expect(await ask(way, { id, from: 'ann', amount })).toBe(200);
+    expect(await answerTo('hold', request)).toMatchObject({ status: 409, error });
+  }
+  expect(await balancesOf(holdAccounts)).toEqual({ ann: 75, bob: 25, escrow: 0, clearing: 0 });
+}, 60_000);
+
+test('a capture of a part that a crash interrupted is finished without its caller, even with the longest names', async () => {
+  const payer = 'p'.repeat(50);
+  const longHold = { id: 'h'.repeat(50), from: payer };
+  await openCustomers();
+  await ask('accounts', { account: payer, home: 'S1' });
+  await ask('deposit', { id: 'card', to: payer, amount: 100 });
+  await ask('hold', { ...longHold, to: 'bob', amount: 50 });
+  // Without the home of the clearing account, the capture gets no further than its first transfer.
+  await kill('S2');
+  const request = { method: 'POST', body: JSON.stringify({ ...longHold, amount: 30 }) };
+  const answer = fetch(`http://127.0.0.1:${port}/capture`, request).catch(() => 'none');
+  await collect(client.ledger.statement('escrow', { follow: true, limit: 2 }));
+  await kill('wallet');
+  expect(await answer).toBe('none');
+  start('S2');
+  start('wallet');
+  await collect(client.ledger.statement(payer, { follow: true, limit: 3 }));
+  const balances = await balancesOf([payer, 'bob', 'escrow', 'clearing']);
+  expect(balances).toEqual({ [payer]: 70, bob: 30, escrow: 0, clearing: 0 });
+}, 60_000);
+
+test('each operation succeeds without the homes that the tutorial does not list for it', async () => {
+  await openCustomers();
+  await ask('deposit', { id: 'card', to: 'bob', amount: 100 });
+  await kill('S3');
+  expect(await ask('accounts', { account: 'gus', home: 'S3' })).toBe(200);
+  expect(await ask('deposit', { id: 'card-2', to: 'ann', amount: 100 })).toBe(200);
+  expect(await ask('deposit', { id: 'card-3', to: 'cy', amount: 100 })).toBe(200);
+  expect(await ask('pay', { id: 'order', from: 'ann', to: 'cy', amount: 5, fee: 1 })).toBe(200);
+  for (const id of ['first', 'second']) expect(await ask('hold', { id, from: 'ann', to: 'bob', amount: 10 })).toBe(200);
+  expect(await ask('hold', { id: 'third', from: 'bob', to: 'ann', amount: 10 })).toBe(200);
+  start('S3');
+  await kill('S2');
+  expect(await ask('capture', { id: 'first', from: 'ann' })).toBe(200);
+  expect(await ask('void', { id: 'second', from: 'ann' })).toBe(200);
+  start('S2');
+  await kill('S1');
+  expect(await ask('capture', { id: 'third', from: 'bob', amount: 4 })).toBe(200);
+}, 60_000);
+
 test(`1,000 operations under kills leave right balances, one release per hold and whole feeds (SEED=${seed})`, async () => {
   const random = seededRandom(seed);
   const below = (count) => drawIndex(random, count);
@@ -109,13 +198,24 @@ test(`1,000 operations under kills leave right balances, one release per hold an
       move(request.from, 'fees', request.fee);
       return 'paid';
     },
-    async hold(request, ways) {
+    async hold(request) {
       if (await isRejected('hold', request)) return 'rejected';
-      const statuses = await Promise.all(ways.map((way) => ask(way, request)));
+      const { id, from, to, amount } = request;
+      const releases = [
+        { name: 'void', path: 'void', body: { id, from }, paid: 0 },
+        { name: 'capture', path: 'capture', body: { id, from }, paid: amount },
+      ];
+      // Two captures race only if their amounts differ. With the same amount, one is a retry of the other.
+      for (const part of new Set([below(amount), below(amount)])) {
+        if (part > 0) releases.push({ name: 'part', path: 'capture', body: { id, from, amount: part }, paid: part });
+      }
+      const rivals = shuffled(releases).slice(0, 2);
+      const statuses = await Promise.all(rivals.map(({ path, body }) => ask(path, body)));
       expect(new Set(statuses)).toEqual(new Set([200, 409]));
-      const winner = ways[statuses.indexOf(200)];
-      if (winner === 'capture') move(request.from, request.to, request.amount);
-      return winner;
+      expect(await ask('hold', request)).toBe(409);
+      const winner = rivals[statuses.indexOf(200)];
+      move(from, to, winner.paid);
+      return winner.name;
     },
   };
   let begun = 0;
@@ -129,13 +229,13 @@ test(`1,000 operations under kills leave right balances, one release per hold an
       const [from, to] = shuffled(customers);
       const request = { id: `n${number}`, from, to, amount: 1 + below(200), fee: below(90) };
       const [operation] = shuffled(Object.values(operations));
-      ends.push(await operation(request, shuffled(['capture', 'void'])));
+      ends.push(await operation(request));
     }
   };
   await Promise.all(Array.from({ length: 8 }, work));
 
   expect(ends).toHaveLength(1000);
-  expect(new Set(ends)).toEqual(new Set(['deposited', 'paid', 'rejected', 'capture', 'void']));
+  expect(new Set(ends)).toEqual(new Set(['deposited', 'paid', 'rejected', 'capture', 'part', 'void']));
   expect(await balancesOf(Object.keys(expected))).toEqual(expected);
   for (const [account, payments] of feeds) {
     const movements = await collect(client.ledger.statement(account, { requireMajority: true }));
@@ -165,15 +265,21 @@ async function restart(names) {
   for (const name of names) start(name);
 }
 
-/** Repeats a request until it is decided, as the tutorial says, and returns its HTTP status. */
+/** The HTTP status with which a request is decided. */
 async function ask(path, body) {
+  const { status } = await answerTo(path, body);
+  return status;
+}
+
+/** Repeats a request until it is decided, as the tutorial says, and returns its HTTP status and its error code. */
+async function answerTo(path, body) {
   const { signal } = testEnded;
   const request = body ? { method: 'POST', body: JSON.stringify(body) } : {};
   for (;;) {
     try {
       const response = await fetch(`http://127.0.0.1:${port}/${path}`, request);
-      await response.text();
-      if (response.status !== 503) return response.status;
+      const { error } = await response.json();
+      if (response.status !== 503) return { status: response.status, error };
     } catch {
       // The service is down.
     }
