@@ -101,17 +101,17 @@ describe('a beginner', () => {
     const page = await open();
     await choose(page, 'Speed', '32×');
     const firstSeen: Record<string, number> = {};
-    for (let stop = 1; stop <= 11; stop++) {
+    for (let stop = 1; stop <= 19; stop++) {
       if (stop > 1) await press(page, 'Next');
-      await shows(page, `Lesson 1, stop ${stop} of 11`);
+      await shows(page, `Lesson 1, stop ${stop} of 19`);
       for (const panel of ['ring', 'disks', 'diagram', 'inspector', 'invariants', 'form'])
         if (await page.locator(`.${panel}`).count()) firstSeen[panel] ??= stop;
     }
-    expect(firstSeen).toEqual({ ring: 1, disks: 3, diagram: 9, inspector: 11, invariants: 11, form: 11 });
+    expect(firstSeen).toEqual({ ring: 1, disks: 4, diagram: 15, inspector: 19, invariants: 19, form: 19 });
   });
 
   browserTest('gets the definition of a term and of a row by mouse, by touch and by keyboard', async () => {
-    const page = await atStop(9, 5, { hasTouch: true });
+    const page = await atStop(9, 9, { hasTouch: true });
     const definition = page.getByRole('tooltip');
     for (const [name, text] of [
       ['ballot', 'ranks a round'],
@@ -290,7 +290,7 @@ describe('in a lecture hall', () => {
     await shows(page, 'Lesson 2, stop 1 of');
     await choose(page, 'Speed', '32×');
     await playStops(page, 2, 2);
-    for (const text of ['Lesson 2, stop 1 of', 'Lesson 1, stop 11 of', 'Lesson 1, stop 10 of']) {
+    for (const text of ['Lesson 2, stop 1 of', 'Lesson 1, stop 19 of', 'Lesson 1, stop 18 of']) {
       await page.keyboard.press('PageUp');
       await shows(page, text);
     }
@@ -316,7 +316,7 @@ describe('in a lecture hall', () => {
     async (colorScheme) => {
       for (const [lesson, stop] of [
         [9, 1],
-        [9, 8],
+        [9, 13],
         [1, 6],
         [4, 4],
         [6, -1],

@@ -22,8 +22,8 @@ browserTest(
   async () => {
     const page = await open();
     await choose(page, 'Speed', '32×');
-    await playStops(page, 1, 11);
-    await cellShows(page, 'S3 Chain', '#1');
+    await playStops(page, 1, 19);
+    await cellShows(page, 'S3 Chain', '#2');
     await press(page, 'Next lesson');
     await playStops(page, 2, 7);
     await cellShows(page, 'S1 Client', 'paid after a round');

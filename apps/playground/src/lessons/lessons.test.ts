@@ -51,9 +51,9 @@ test('the course has each lesson once, and begins with the one for beginners', (
   expect(course).toEqual([9, 1, 2, 3, 4, 5, 6, 7, 8]);
 });
 
-test('the first lesson commits one block with two of three servers, and shows each row once it has a meaning', async () => {
-  const { stop, moments } = await lesson(9);
-  const waiting = stop('Something to agree on');
+test('the first lesson commits its first block with two of three servers', async () => {
+  const { stop } = await lesson(9);
+  const waiting = stop('Blocks form a chain');
   expect([row(waiting, 'Local log'), heights(waiting), waiting.servers[2]!.state]).toEqual([
     ['', 'S2 → S1: 60', ''],
     [0, 0, 0],
@@ -72,17 +72,55 @@ test('the first lesson commits one block with two of three servers, and shows ea
     'S1 → S3: 150',
   ]);
   expect(heights(stop('S3 catches up'))).toEqual([1, 1, 1]);
-  const firstWith = (word: string) => moments.findIndex(({ text }) => text.includes(word));
-  expect(['ballot', 'promise', 'accept', 'commit'].map(firstWith)).toEqual([3, 4, 5, 8]);
+});
+
+test('no stop of the first lesson brings two new ideas, and each row appears with its idea', async () => {
+  const { moments } = await lesson(9);
+  const firstWith = (words: string) => moments.findIndex(({ text }) => text.includes(words));
+  const ideas = [
+    'consensus',
+    'majority',
+    'has crashed',
+    'local log',
+    'block',
+    'chain',
+    'round',
+    'ballot',
+    'promise',
+    'report',
+    'accept',
+    'chosen',
+    'commit',
+    'diagram',
+    'restarted',
+    'pending',
+  ];
+  expect(ideas.filter((idea) => firstWith(idea) < 0)).toEqual([]);
+  expect(ideas.filter((idea, index) => index > 0 && firstWith(idea) <= firstWith(ideas[index - 1]!))).toEqual([]);
   const firstRow = (name: string) => moments.findIndex(({ stage }) => stage?.rows.includes(name));
-  expect(['Chain', 'Promised', 'Accepted'].map(firstRow)).toEqual([2, 4, 5]);
+  expect(['Local log', 'Chain', 'Promised', 'Accepted', 'Pending'].map(firstRow)).toEqual(
+    ['local log', 'chain', 'promise', 'accept', 'pending'].map(firstWith),
+  );
+  expect(moments.findIndex(({ stage }) => stage?.showsDiagram)).toBe(firstWith('diagram'));
+});
+
+test('the first lesson ends with all the money in the circles, and with nothing that waits', async () => {
+  const { stop } = await lesson(9);
+  const end = stop('Now try it yourself');
+  expect(end.servers.map(({ disk }) => disk.balance)).toEqual([10n, 40n, 250n]);
+  expect(row(end, 'Local log')).toEqual(['', '', '']);
+  expect(row(end, 'Pending')).toEqual(['', '', '']);
+  const delivered = stop('Each block takes a new round');
+  expect(row(delivered, 'Chain')).toEqual(Array(3).fill('#1 S2 → S1: 60, #2 S1 → S3: 150'));
+  expect(row(delivered, 'Local log')).toEqual(['', '', '']);
+  expect(row(stop('Without the money, a payment waits'), 'Pending')).toEqual(['', '', 'S3 → S2: 280']);
 });
 
 test('the first lesson shows the balances and the block that its stops speak of, in at most 60 words each', async () => {
   const { stop, moments } = await lesson(9);
   const balancesAt = (title: string) => stop(title).servers.map(({ disk }) => disk.balance);
   expect(balancesAt('Why servers must agree')).toEqual([100n, 100n, 100n]);
-  expect(balancesAt('Something to agree on')).toEqual([100n, 40n, 100n]);
+  expect(balancesAt('A payment begins in a local log')).toEqual([100n, 40n, 100n]);
   expect(balancesAt('The block is committed')).toEqual([10n, 40n, 100n]);
   expect(row(stop('The block is committed'), 'Chain')[0]).toBe('#1 S2 → S1: 60');
   expect(moments.filter(({ text }) => text.split(/\s+/).length > 60)).toEqual([]);
