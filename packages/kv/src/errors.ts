@@ -119,6 +119,11 @@ export function isTransient(error: unknown): error is SynodError {
   return error instanceof SynodError && ['unavailable', 'no_quorum', 'not_ready', 'deadline'].includes(error.code);
 }
 
+/** Whether the same request may succeed in a moment. */
+export function mayPass(error: unknown): boolean {
+  return isTransient(error) || (error instanceof EtcdError && error.refusal === 'tooManyRequests');
+}
+
 export function hasCode(error: unknown, code: ErrorCode): boolean {
   return error instanceof SynodError && error.code === code;
 }

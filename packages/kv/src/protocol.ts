@@ -90,14 +90,6 @@ export function newLeaseId(random = systemRandom, isForTtl = false): bigint {
   return (BigInt(Math.floor(random() * 2 ** 30) + 2 ** 30) << 32n) | BigInt(low);
 }
 
-/**
- * The id of a lease for a `ttl` that only the holder of this fencing token asks for. Such ids lie below all random ones, so
- * there is none for a token of 2^30 or more.
- */
-export function ttlLeaseIdOf(token: number): bigint | undefined {
-  return token < 2 ** 30 ? (BigInt(token) << 32n) | BigInt(ttlMark) : undefined;
-}
-
 /** Nobody renews such a lease, and its client forgets it after the write. */
 export function isTtlLease(id: bigint): boolean {
   return BigInt.asUintN(32, id) === BigInt(ttlMark);

@@ -1,5 +1,5 @@
 import { after, sleep, type KvClock } from '../clock.js';
-import { EtcdError, ignoring, isTransient } from '../errors.js';
+import { ignoring, mayPass } from '../errors.js';
 import type { Backend, BackendOptions } from '../protocol.js';
 
 const timing = {
@@ -105,8 +105,4 @@ export class Cleanups {
     }
     this.#repeats = undefined;
   }
-}
-
-function mayPass(error: unknown): boolean {
-  return isTransient(error) || (error instanceof EtcdError && error.refusal === 'tooManyRequests');
 }

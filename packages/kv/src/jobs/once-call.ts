@@ -261,7 +261,7 @@ export class OnceCall<T> implements Run<T> {
     const withOwn = this.#completion ? withEnding(record.record, this.#completion.ending) : record.record;
     // Somebody may delete the record of completion, and the task must then run again.
     const ended = { ...withoutRunner(withOwn, this.#store.now), completedBy: undefined };
-    const write: Try<(KeyValue | undefined)[]> = (limits, isFirst) => {
+    const write: Try<(KeyValue | undefined)[]> = (limits) => {
       // A client that closes does not wait for the store for longer than its lock lasts.
       const hasOutlastedDoubt = contender.isLost && contender.isKept;
       if (held.signal.aborted && !hasOutlastedDoubt) this.#throwIfCancelled();
@@ -273,7 +273,6 @@ export class OnceCall<T> implements Run<T> {
             { put: record.key, value: ended, lease },
           ],
           keep: this.#keep,
-          token: isFirst ? held.token : undefined,
           reads: [key, record.key],
         },
         limits,

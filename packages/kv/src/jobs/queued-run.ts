@@ -202,9 +202,7 @@ export class QueuedRun<T> implements Run<T> {
       keep: this.#job.keep,
       reads: [key],
     };
-    const [stored] = await this.#request(hold, (limits, isFirst) =>
-      this.#store.commit({ ...commit, token: isFirst ? held.token : undefined }, limits),
-    );
+    const [stored] = await this.#request(hold, (limits) => this.#store.commit(commit, limits));
     if (!stored) return false;
     this.isOver = true;
     const ended = parseRecord(stored.value.toString());
@@ -333,10 +331,10 @@ export class QueuedRun<T> implements Run<T> {
   /** It goes on after the holder's own deadline, because a store that was down has kept the lock. The guard decides. */
   #request<R>({ contender, record }: Hold, request: Try<R>): Promise<R> {
     const { draining } = this.#store.context;
-    return this.#store.throughOutages({ kind: 'the record', key: record.key }, (limits, isFirst) => {
+    return this.#store.throughOutages({ kind: 'the record', key: record.key }, (limits) => {
       // A client that closes does not wait for the store for longer than its lock lasts.
       if (!contender.isKept) draining.throwIfAborted();
-      return request(limits, isFirst);
+      return request(limits);
     });
   }
 }

@@ -7,7 +7,7 @@ import type { ClientContext } from '../client/context.js';
 import { keysOf, keyValuesOf, rangeOf, revisionOf, txnOf } from '../client/requests.js';
 import { sleepUnless } from '../client/signals.js';
 import type { TtlLeases } from '../client/leases/ttl-leases.js';
-import { hasCode, isTransient } from '../errors.js';
+import { hasCode, isTransient, mayPass } from '../errors.js';
 import type { KeyValue } from '../protocol.js';
 import type { Runner } from './attempts.js';
 
@@ -39,17 +39,12 @@ export interface Commit {
   readonly writes: (lease: bigint | undefined) => Operation[];
   /** Seconds for which its lease lasts. With `Infinity` it gets none. */
   readonly keep: number;
-  /**
-   * The attempt's token, for the first try of its last write. That saves a round trip, because the token names the lease. A
-   * further try needs another lease, because this one may be revoked meanwhile.
-   */
-  readonly token?: number | undefined;
   /** The keys to read afterwards, whether or not the conditions held. */
   readonly reads: readonly string[];
 }
 
 /** One try of a request. */
-export type Try<R> = (limits: CallOptions, isFirst: boolean) => Promise<R>;
+export type Try<R> = (limits: CallOptions) => Promise<R>;
 
 export interface Committed {
   /** The keys of `reads`, as they are afterwards. */
@@ -103,7 +98,7 @@ export class RecordStore {
     if (commit.keep === Infinity) return this.#transact(commit, undefined, limits);
     const transact = (lease: bigint): Promise<Committed> => this.#transact(commit, lease, limits);
     const usesLease = ({ found }: Committed, lease: bigint): boolean => found.some((kv) => kv?.lease === lease);
-    return this.#ttls.with({ ...limits, ttl: commit.keep }, transact, usesLease, commit.token);
+    return this.#ttls.with({ ...limits, ttl: commit.keep }, transact, usesLease);
   }
 
   /** Repeats a request until the store answers or the time is up. */
@@ -112,14 +107,13 @@ export class RecordStore {
     const { clock, closing, waits } = this.context;
     const endWait = waits.begin(kind, key);
     try {
-      for (let isFirst = true; ; isFirst = false) {
+      for (;;) {
         const timeoutMs = isImmediate ? undefined : Math.min(Math.max(leftMs(), requestMs.least), requestMs.most);
         try {
-          return await request({ signal, timeoutMs }, isFirst);
+          return await request({ signal, timeoutMs });
         } catch (error) {
           // The lease of a short `keep` can expire before the record arrives.
-          const mayPass = isTransient(error) || hasCode(error, 'unknown_lease');
-          if (!mayPass) throw error;
+          if (!mayPass(error) && !hasCode(error, 'unknown_lease')) throw error;
           // The call would have outlasted the outage, so it is the close that ends it.
           closing.throwIfAborted();
           await sleepUnless(clock, Math.min(retryMs, leftMs()), signal, closing);

@@ -3,10 +3,11 @@ import { expect, jest, test } from '@jest/globals';
 import { startWorkers } from '../../test/workers.js';
 import type { FullKv } from '../api.js';
 import { KvClient, partsOf } from '../client/kv-client.js';
+import { keysOf, rangeOf } from '../client/requests.js';
 import { defineJob } from '../define-job.js';
 import { EtcdError } from '../errors.js';
 import { listRuns } from '../list-runs.js';
-import { ttlLeaseIdOf, type Backend } from '../protocol.js';
+import type { Backend } from '../protocol.js';
 import { runOnce } from '../run-once.js';
 import { newRecord, withStart } from './attempts.js';
 
@@ -19,7 +20,7 @@ async function startWith(change: (backend: Backend) => Partial<Backend>) {
   return { store, observer, kv };
 }
 
-test('a run of a busy job reads nothing, and its caller waits for four round trips', async () => {
+test('a run of a busy job reads nothing, and its caller waits for five round trips', async () => {
   const { store, worker } = await startWorkers();
   const { kv, faults, requests } = worker();
   const job = defineJob(kv, 'mail', () => 'sent');
@@ -33,7 +34,7 @@ test('a run of a busy job reads nothing, and its caller waits for four round tri
   const ended = await store.advanceUntil(job.run('d').then(() => clock.now()));
   await store.advance(100);
   expect(requests).toEqual(['txn', 'lockJoin', 'txn', 'leaseGrant', 'txn', 'lockLeave']);
-  expect(Math.floor((ended - began) / 20)).toBe(4);
+  expect(Math.floor((ended - began) / 20)).toBe(5);
 });
 
 test.each([
@@ -62,7 +63,7 @@ const runners = {
   runOnce: (kv: FullKv, task: () => string) => runOnce(kv, 'mail', task, { keep: 60 }),
 };
 
-test.each(Object.entries(runners))('%s records its end although the grant beside it is refused', async (_, run) => {
+test.each(Object.entries(runners))('%s records its end although the first grant for it is refused', async (_, run) => {
   let refusesGrant = false;
   const { store, observer, kv } = await startWith((backend) => ({
     call(method, ...rest) {
@@ -82,19 +83,14 @@ test.each(Object.entries(runners))('%s records its end although the grant beside
   expect(task).toHaveBeenCalledTimes(1);
 });
 
-test("a write that fails leaves the lease of its token alone if that is another key's, as after a restore", async () => {
-  const { store, observer, kv } = await startWith(() => ({}));
+test('runOnce with timeoutMs: 0 records its end although later requests overtake a grant', async () => {
+  const { store, observer, kv } = await startWith((backend) => ({
+    async call(method, ...rest) {
+      if (method === 'leaseGrant') await backend.call('range', rangeOf(keysOf('any')), {});
+      return backend.call(method, ...rest);
+    },
+  }));
   await kv.get('connect');
-  const { ttls } = partsOf(kv);
-  const put = (lease: bigint) => kv.put('first', 'kept', { lease });
-  await store.advanceUntil(ttls.with({ ttl: 60 }, put, () => true, 7));
-  const writeNothing = (lease: bigint) => Promise.resolve(lease);
-  expect(await store.advanceUntil(ttls.with({ ttl: 60 }, writeNothing, () => false, 7))).toBe(ttlLeaseIdOf(7));
-  await store.advance(1_000);
-  expect(await observer.get('first')).toMatchObject({ value: 'kept' });
-});
-
-test('a token names no lease whose id could also be drawn at random', () => {
-  expect(ttlLeaseIdOf(2 ** 30 - 1)).toBeLessThan(2n ** 62n);
-  expect(ttlLeaseIdOf(2 ** 30)).toBeUndefined();
+  expect(await store.advanceUntil(runOnce(kv, 'mail', () => 'sent', { timeoutMs: 0 }))).toMatchObject({ ran: true });
+  expect(await observer.get('run-once/done/mail')).toBeDefined();
 });

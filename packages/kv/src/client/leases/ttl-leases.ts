@@ -3,7 +3,7 @@ import type { CallOptions } from '@synod/replica';
 import type { PutOptions } from '../../api.js';
 import { every } from '../../clock.js';
 import { ignoring } from '../../errors.js';
-import { isTtlLease, newLeaseId, ttlLeaseIdOf, type KeyValue } from '../../protocol.js';
+import { isTtlLease, newLeaseId, type KeyValue } from '../../protocol.js';
 import { emptiedLimits } from '../../store/emptied-leases.js';
 import type { ClientContext } from '../context.js';
 import { checkTtl } from './lease.js';
@@ -15,12 +15,6 @@ const maxSweptKeys = 10_000n;
 /** Beyond this number, the oldest leases are revoked early. A client that closes has time for about so many. */
 const maxLeftLeases = 1_024;
 const checkEveryMs = 5_000;
-
-interface SentGrant {
-  readonly id: bigint;
-  /** Whether this request is known to have made the lease. */
-  readonly isGranted: Promise<boolean>;
-}
 
 /**
  * The leases behind the option `ttl`, one for each write. Synod ends such a lease some time after its last key. On etcd and
@@ -40,50 +34,24 @@ export class TtlLeases {
     this.#random = random;
   }
 
-  /**
-   * Grants a lease and runs `write` with it. The lease is revoked if the write certainly did not happen.
-   *
-   * @param token - A fencing token that no other call is given. The write then need not wait for the grant, but fails with
-   *   `unknown_lease` if that is refused or late.
-   */
+  /** Grants a lease and runs `write` with it. The lease is revoked if the write certainly did not happen. */
   async with<T>(
     options: PutOptions,
     write: (lease: bigint) => Promise<T>,
     hasWritten: (result: T, lease: bigint) => boolean,
-    token?: number,
   ): Promise<T> {
     const { ttl, lease } = options;
     if (lease !== undefined) throw invalid('ttl', 'not be combined with lease', ttl);
     const { cleanups } = this.#context;
     const seconds = checkTtl(ttl!);
     this.#isUsed = true;
-    const sent = this.#grantWithoutWaiting(seconds, token, options);
-    const ID = sent?.id ?? (await this.#grantInTime(seconds, options));
-    const revoke = async (): Promise<void> => {
-      // A restored store may have given the token out again, and the lease then holds another key.
-      if (!sent || (await sent.isGranted)) await cleanups.revoke(ID);
-    };
+    const ID = await this.#grantInTime(seconds, options);
     const result = await write(ID).catch(async (error: { readonly definite?: boolean }) => {
-      if (error.definite) await cleanups.briefly(revoke());
+      if (error.definite) await cleanups.briefly(cleanups.revoke(ID));
       throw error;
     });
-    if (!hasWritten(result, ID)) await cleanups.briefly(revoke());
+    if (!hasWritten(result, ID)) await cleanups.briefly(cleanups.revoke(ID));
     return result;
-  }
-
-  /**
-   * Sends a grant that can share its commit with the write. Returns undefined if the write must wait: a
-   * random id may be that of another key's lease, and etcd does not keep two requests in their order.
-   */
-  #grantWithoutWaiting(seconds: number, token: number | undefined, limits: CallOptions): SentGrant | undefined {
-    const { backend } = this.#context;
-    const ID = token !== undefined && backend.endsTtlLeases?.() ? ttlLeaseIdOf(token) : undefined;
-    if (ID === undefined) return undefined;
-    const isGranted = this.#requestGrant(ID, seconds, limits).then(
-      () => true,
-      () => false,
-    );
-    return { id: ID, isGranted };
   }
 
   async #grantInTime(seconds: number, limits: CallOptions): Promise<bigint> {
