@@ -173,3 +173,21 @@ test('a long log is cut', () => {
   expect(lines).toHaveLength(13);
   expect(lines.at(-1)).toBe('  and 490 more');
 });
+
+test('a proposer whose own promise and vote come last is said to wait for those, not for other servers', () => {
+  append('S1', 'rent');
+  expect(gather('S1', ['S2'])).toBe(
+    'S1 counted it, 1 promise so far, and waited, because it needs 2, and its own promise was still missing.',
+  );
+  expect(gather('S1', ['S3'])).toBe(
+    'S1 counted it, 2 promises so far, and waited, because its own promise, which brings its log, was still missing.',
+  );
+  gather('S1', ['S1']);
+  deliver('accept', 'S1', 'S2');
+  expect(deliver('accepted', 'S2', 'S1')).toMatch(/1 vote so far, .*, and its own vote was still missing\.$/);
+});
+
+test('a proposer that has its own promise is said to wait for other servers', () => {
+  append('S1', 'rent');
+  expect(gather('S1', ['S1', 'S2'])).toMatch(/because other reachable servers may still add their logs\.$/);
+});

@@ -66,6 +66,7 @@ export class PaxosNarrator<T> implements Narrator<Narrated<T>> {
       height: this.#height,
       standing,
       heard: this.#led?.heard.size ?? 0,
+      hasOwnReply: this.#led?.heard.has(this.#self) ?? false,
       quorum: this.#quorum,
     });
     return `${this.#self} ${reaction}.`;

@@ -21,6 +21,8 @@ export interface Handled {
   readonly standing: ReplyStanding | undefined;
   /** The replies to the running phase so far, this one and the receiver's own included. */
   readonly heard: number;
+  /** Whether the receiver's own reply is among them. It waits for the disk, so it may come after those of its peers. */
+  readonly hasOwnReply: boolean;
   readonly quorum: number;
 }
 
@@ -95,8 +97,7 @@ function enclosureOf({ accepted, log }: PromiseMessage<unknown>): string {
 function toPromise(promise: PromiseMessage<unknown>, handled: Handled): string {
   const next = handled.sent.find(({ type }) => type === 'accept' || type === 'withdraw');
   if (!next || !isOfRound(next, promise)) {
-    const isMajority = handled.heard >= handled.quorum;
-    const rule = isMajority ? 'other reachable servers may still add their logs' : `it needs ${handled.quorum}`;
+    const rule = whyPromisesFallShort(handled);
     return toUndecisive('promise', `${counted(handled.heard, 'promise')} so far, and waited, because ${rule}`, handled);
   }
   if (next.type !== 'accept') return 'ended the round without a block, because the promises held nothing to propose';
@@ -106,10 +107,19 @@ function toPromise(promise: PromiseMessage<unknown>, handled: Handled): string {
   return `proposed the block of ballot ${showBallot(block.ballot)} unchanged, because a promise reported it as accepted and it may already be chosen`;
 }
 
+function whyPromisesFallShort({ heard, hasOwnReply, quorum }: Handled): string {
+  if (heard < quorum) {
+    return hasOwnReply ? `it needs ${quorum}` : `it needs ${quorum}, and its own promise was still missing`;
+  }
+  if (hasOwnReply) return 'other reachable servers may still add their logs';
+  return 'its own promise, which brings its log, was still missing';
+}
+
 function toAccepted(accepted: Accepted, handled: Handled): string {
   const isChosen = handled.sent.some((one) => one.type === 'commit' && isOfRound(one, accepted));
   if (isChosen) return `told all servers to commit block ${accepted.height}, because a majority had now accepted it`;
-  const rule = `a block is chosen only when ${handled.quorum} servers have accepted it`;
+  const own = handled.hasOwnReply ? '' : ', and its own vote was still missing';
+  const rule = `a block is chosen only when ${handled.quorum} servers have accepted it${own}`;
   return toUndecisive('vote', `${counted(handled.heard, 'vote')} so far, and waited, because ${rule}`, handled);
 }
 

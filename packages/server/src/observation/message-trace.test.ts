@@ -53,3 +53,11 @@ test('the narrator works only while somebody listens, and learns of each gap', (
   trace.released(input, output);
   expect(calls).toEqual(['watch true', 'follow', 'watch false']);
 });
+
+test('what a message to the server itself has decided is told with the messages that it caused', () => {
+  const { trace, traced, listen } = open();
+  listen();
+  trace.released({ kind: 'deliver', from: 'S1', message: { type: 'promise' } }, output);
+  expect(traced).toMatchObject([{ sent: true, to: 'S2' }]);
+  expect(traced[0]?.contents?.at(-1)).toBe('On its own promise, S1 answered.');
+});

@@ -39,9 +39,14 @@ export class MessageTrace<P extends ServedProtocol> {
     if (!this.#arrivals) return;
     const reaction = this.#describer.narrator?.follow(input, output);
     if (input.kind === 'deliver') this.#reportReceipt(input.from, input.message, output, reaction);
+    // A message of a server to itself is not reported, so what it has decided is told with the messages that follow.
+    const isOwn = input.kind === 'deliver' && input.from === this.#self;
+    const cause = isOwn && reaction !== undefined ? [`On its own ${input.message.type}, ${reaction}`] : [];
     for (const { to, message } of output.send) {
       if (to === this.#self) continue;
-      this.listeners.notify({ timeUs: nowUs(), sent: true, from: this.#self, to, ...this.#describe(message) });
+      const described = this.#describe(message);
+      const contents = described.contents?.concat(cause);
+      this.listeners.notify({ timeUs: nowUs(), sent: true, from: this.#self, to, ...described, contents });
     }
   }
 
