@@ -501,3 +501,66 @@ test('the error of a refused line is shown in full if the footer is too narrow f
   press(':PrintDB X<enter>');
   expect(session.draw().lines.map(textOf).join()).toContain('advice');
 });
+
+describe('a long result', () => {
+  beforeEach(async () => {
+    commands.outcome = { failed: false, lines: Array.from({ length: 200 }, (_, i) => `line ${i + 1}`) };
+    press(':PrintDB S3<enter>');
+    await settle();
+  });
+
+  test('has all rows between the tabs and the command line', () => {
+    expect(seen()[2]).toContain('1–18 of 200');
+    expect(last(3)).toBe('line 18');
+  });
+
+  test('goes to its last line with End, and back with Home', () => {
+    press('<end>');
+    expect(last(3)).toBe('line 200');
+    press('<home>');
+    expect(seen()[3]).toBe('line 1');
+  });
+
+  test('takes the keys that would move in the hidden view', () => {
+    press(' jjk');
+    expect(seen()[3]).toBe('line 20');
+  });
+
+  test.each(['e', 'c', '<tab>'])('gives way to the view that %s asks for', (key) => {
+    press(key);
+    expect(seen()).not.toContain('line 1');
+    press('<esc>o');
+    expect(seen()).toContain('line 1');
+  });
+});
+
+test('End and Home scroll the help', () => {
+  press('b?<end>');
+  expect(last(3)).toContain('Symbols: ● up');
+  press('<home>');
+  expect(seen()[3]).toBe('In Blocks');
+});
+
+test('several long notes are shown whole without a key, and o brings them back', async () => {
+  const lines = ['a', 'b', 'c', 'd', 'e'].map((name) => `${name}.csv: ${'word '.repeat(35)}end of ${name}`);
+  const text = (): string => seen().join(' ');
+  feed.send({ type: 'notes', lines });
+  await settle();
+  for (const note of lines) expect(text()).toContain(note);
+  press('<esc>');
+  expect(text()).not.toContain('a.csv');
+  press('o');
+  expect(text()).toContain('a.csv');
+});
+
+test('a notice appears in any view, and the events list all that came with it', async () => {
+  press('b');
+  feed.send({ type: 'notice', lines: ['Paid one'] });
+  await settle();
+  expect(last(2)).toBe('Paid one');
+  feed.send({ type: 'notice', lines: ['Paid two', 'Paid three'] });
+  await settle();
+  expect(last(2)).toBe('Paid two, and 1 more; e lists all');
+  press('e');
+  expect(seen().slice(0, -2).join('\n')).toMatch(/Paid one\n.*Paid two\n.*Paid three/);
+});

@@ -1,3 +1,4 @@
+import type { EventLevel } from '@synod/kernel';
 import type { Commands } from './commands.js';
 import type { Display } from './display.js';
 import type { Feed, Want } from './feed.js';
@@ -10,6 +11,7 @@ import { cancelKey } from './input/general-keys.js';
 import type { KeyPress } from './input/key-presses.js';
 import { bindingFor } from './input/keymap.js';
 import type { Size } from './layout/line.js';
+import { notesNumber } from './model/command-runs.js';
 import type { Input, News } from './model/input.js';
 import { emptyModel, type Model } from './model/model.js';
 import { reduce } from './model/reduce.js';
@@ -66,14 +68,14 @@ function standingOf({ servers }: Model): string {
 
 let lines = 0;
 
-/** Wraps this process's own diverted output as an event. */
-function printed(message: string): Input {
+/** Wraps a line of this process as an event. */
+function printed(message: string, level: EventLevel): Input {
   const timeMs = Date.now();
   const event = {
     sequence: ++lines,
     timeMs,
     server: 'here',
-    level: 'warn',
+    level,
     kind: 'output',
     message,
     fields: {},
@@ -100,8 +102,9 @@ export class Session implements Display {
   constructor(around: Surroundings, size: Size, history: readonly string[] = []) {
     this.#around = around;
     this.#ui = newUi(size, history);
-    this.#shown = { model: this.#model, ui: this.#ui };
     this.#stopFeed = around.feed.start((inputs) => this.deliver(inputs));
+    // What the feed delivers at once is in the first frame.
+    this.#shown = { model: this.#model, ui: this.#ui };
   }
 
   get commands(): Commands {
@@ -122,12 +125,16 @@ export class Session implements Display {
   }
 
   print(line: string): void {
-    this.deliver([printed(line)]);
+    this.deliver([printed(line, 'warn')]);
   }
 
   deliver(inputs: readonly Input[]): void {
     const before = this.#model;
     this.#model = inputs.reduce(reduce, before);
+    for (const { news } of inputs) {
+      if (news.type === 'notes') this.#ui = { ...this.#ui, result: { number: notesNumber, scroll: 0 } };
+      if (news.type === 'notice') this.#announce(news.lines);
+    }
     // Even idle servers send reports all the time.
     const isCalm = inputs.every(isFigure) && standingOf(before) === standingOf(this.#model);
     this.#frames.request(isCalm ? calmMs : undefined);
@@ -171,6 +178,15 @@ export class Session implements Display {
     this.#stopFeed();
     this.#frames.cancel();
     this.#listeners.clear();
+  }
+
+  /** Shows the first line below the view, until the next command, and keeps all among the events. */
+  #announce(lines: readonly string[]): void {
+    const [first, ...others] = lines;
+    if (first === undefined) return;
+    const note = others.length === 0 ? first : `${first}, and ${others.length} more; e lists all`;
+    this.#ui = { ...this.#ui, note };
+    this.deliver(lines.map((line) => printed(line, 'info')));
   }
 
   /** The UI after a key that spells a command; undefined for any other key. */

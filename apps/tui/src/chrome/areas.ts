@@ -19,15 +19,21 @@ export function middleRows({ size }: Ui): number {
   return Math.max(0, size.rows - chromeRows);
 }
 
-/** Rows of a command's result with its title. It may take two thirds of the middle to be whole, or else gets half. */
+/** Rows of a command's result with its title. One that needs over two thirds of the middle gets all of it. */
 export function resultRows(ui: Ui, model: Model): number {
   if (!ui.result || ui.mode === 'help') return 0;
-  const half = Math.floor(middleRows(ui) / 2);
-  const needed = resultLines(ui, model, half - 1).length + 1;
-  return needed <= Math.ceil((middleRows(ui) * 2) / 3) ? needed : half;
+  const middle = middleRows(ui);
+  // The progress of a set is cut to half of the middle, so that the view shows the set's effects.
+  const needed = resultLines(ui, model, Math.floor(middle / 2) - 1).length + 1;
+  return needed <= Math.ceil((middle * 2) / 3) ? needed : middle;
 }
 
-/** Rows that are left for the view. */
+/** Whether the result hides the whole view. */
+export function isViewCovered(ui: Ui, model: Model): boolean {
+  return resultRows(ui, model) === middleRows(ui);
+}
+
+/** Rows of the view. A covered view keeps its full size, so that its data is there when the result is closed. */
 export function bodyRows(ui: Ui, model: Model): number {
-  return middleRows(ui) - resultRows(ui, model);
+  return isViewCovered(ui, model) ? middleRows(ui) : middleRows(ui) - resultRows(ui, model);
 }

@@ -3,6 +3,7 @@ import { blank, join, line, span, type Line } from '../layout/line.js';
 import { rule } from '../layout/width.js';
 import { clamp, showWindow } from '../layout/window.js';
 import { wrap } from '../layout/wrap.js';
+import { notesNumber } from '../model/command-runs.js';
 import { latest } from '../model/latest.js';
 import type { Model } from '../model/model.js';
 import type { Ui } from '../ui/ui.js';
@@ -37,7 +38,8 @@ export function drawResult(ui: Ui, model: Model, rows: number): Line[] {
   const from = clamp(ui.result?.scroll ?? 0, 0, Math.max(0, lines.length - page));
   const window = { from, to: Math.min(lines.length, from + page) };
   const { sign, style } = states[run?.state ?? 'running'];
-  const title = join(span('── ', 'quiet'), span(run?.line ?? '', 'strong'), '  ', span(sign, style), ' ');
+  const state = run?.number === notesNumber ? blank : join('  ', span(sign, style));
+  const title = join(span('── ', 'quiet'), span(run?.line ?? '', 'strong'), state, ' ');
   const where = showWindow(window, lines.length);
   const note = ` ${where === '' ? '' : `${where}, ↑↓ scroll, `}Esc closes ──`;
   return [rule(title, note, ui.size.columns), ...lines.slice(window.from, window.to)];

@@ -162,14 +162,14 @@ describe('a result', () => {
     const drawn = frame(model, { result: { number: 1, scroll: 0 } });
     for (const word of words) expect(drawn).toMatch(new RegExp(`\\b${word}\\b`));
   });
-  test('that is long can be scrolled, and takes half of the screen', () => {
+  test('that is long can be scrolled, and takes the place of the view', () => {
     const long = Array.from({ length: 40 }, (_, i) => `line ${i}`);
     const model = after(done, { type: 'command-ended', number: 1, failed: true, lines: long });
     const drawn = frame(model, { result: { number: 1, scroll: 5 } });
     expect(drawn).toContain('✗ failed');
-    expect(drawn).toContain('6–13 of 40, ↑↓ scroll, Esc closes');
-    expect(drawn).toContain('line 12');
-    expect(drawn).not.toContain('line 13');
+    expect(drawn).toContain('6–23 of 40, ↑↓ scroll, Esc closes');
+    expect(drawn).toContain('line 22');
+    expect(drawn).not.toContain('line 23');
   });
 });
 

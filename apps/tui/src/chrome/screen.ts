@@ -8,7 +8,7 @@ import type { Model } from '../model/model.js';
 import type { Ui } from '../ui/ui.js';
 import { viewIds, type ViewId } from '../views/view.js';
 import { views } from '../views/views.js';
-import { bodyRows, isTooSmall, least, middleRows, resultRows } from './areas.js';
+import { bodyRows, isTooSmall, isViewCovered, least, middleRows, resultRows } from './areas.js';
 import { commandLine } from './command-line.js';
 import { footer } from './footer.js';
 import { header } from './header.js';
@@ -43,6 +43,7 @@ function middle(model: Model, ui: Ui, commands: Commands): Line[] {
   if (ui.mode === 'help') return drawHelp(ui, commands.rows, rows);
   const list = ui.mode === 'command line' ? aboveCommandLine(ui, commands, Math.floor(rows * (2 / 3))) : [];
   const isListed = list.length > 0;
+  if (!isListed && isViewCovered(ui, model)) return drawResult(ui, model, rows);
   const bottom = isListed ? list : ui.result ? drawResult(ui, model, resultRows(ui, model)) : [];
   const room = isListed ? rows - list.length : bodyRows(ui, model);
   const size = { columns: ui.size.columns, rows: room };

@@ -11,6 +11,13 @@ export interface CommandRun {
   readonly lines: readonly string[];
 }
 
+/** The notes of the start are shown like the result of a command that precedes the first. */
+export const notesNumber = 0;
+
+export function addNotes(runs: readonly CommandRun[], lines: readonly string[]): readonly CommandRun[] {
+  return [{ number: notesNumber, line: 'Notes', state: 'done', lines }, ...runs];
+}
+
 export function beginRun(runs: readonly CommandRun[], number: number, line: string): readonly CommandRun[] {
   return [...runs, { number, line, state: 'running', lines: [] } as const].slice(-keptRuns);
 }

@@ -63,6 +63,10 @@ export type News =
   | { readonly type: 'late'; readonly row: TransferRow }
   /** `stopped` is why the set ended early; empty if it did not. */
   | { readonly type: 'set-ended'; readonly stopped: string }
+  /** What the user must see before the first command, such as how a file was read. */
+  | { readonly type: 'notes'; readonly lines: readonly string[] }
+  /** Things that have happened without a command, one on each line. */
+  | { readonly type: 'notice'; readonly lines: readonly string[] }
   | { readonly type: 'command-began'; readonly number: number; readonly line: string }
   | {
       readonly type: 'command-ended';

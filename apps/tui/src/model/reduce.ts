@@ -1,6 +1,6 @@
 import { compareNatural, type NodeId } from '@synod/kernel';
 import { addBlocks, checkFork, emptyChain } from './chain.js';
-import { beginRun, endRun } from './command-runs.js';
+import { addNotes, beginRun, endRun } from './command-runs.js';
 import { addEvent } from './event-log.js';
 import type { Input, News } from './input.js';
 import { serverOf, type Model } from './model.js';
@@ -83,6 +83,10 @@ function apply(model: Model, timeMs: number, news: News): Model {
       return model.set ? { ...model, set: { ...model.set, late: [...model.set.late, news.row] } } : model;
     case 'set-ended':
       return model.set ? { ...model, set: { ...model.set, isDone: true, stopped: news.stopped } } : model;
+    case 'notes':
+      return { ...model, runs: addNotes(model.runs, news.lines) };
+    case 'notice':
+      return model; // the session shows it
     case 'command-began':
       return { ...model, runs: beginRun(model.runs, news.number, news.line) };
     case 'command-ended':

@@ -1,13 +1,13 @@
 import type { Action } from '../input/action.js';
 import { editorOf, emptyEditor } from '../input/line-editor.js';
-import { bodyRows, resultRows } from '../chrome/areas.js';
+import { bodyRows, isViewCovered, resultRows } from '../chrome/areas.js';
 import { helpLines } from '../chrome/help.js';
 import { resultLines } from '../chrome/result.js';
 import type { Model } from '../model/model.js';
 import { selectedServer } from '../views/cluster/cluster.js';
 import { commandFor } from '../views/cluster/server-commands.js';
 import { levels } from '../views/event-line.js';
-import { moveCursor, viewIds, type Motion, type Scene, type ViewState } from '../views/view.js';
+import { moveCursor, viewIds, type Motion, type Scene, type ViewId, type ViewState } from '../views/view.js';
 import { views } from '../views/views.js';
 import { withView, type Ui } from './ui.js';
 
@@ -31,10 +31,10 @@ export function act(ui: Ui, action: Action, scene: Scene): Acted {
   const viewSize = { columns: ui.size.columns, rows: bodyRows(ui, model) };
   switch (action.type) {
     case 'view':
-      return { ui: { ...ui, view: action.view } };
+      return { ui: showView(ui, model, action.view) };
     case 'turn-view': {
       const index = viewIds.indexOf(ui.view) + action.by + viewIds.length;
-      return { ui: { ...ui, view: viewIds[index % viewIds.length]! } };
+      return { ui: showView(ui, model, viewIds[index % viewIds.length]!) };
     }
     case 'move':
       return { ui: withView(ui, views[ui.view].move(model, state, steps(action.motion, viewSize.rows - 3), viewSize)) };
@@ -64,8 +64,10 @@ export function act(ui: Ui, action: Action, scene: Scene): Acted {
       return { ui: beginLine(ui, action.text) };
     case 'help':
       return { ui: { ...ui, mode: 'help', helpScroll: 0 } };
-    case 'result':
-      return { ui: { ...ui, result: ui.result || ui.given === 0 ? undefined : { number: ui.given, scroll: 0 } } };
+    case 'result': {
+      const last = model.runs.at(-1);
+      return { ui: { ...ui, result: ui.result || !last ? undefined : { number: last.number, scroll: 0 } } };
+    }
     case 'close':
       return { ui: ui.mode === 'help' ? { ...ui, mode: 'view' } : { ...ui, result: undefined } };
     case 'scroll':
@@ -83,6 +85,11 @@ export function act(ui: Ui, action: Action, scene: Scene): Acted {
 export function beginLine(ui: Ui, text: string): Ui {
   const editor = text === '' ? emptyEditor : editorOf(text);
   return { ...ui, mode: 'command line', editor, candidate: undefined, isRefused: false, typed: text, note: '' };
+}
+
+/** Closes a result that would hide the view. */
+function showView(ui: Ui, model: Model, view: ViewId): Ui {
+  return { ...ui, view, result: isViewCovered(ui, model) ? undefined : ui.result };
 }
 
 function steps(motion: Motion | 'page-up' | 'page-down', page: number): Motion {
