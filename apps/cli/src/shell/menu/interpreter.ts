@@ -10,6 +10,7 @@ import { helpLines } from './menu-text.js';
 import type { Operator } from './operator.js';
 import { commandIn, parseLine } from './parse.js';
 import { render } from './render.js';
+import { withoutRunPrefix } from './run-prefix.js';
 import { wordsOf } from './words.js';
 
 /** The outcome of a line: `failed` if it could not be parsed or run. */
@@ -99,9 +100,9 @@ export class Interpreter {
     return facts?.result;
   }
 
-  /** Maps a transfer's id on the wire to its id in the file, such as `S1-3`. */
+  /** Maps a transfer's id on the wire to the one that is shown, such as `1-3` or `m2`. */
   shortId(id: string): string {
-    return this.#operator.shortId(id);
+    return withoutRunPrefix(id);
   }
 
   /** Learns of the accounts and the layout that other clients have changed, so that `names` and previews follow. */

@@ -8,6 +8,7 @@ import type { QueuePayer } from '../play/queue-payer.js';
 import type { Facts, TransferFacts } from './facts.js';
 import type { LedgerPreview } from './ledger-preview.js';
 import type { OneAtATime } from './one-at-a-time.js';
+import { withoutRunPrefix } from './run-prefix.js';
 
 /** How many pending ids an error lists. */
 const listedIds = 10;
@@ -33,7 +34,7 @@ export class Payments {
     this.#options = options;
   }
 
-  /** The id that the menu shows for one on the wire: `m1` for its own first transfer, `2-3` for one of the file. */
+  /** The id in results for one on the wire: `m1` for its own first transfer, `2-3` for one of the file. */
   shortId(id: string): string {
     if (id.startsWith(this.#prefix)) return id.slice(this.#prefix.length);
     return this.#options.player?.shortId(id) ?? id;
@@ -61,7 +62,7 @@ export class Payments {
       const transfer = { id: this.#prefix + id, from, to, amount };
       const { status, reason, committed, height } = await cluster.ledger
         .transfer(transfer, { short })
-        .catch(advise(home));
+        .catch(advise(home, transfer.id));
       const since = await this.#settle(transfer, home, height);
       if (status === 'rejected') throw new SynodError('refused', `${showTransfer(transfer)} is rejected: ${reason}`);
       return { kind: 'transfer', id, from, to, amount, status, committed, reason, ...since };
@@ -75,7 +76,9 @@ export class Payments {
     return turns.run('Withdraw', `a transfer of ${from} is being withdrawn`, async () => {
       await queues.look;
       const transfer = await this.#pending(from, id);
-      const { status, reason, height } = await cluster.ledger.withdraw(from, transfer.id).catch(advise(home));
+      const { status, reason, height } = await cluster.ledger
+        .withdraw(from, transfer.id)
+        .catch(advise(home, transfer.id));
       const since = await this.#settle(transfer, home, height);
       if (status !== 'rejected')
         throw new SynodError('refused', `transfer ${shownName(id)} of ${from} was paid meanwhile`);
@@ -84,15 +87,23 @@ export class Payments {
     });
   }
 
+  /** Finds a pending transfer by its full id, or by the shown one if no other run has left the same in the queue. */
   async #pending(from: AccountId, id: string): Promise<Transfer> {
+    const matches: Transfer[] = [];
     const others: string[] = [];
     for await (const transfer of this.#options.cluster.ledger.pending(from)) {
-      if (transfer.id === id || this.shortId(transfer.id) === id) return transfer;
-      others.push(this.shortId(transfer.id));
+      if (transfer.id === id) return transfer;
+      const shown = withoutRunPrefix(transfer.id);
+      if (shown === id) matches.push(transfer);
+      else others.push(shownName(shown));
     }
-    const listed = others.slice(0, listedIds).map(shownName).join(', ');
-    const rest = others.length > listedIds ? `, … (${others.length})` : '';
-    const choices = others.length === 0 ? 'it has none' : `pending are ${listed}${rest}`;
+    if (matches.length === 1) return matches[0]!;
+    if (matches.length > 1) {
+      const inFull = matches.map((transfer) => `${shownName(transfer.id)} (${showTransfer(transfer)})`);
+      const problem = `${from} has ${matches.length} pending transfers ${shownName(id)}`;
+      throw new SynodError('invalid_argument', `${problem}; name one in full: ${firstOf(inFull)}`);
+    }
+    const choices = others.length === 0 ? 'it has none' : `pending are ${firstOf(others)}`;
     throw new SynodError('invalid_argument', `${from} has no pending transfer ${shownName(id)}: ${choices}`);
   }
 
@@ -130,11 +141,19 @@ export class Payments {
   }
 }
 
-/** Adds the next step to an error whose outcome is unknown. */
-function advise(home: NodeId): (error: unknown) => never {
+/** Joins the first items, and gives the total if there are more. */
+function firstOf(items: readonly string[]): string {
+  const listed = items.slice(0, listedIds).join(', ');
+  return items.length > listedIds ? `${listed}, … (${items.length})` : listed;
+}
+
+/** Shortens the transfer's id in an error, and adds the next step if the outcome is unknown. */
+function advise(home: NodeId, id: string): (error: unknown) => never {
   return (error) => {
-    if (!(error instanceof SynodError) || error.definite) throw error;
-    const message = `${error.message}; it may have taken effect, so see PrintLog ${home} and PrintDB ${home} first`;
+    if (!(error instanceof SynodError)) throw error;
+    const problem = error.message.split(id).join(withoutRunPrefix(id));
+    if (error.definite) throw new SynodError(error.code, problem, { definite: true, cause: error });
+    const message = `${problem}; it may have taken effect, so see PrintLog ${home} and PrintDB ${home} first`;
     throw new SynodError(error.code, message, { definite: false, cause: error });
   };
 }

@@ -1,4 +1,4 @@
-import { showTransfer, type LedgerBlock } from '@synod/ledger';
+import { showTransfer, type LedgerBlock, type Transfer } from '@synod/ledger';
 import { showBallot } from '@synod/paxos';
 import { table, shownName } from '@synod/lab/internal/text';
 import { renderCreated, renderDropped, renderToken } from '../../commands/answers/token-answers.js';
@@ -7,6 +7,7 @@ import type { TransferRow } from '../play/played-transfer.js';
 import type { BlockFacts, Facts, LogFacts, PerformanceFacts, SetFacts, TransferFacts } from './facts.js';
 import { mark } from './mark.js';
 import { renderTokens } from './render-tokens.js';
+import { isPrefixedFileId, withoutRunPrefix } from './run-prefix.js';
 import { lineOf } from './words.js';
 import { count } from './count.js';
 
@@ -130,7 +131,7 @@ function renderPerformance(
 
 function renderTransfer(transfer: TransferFacts): string[] {
   const { id, from, to, status, committed, reason } = transfer;
-  const name = `${showTransfer(transfer)}  [${shownName(id)}]`;
+  const name = named(transfer);
   if (status === 'rejected') return [`${name} is withdrawn, and will never be paid.`];
   if (status === 'pending') {
     const command = lineOf(['Withdraw', from, id]);
@@ -141,8 +142,24 @@ function renderTransfer(transfer: TransferFacts): string[] {
 }
 
 function renderPaid({ paid = [] }: TransferFacts): string[] {
-  const names = paid.map((transfer) => `${showTransfer(transfer)}  [${shownName(transfer.id)}]`);
+  const names = paid.map(named);
   return names.length === 0 ? [] : [`  Now paid: ${cut(names)}`];
+}
+
+/** The line for a pending transfer that was paid while no command ran. */
+export function paidInBackground(transfer: Transfer): string {
+  return `Paid in the background: ${named(transfer)}`;
+}
+
+/** `S1 → S2: 45  [m1]` */
+function named(transfer: Transfer): string {
+  return `${showTransfer(transfer)}  [${shownName(withoutRunPrefix(transfer.id))}]`;
+}
+
+/** In a summary, the ids of this run's file have lost their prefix. Those of other runs must not be taken for them. */
+function idInSummary(id: string): string {
+  const shown = shownName(withoutRunPrefix(id));
+  return isPrefixedFileId(id) ? `${shown} of another run` : shown;
 }
 
 function renderSet({ result, transfers, crashed, money, waiting, note }: SetFacts): string[] {
@@ -159,8 +176,8 @@ function renderSet({ result, transfers, crashed, money, waiting, note }: SetFact
   if (shown.length < transfers.length)
     lines.push(`  (${shown.length} of ${transfers.length} shown)  ${summary(transfers)}`);
   for (const [id, fate] of Object.entries(result.late ?? {}))
-    lines.push(`  ${id}, pending since an earlier set: ${fate}`);
-  if (result.pending.length > 0) lines.push(`  still pending: ${cut(result.pending.map(shownName))}`);
+    lines.push(`  ${idInSummary(id)}, pending since an earlier set: ${fate}`);
+  if (result.pending.length > 0) lines.push(`  still pending: ${cut(result.pending.map(idInSummary))}`);
   lines.push(...renderWaiting(waiting));
   const balances = Object.entries(result.own).map(([account, balance]) => `${account} ${balance ?? '(crashed)'}`);
   const heights = Object.entries(result.blocks).map(([server, height]) => `${server} ${height ?? '(crashed)'}`);
@@ -174,7 +191,7 @@ function renderNote(note: string | undefined): string[] {
 }
 
 function renderWaiting(waiting: readonly TransferRow[] = []): string[] {
-  return waiting.slice(0, listed).map(({ id, transfer, reason }) => `    ${shownName(id)} (${transfer}): ${reason}`);
+  return waiting.slice(0, listed).map(({ id, transfer, reason }) => `    ${idInSummary(id)} (${transfer}): ${reason}`);
 }
 
 /** A sum with one term on each line. */
