@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { connect } from '@synod/client';
 import { until } from '@synod/kernel/testing';
 import { Workbench, type Synod } from '../test/workbench.js';
@@ -76,4 +76,60 @@ test('a queue that the file funds waits for the next set, although the terminal 
   await pty.shows('insufficient funds: S1 holds 100, 150 needed');
   pty.press('PrintDB S1\r');
   await pty.shows('S1: 0 blocks');
+});
+
+test('a payment that a client causes is announced once, whoever starts its round', async () => {
+  const synod = await afterFirstSet(chainedQueues);
+  const client = connect(/S1 (\S+),/.exec(synod.stdout)![1]!);
+  try {
+    await client.ledger.transfer({ from: 'S3', to: 'S1', amount: 50n }, { durability: 'committed' });
+    await until(() => synod.stdout.includes('Paid in the background: S2 → S3: 220  [1-2]'));
+  } finally {
+    client.close();
+  }
+  expect(await synod.ask('Transfer S3 S1 1')).not.toContain('Now paid');
+  expect(announcedIn(synod.stdout)).toEqual(['S1 → S2: 150  [1-1]', 'S2 → S3: 220  [1-2]']);
+});
+
+function announcedIn(output: string): string[] {
+  return output.match(/(?<=Paid in the background: ).*/g) ?? [];
+}
+
+describe('after a resume', () => {
+  const up = ['up', '--servers', '3', '--data', 'data'];
+
+  /** Runs the menu on the kept data with all its input at once, and returns its output. */
+  async function session(file: string, ...lines: readonly string[]): Promise<string> {
+    await bench.write('file.csv', file);
+    const synod = bench.start(...up, 'file.csv');
+    for (const line of [...lines, 'quit']) synod.type(line);
+    await synod.exit;
+    return synod.stdout;
+  }
+
+  test('queues that the file has funded are paid before the first command', async () => {
+    await session(`${chainedQueues},"(S3, S1, 50)",\n`, '5');
+    const output = await session(chainedQueues, 'PrintLog S2');
+    expect(output).toMatch(/^S2: .*, 0 pending$/m);
+    expect(announcedIn(output)).toEqual(['S1 → S2: 150  [1-1]', 'S2 → S3: 220  [1-2]']);
+  });
+
+  test('a queue that the menu has funded without a majority is paid, and the terminal UI says so', async () => {
+    await session(chainedQueues, 'Transfer S1 S2 150', 'Disconnect S2', 'Disconnect S3', 'Transfer S3 S1 50');
+    const pty = bench.openOn({ columns: 80, rows: 24 }, ...up, 'file.csv');
+    await pty.shows('3 of 3 up');
+    expect(announcedIn(pty.screen.join('\n'))).toEqual(['S1 → S2: 150  [m1]']);
+  });
+
+  test('no summary shows the prefix of a run, and Withdraw does not guess between equal ids', async () => {
+    const file = '1,"(S2, S3, 290)","[S1, S2, S3]"\n';
+    const first = await session(file, 'Transfer S1 S2 250', '5');
+    expect(first).toContain('still pending: m1, 1-1\n    m1 (S1 → S2: 250): ');
+    const second = await session(file, '5', 'all', 'Withdraw S3 m9');
+    expect(second).toContain('1-1 of another run (S2 → S3: 290): insufficient funds');
+    expect(second).not.toMatch(/[0-9a-f]{12}\//);
+    const third = await session(file, 'Withdraw S2 1-1', 'Withdraw S1 m1');
+    expect(third).toMatch(/S2 has 2 pending transfers 1-1; name one in full: [0-9a-f]{12}\/1-1 \(S2 → S3: 290\), /);
+    expect(third).toContain('S1 → S2: 250  [m1] is withdrawn');
+  });
 });

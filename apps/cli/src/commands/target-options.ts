@@ -109,8 +109,9 @@ export async function namedIn({ connect, config }: ClusterChoices, command: stri
     import('@synod/tokens'),
   ]);
   // A ledger's cluster.yaml has no registers, and a scheme is no cluster.yaml. The second reader reports what is wrong.
-  const { id, servers } = await loadCluster(config).catch(() => loadRegisterConfig(config));
-  return { addresses: servers.map(({ address }) => address), cluster: id };
+  const read = await loadCluster(config).catch(() => loadRegisterConfig(config));
+  const notes = 'notes' in read ? read.notes : undefined;
+  return { addresses: read.servers.map(({ address }) => address), cluster: read.id, notes };
 }
 
 /** Parses the value of `--connect`. Throws `SynodError` `invalid_argument`. */

@@ -16,8 +16,7 @@ import { LocalFeed } from '../shell/terminal/local-feed.js';
 import { attachKv, showSharedKv } from '../shell/terminal/show-kv.js';
 import { showReplicas } from '../shell/terminal/show-replicas.js';
 import { showTerminal } from '../shell/terminal/show-terminal.js';
-import { readSets, readText } from './transaction-source.js';
-import type { TransactionFile } from '@synod/ledger/file';
+import { notesOn, readSets, readText, type Transactions } from './transaction-source.js';
 import { withPolicy, type PolicyChoices } from './play-options.js';
 import { dataOption, namedIn, type ClusterChoices } from './target-options.js';
 
@@ -25,10 +24,10 @@ type TuiChoices = ClusterChoices & PolicyChoices & { readonly data: string | und
 
 const storeTimeoutMs = 10_000;
 
-/** A transaction file to be played. */
-interface Source {
-  readonly path: string;
-  readonly file: TransactionFile;
+/** What was read from the files that the command names. */
+interface Files {
+  readonly transactions: Transactions | undefined;
+  readonly notes: readonly string[];
 }
 
 /** `synod tui`: the terminal interface of a cluster that runs already. */
@@ -77,9 +76,10 @@ async function tui(path: string | undefined, choices: TuiChoices): Promise<void>
   });
   try {
     const file = path === undefined || text === undefined ? undefined : sourceFor(cluster, path, text);
+    const notes = [...(file ? notesOn(file) : []), ...(named.notes ?? []).map(escapeLine)];
     const screen = new Screen(process.cwd(), { toStderr: false });
     try {
-      await Promise.race([interrupted, open(cluster, file, choices, screen, interrupted)]);
+      await Promise.race([interrupted, open(cluster, { transactions: file, notes }, choices, screen, interrupted)]);
     } finally {
       screen.close();
       // Otherwise the servers that the last set cut off would stay cut off after we exit.
@@ -111,21 +111,22 @@ function noLedger(path: string): SynodError {
   return new SynodError('config', `cannot play ${escapeLine(path)}, because the cluster has no ledger; omit the file`);
 }
 
-function sourceFor({ ledger }: RemoteCluster, path: string, text: string): Source {
+function sourceFor({ ledger }: RemoteCluster, path: string, text: string): Transactions {
   if (!ledger) throw noLedger(path);
-  return { path, file: readSets(path, text, { servers: ledger.servers, accounts: ledger.homes }) };
+  return { source: path, file: readSets(path, text, { servers: ledger.servers, accounts: ledger.homes }) };
 }
 
 async function open(
   { ledger, registers, clusters }: RemoteCluster,
-  source: Source | undefined,
+  { transactions, notes }: Files,
   choices: PolicyChoices,
   screen: Screen,
   interrupted: Promise<never>,
 ): Promise<void> {
-  const plan = source && { source: source.path, sets: source.file.sets.length };
-  const local = new LocalFeed({ plan, processes: [] });
-  const player = ledger && source && new Player(ledger, source.file, { ...choices, observer: local });
+  screen.log(...notes);
+  const plan = transactions && { source: transactions.source, sets: transactions.file.sets.length };
+  const local = new LocalFeed({ plan, processes: [], notes });
+  const player = ledger && transactions && new Player(ledger, transactions.file, { ...choices, observer: local });
   const interpreter = new Interpreter(
     new Operator({
       ledger: ledger && new LedgerOperator({ cluster: ledger, player, short: choices.short }),

@@ -56,6 +56,12 @@ export function setupLines({ ledger, registers }: UpSetup, directory: string, ou
   return [...lines, `Data: ${directory}`, `${file}Output: ${output}`].map(escapeLine);
 }
 
+/** What the readers of the transaction file and of the token scheme have assumed or ignored. */
+export function setupNotes({ ledger, registers }: UpSetup): string[] {
+  const ofTransactions = ledger?.transactions ? notesOn(ledger.transactions) : [];
+  return [...ofTransactions, ...(registers?.config.notes ?? [])].map(escapeLine);
+}
+
 function transactionsLine({ transactions }: Setup): string {
   if (!transactions) return 'none, the bundled example does not fit this cluster';
   return `${transactions.source}, ${count(transactions.file.sets.length, 'set')}`;

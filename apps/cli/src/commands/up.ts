@@ -7,11 +7,12 @@ import { isTerminal } from '@synod/tui';
 import { ensureWritable } from '@synod/server/writable';
 import { startAll, type Started, type Place } from '@synod/lab/internal/cluster';
 import { inFile } from '@synod/lab/internal/text';
-import { Interpreter } from '../shell/menu/interpreter.js';
+import { Interpreter, type PrintLines } from '../shell/menu/interpreter.js';
 import { LedgerOperator } from '../shell/menu/ledger-operator.js';
 import { Menu } from '../shell/menu/menu.js';
 import { Operator } from '../shell/menu/operator.js';
 import { RegisterOperator } from '../shell/menu/register-operator.js';
+import { paidInBackground } from '../shell/menu/render.js';
 import type { PlayObserver } from '../shell/play/played-transfer.js';
 import { narrator } from '../shell/play/narrator.js';
 import { Player } from '../shell/play/player.js';
@@ -22,7 +23,7 @@ import { isUnattended, letRun } from '../shell/unattended.js';
 import { wholeNumberFrom } from './arguments.js';
 import { withServers } from './with-servers.js';
 import { withPlayOptions } from './play-options.js';
-import { readSetup, setupLines, type UpChoices, type UpSetup } from './up-setup.js';
+import { readSetup, setupLines, setupNotes, type UpChoices, type UpSetup } from './up-setup.js';
 
 /** `synod up [FILE]`: servers, and the terminal interface or the line menu to drive them. */
 export function addUp(program: Command): void {
@@ -111,8 +112,14 @@ async function openTerminal(opened: Opened, { interrupted }: Place): Promise<voi
   const { ledger, registers } = started;
   const transactions = setup.ledger?.transactions;
   const plan = transactions && { source: transactions.source, sets: transactions.file.sets.length };
-  const local = new LocalFeed({ plan, processes: [ledger, registers].filter((one) => one !== undefined) });
-  const interpreter = await interpreterOf(opened, local);
+  const processes = [ledger, registers].filter((one) => one !== undefined);
+  const local = new LocalFeed({ plan, processes, notes: setupNotes(setup) });
+  const operator = operatorOf(opened, local);
+  await watchQueues(opened, operator, (lines) => {
+    screen.log(lines.join('\n'));
+    local.announce(lines);
+  });
+  const interpreter = new Interpreter(operator);
   const clusters = [setup.ledger?.cluster, setup.registers?.config].filter((one) => one !== undefined);
   await showTerminal({ interpreter, clusters, local, screen, interrupted });
 }
@@ -120,8 +127,10 @@ async function openTerminal(opened: Opened, { interrupted }: Place): Promise<voi
 /** Runs the line menu. If the input ends before any command, it plays all sets. */
 async function openMenu(opened: Opened, intro: readonly string[]): Promise<void> {
   const { setup, screen } = opened;
-  const menu = new Menu(await interpreterOf(opened, narrator(screen)), screen);
+  const operator = operatorOf(opened, narrator(screen));
+  const menu = new Menu(new Interpreter(operator), screen);
   screen.print(...intro, '');
+  await watchQueues(opened, operator, (lines) => menu.announce(lines));
   menu.printMenu();
   const given = isUnattended()
     ? 0
@@ -134,19 +143,22 @@ function hasSets({ ledger }: UpSetup): boolean {
   return (ledger?.transactions?.file.sets.length ?? 0) > 0;
 }
 
-async function interpreterOf({ setup, started, choices, ended }: Opened, observer: PlayObserver): Promise<Interpreter> {
+function operatorOf({ setup, started, choices }: Opened, observer: PlayObserver): Operator {
   const { ledger: local, registers } = started;
   const file = setup.ledger?.transactions?.file;
   const player = local && file && new Player(local, file, { ...choices, observer });
   const ledger = local && new LedgerOperator({ cluster: local, processes: local, player, short: choices.short });
-  await ledger?.watchQueues(ended);
-  return new Interpreter(
-    new Operator({
-      ledger,
-      registers: registers && new RegisterOperator({ cluster: registers, processes: registers }),
-      hints: { ledger: 'start without --no-ledger', registers: 'start with --registers <file>' },
-    }),
-  );
+  return new Operator({
+    ledger,
+    registers: registers && new RegisterOperator({ cluster: registers, processes: registers }),
+    hints: { ledger: 'start without --no-ledger', registers: 'start with --registers <file>' },
+  });
+}
+
+/** Pays funded pending transfers for as long as the servers run, and announces each. */
+async function watchQueues({ started, ended }: Opened, operator: Operator, announce: PrintLines): Promise<void> {
+  if (!started.ledger) return;
+  await operator.ledger.watchQueues(ended, (paid) => announce(paid.map(paidInBackground)));
 }
 
 /** Prints the paths of the log and the data after the terminal UI has closed. */

@@ -10,6 +10,8 @@ export interface NamedServers {
   /** `host:port` */
   readonly addresses: readonly string[];
   readonly cluster?: string;
+  /** What the reader of their file has ignored. */
+  readonly notes?: readonly string[] | undefined;
 }
 
 /** A running cluster. */

@@ -1,5 +1,5 @@
 import { SynodError, type NodeId } from '@synod/kernel';
-import type { AccountId, LedgerBlock, ShortPolicy } from '@synod/ledger';
+import type { AccountId, LedgerBlock, ShortPolicy, Transfer } from '@synod/ledger';
 import type { TransactionSet } from '@synod/ledger/file';
 import { LedgerView, type LedgerCluster } from '@synod/lab';
 import { missingBlocks } from '@synod/lab/internal/cluster';
@@ -66,10 +66,10 @@ export class LedgerOperator implements ServerCommands {
     });
   }
 
-  /** @internal Until `signal` fires, pays the pending transfers that other clients fund. Resolves once it has begun. */
-  watchQueues(signal: AbortSignal): Promise<void> {
+  /** @internal See `QueuePayer.watch`. */
+  watchQueues(signal: AbortSignal, onPaid: (paid: readonly Transfer[]) => void): Promise<void> {
     const isBusy = (): boolean => this.#turns.running !== undefined || this.#fileCommands.running !== undefined;
-    return this.#queues.watch(isBusy, signal);
+    return this.#queues.watch(isBusy, onPaid, signal);
   }
 
   get servers(): readonly NodeId[] {
@@ -165,6 +165,7 @@ export class LedgerOperator implements ServerCommands {
       const crashed = set?.live.filter((server) => !this.#cluster.isRunning(server)) ?? [];
       const result = await player.playNext();
       if (!set || !result) return undefined;
+      await this.#queues.noteSet();
       const commands = set.commands.map(({ name, args }) => lineOf([name, ...args]));
       return {
         kind: 'set',

@@ -1,4 +1,4 @@
-import { createInterface } from 'node:readline';
+import { createInterface, type Interface } from 'node:readline';
 import type { Screen } from '../screen.js';
 import type { SetResult } from '../play/run-result.js';
 import type { Interpreter, PrintLines } from './interpreter.js';
@@ -12,6 +12,8 @@ export class Menu {
   readonly #print: PrintLines = (lines) => {
     if (lines.length > 0) this.#screen.print(lines.join('\n'));
   };
+  /** The line editor, while its prompt is the last line on a terminal. */
+  #prompting: Interface | undefined;
 
   constructor(interpreter: Interpreter, screen: Screen) {
     this.#interpreter = interpreter;
@@ -28,13 +30,19 @@ export class Menu {
       else lines.close();
     });
     let isOver = false;
-    lines.once('close', () => (isOver = true));
+    lines.once('close', () => {
+      isOver = true;
+      this.#prompting = undefined;
+    });
     const prompt = () => {
-      if (isTerminal && !isOver) lines.prompt();
+      if (!isTerminal || isOver) return;
+      this.#prompting = lines;
+      lines.prompt();
     };
     let given = 0;
     prompt();
     for await (const line of lines) {
+      this.#prompting = undefined;
       this.#screen.typed(line, isTerminal);
       isBusy = true;
       const taken = await this.#interpreter.take(line, this.#print, {
@@ -54,6 +62,13 @@ export class Menu {
    */
   playSet(): Promise<SetResult | undefined> {
     return this.#interpreter.playSet(this.#print);
+  }
+
+  /** Prints what has happened without a command, and then repeats the prompt with what has been typed. */
+  announce(lines: readonly string[]): void {
+    if (this.#prompting) process.stdout.write('\n'); // leave the line of the prompt
+    this.#print(lines);
+    this.#prompting?.prompt(true);
   }
 
   printMenu(): void {

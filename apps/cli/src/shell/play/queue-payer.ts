@@ -1,6 +1,7 @@
 // Servers that play a file start no rounds for their queues, so that the file always gives the same results. Money that
 // the menu or another client sends to an account with a queue would thus stay in its payer's log. This file asks for
-// those rounds, between sets, and only once someone other than the file has made a transfer.
+// those rounds: before the first set, for the queues of an earlier run, and between sets once someone other than the
+// file has made a transfer. It also finds out which pending transfers have been paid, whoever started the round.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError, type NodeId } from '@synod/kernel';
@@ -31,6 +32,11 @@ export class QueuePayer {
   #pauses = 0;
   /** What the servers reported before the last complete look. */
   #seen = '';
+  /** The transfers that were pending when their homes were last asked, by key. */
+  readonly #waiting = new Map<string, Transfer>();
+  /** Those that have been paid since, and that nobody has been told of. */
+  readonly #paid: Transfer[] = [];
+  #onPaid: ((paid: readonly Transfer[]) => void) | undefined;
 
   constructor(cluster: LedgerCluster, player: Player | undefined) {
     this.#cluster = cluster;
@@ -43,10 +49,24 @@ export class QueuePayer {
     return this.#look;
   }
 
-  /** Looks at the queues after each change until `signal` fires, but not while `isBusy`. Resolves once it has begun. */
-  async watch(isBusy: () => boolean, signal: AbortSignal): Promise<void> {
-    this.#others.beginWith(await this.#readLogs());
+  /**
+   * Looks at the queues after each change until `signal` fires, but not while `isBusy`. `onPaid` gets the payments that
+   * no command reports. Resolves after the first look, so that the first set does not depend on when it is played.
+   */
+  async watch(isBusy: () => boolean, onPaid: (paid: readonly Transfer[]) => void, signal: AbortSignal): Promise<void> {
+    this.#onPaid = onPaid;
+    const logs = await this.#readLogs();
+    this.#others.beginWith(logs);
+    this.#notePending(logs);
+    await this.#lookOnce();
     void this.#keepLooking(isBusy, signal);
+  }
+
+  /** Call after a set, whose summary tells what it has paid. */
+  async noteSet(): Promise<void> {
+    const queues = await this.#readLogs(Number.MAX_SAFE_INTEGER);
+    for (const transfer of this.#goneFrom(queues)) this.#waiting.delete(keyOf(transfer));
+    this.#notePending(queues);
   }
 
   /** Runs `work` between two looks. */
@@ -64,8 +84,9 @@ export class QueuePayer {
   async payAfterCommand(): Promise<Transfer[]> {
     this.#others.noteMenu();
     const queues = await this.#readLogs(Number.MAX_SAFE_INTEGER);
-    if (queues.every(({ pending }) => pending.length === 0)) return [];
-    return this.#pay(await this.#readLogs());
+    await this.#review(queues);
+    if (queues.some(({ pending }) => pending.length > 0)) await this.#pay(await this.#readLogs());
+    return this.#paid.splice(0);
   }
 
   async #keepLooking(isBusy: () => boolean, signal: AbortSignal): Promise<void> {
@@ -85,11 +106,15 @@ export class QueuePayer {
     const standing = JSON.stringify(statuses.map((one) => [one.height, one.logLength, one.pending, one.connected]));
     if (standing === this.#seen) return;
     const hasPending = statuses.some(({ pending }) => pending > 0) || (this.#player?.pending.length ?? 0) > 0;
-    if (!hasPending) return;
+    if (!hasPending && this.#waiting.size === 0) return;
     try {
+      // Another client may have opened the account of a queue.
+      if (cluster.mayLackAccounts) await cluster.learnAccounts();
       const logs = await this.#readLogs();
+      await this.#review(logs);
       const hasOthers = await this.#others.haveAppeared(logs, timeoutMs);
-      if (hasOthers) await this.#pay(logs);
+      const isBeforeSets = (this.#player?.begun ?? 0) === 0;
+      if (hasOthers || isBeforeSets) await this.#pay(logs);
       // The player would wait long for a server that does not respond.
       if (logs.length < statuses.length) return;
       if (hasOthers) await this.#player?.reviewPending();
@@ -97,30 +122,56 @@ export class QueuePayer {
       this.#seen = standing;
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
+    } finally {
+      if (this.#paid.length > 0) this.#onPaid?.(this.#paid.splice(0));
     }
   }
 
   /** A transfer that leaves its queue may fund another queue, so this goes on for as long as rounds pay something. */
-  async #pay(first: readonly LocalLog[]): Promise<Transfer[]> {
-    const waiting = new Map(first.flatMap(({ pending }) => pending).map((transfer) => [keyOf(transfer), transfer]));
-    const paid: Transfer[] = [];
+  async #pay(first: readonly LocalLog[]): Promise<void> {
     let attempt = this.#nextAttempt(first);
     while (attempt) {
       const { account, gather } = attempt;
-      const { executed, height } = await this.#cluster.ledger.attemptQueue(account, gather, { timeoutMs });
+      const { height } = await this.#cluster.ledger.attemptQueue(account, gather, { timeoutMs });
       await this.#cluster.reached(height, gather);
       const logs = await this.#readLogs();
-      // The block also pays the queues of other accounts, which only the logs show.
-      const logged = logs.flatMap(({ entries }) => entries.map(({ value }) => keyOf(value)));
-      const paidBefore = paid.length;
-      for (const key of [...executed.map((id) => keyOf({ from: account, id })), ...logged]) {
-        const transfer = waiting.get(key);
-        if (transfer) paid.push(transfer);
-        waiting.delete(key);
-      }
-      attempt = paid.length > paidBefore ? this.#nextAttempt(logs) : undefined;
+      const paidBefore = this.#paid.length;
+      await this.#review(logs);
+      attempt = this.#paid.length > paidBefore ? this.#nextAttempt(logs) : undefined;
     }
-    return paid;
+  }
+
+  /** Brings `#waiting` and `#paid` up to date with these logs. */
+  async #review(logs: readonly LocalLog[]): Promise<void> {
+    const gone = this.#goneFrom(logs);
+    this.#notePending(logs);
+    if (gone.length === 0) return;
+    const logged = new Set(logs.flatMap(({ entries }) => entries.map(({ value }) => keyOf(value))));
+    for (const transfer of gone) {
+      const key = keyOf(transfer);
+      const isPaid = logged.has(key) || (await this.#isExecuted(transfer));
+      if (isPaid) this.#paid.push(transfer);
+      this.#waiting.delete(key);
+    }
+  }
+
+  /** A transfer that is in no queue and no log is in a block, or was withdrawn. */
+  async #isExecuted({ from, id }: Transfer): Promise<boolean> {
+    const outcome = await this.#cluster.ledger.lookup(from, id, { timeoutMs });
+    return outcome?.status === 'local' || outcome?.status === 'consensus';
+  }
+
+  #notePending(logs: readonly LocalLog[]): void {
+    for (const transfer of logs.flatMap(({ pending }) => pending)) this.#waiting.set(keyOf(transfer), transfer);
+  }
+
+  /** Those of `#waiting` that have left their queues. Nothing is known of a home that did not respond. */
+  #goneFrom(logs: readonly LocalLog[]): Transfer[] {
+    const homes = new Set<NodeId | undefined>(logs.map(({ server }) => server));
+    const stillPending = new Set(logs.flatMap(({ pending }) => pending.map(keyOf)));
+    return [...this.#waiting.values()].filter((transfer) => {
+      return homes.has(this.#cluster.homes.get(transfer.from)) && !stillPending.has(keyOf(transfer));
+    });
   }
 
   /** Finds a queue whose home reaches a majority, and a log that holds money for it. */

@@ -18,11 +18,15 @@ export interface LocalFeedOptions {
   readonly plan: { readonly source: string; readonly sets: number } | undefined;
   /** The processes that were started here. */
   readonly processes: readonly Endings[];
+  /** What the readers of the files have assumed or ignored. */
+  readonly notes?: readonly string[];
 }
 
 /** Feeds the terminal UI what only this process knows: the file's progress, its transfers, and why a process exited. */
 export class LocalFeed implements Feed, PlayObserver {
   readonly #options: LocalFeedOptions;
+  /** The lines for the first screen. */
+  #notes: readonly string[];
   #deliver: ((inputs: readonly Input[]) => void) | undefined;
   /** The inputs collected in this turn of the event loop. */
   #batch: Input[] = [];
@@ -36,10 +40,13 @@ export class LocalFeed implements Feed, PlayObserver {
 
   constructor(options: LocalFeedOptions) {
     this.#options = options;
+    this.#notes = options.notes ?? [];
   }
 
   start(deliver: (inputs: readonly Input[]) => void): () => void {
     this.#deliver = deliver;
+    // Not batched, so that the notes are drawn before any key is read.
+    if (this.#notes.length > 0) deliver([{ timeMs: Date.now(), news: { type: 'notes', lines: this.#notes } }]);
     this.#sendPlan(0);
     const stops = this.#options.processes.map((one) =>
       one.onEnd(({ server, reason }) => this.#send({ type: 'reach', server, reach: 'down', reason })),
@@ -52,6 +59,12 @@ export class LocalFeed implements Feed, PlayObserver {
 
   /** This feed sends everything, whatever the screen shows. */
   want(): void {}
+
+  /** Shows what has happened without a command. Before the UI is open, it joins the notes. */
+  announce(lines: readonly string[]): void {
+    if (this.#deliver) this.#send({ type: 'notice', lines });
+    else this.#notes = [...this.#notes, ...lines];
+  }
 
   setBegan(set: BegunSet): void {
     this.#set = set;
