@@ -92,7 +92,7 @@ describe('every command shows the same on the terminal, in the line menu and as 
 
   test('Tokens, scrolled through where not all of it can be seen', async () => {
     const found = await inMenu('Tokens');
-    terminal.resize(roomyTerminal.columns, 16);
+    terminal.resize(roomyTerminal.columns, 12);
     expect(await onTerminal('Tokens')).toEqual(found);
     expect(terminal.screen.join('\n')).toContain(`of ${found.length}, ↑↓ scroll`);
     terminal.resize(roomyTerminal.columns, roomyTerminal.rows);
