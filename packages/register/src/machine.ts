@@ -233,6 +233,7 @@ class RegisterMachine implements Machine<RegisterProtocol> {
       if (!standing.isPeer(from) && !standing.hasHistory && !this.#keeper.hasLayout) return;
     }
     if (standing.isPeer(from) || isOfLayoutChange(message)) this.#dispatch(delivery, effects, now);
+    else if (message.type === 'introduce') this.#keeper.tell(from, effects);
   }
 
   #dispatch({ from, message }: Delivery, effects: Effects<RegisterProtocol>, now: Time): void {

@@ -99,3 +99,12 @@ test("a node passes a layout on only with its sender's replacements", () => {
   const relayed = node.sent.filter(({ to }) => to === 'E').map(({ message }) => message);
   expect(relayed).toEqual([expect.objectContaining({ layout, replacements })]);
 });
+
+test('an empty disk with an outdated file learns that it has no keys any more, and is ready', () => {
+  const nodes = new LayoutNodes(fileOf('ABC'));
+  nodes.drive(nodes.command(fileOf('AB,C'), 'next'), nodes.all);
+  nodes.run('ABC');
+  nodes.startEmpty('C');
+  nodes.run('ABC');
+  expect(reportsOf(nodes, {})).toContainEqual(expect.objectContaining({ node: 'C', isReady: true, isEmpty: true }));
+});

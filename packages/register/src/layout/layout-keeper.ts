@@ -64,11 +64,16 @@ export class LayoutKeeper {
   }
 
   link(peer: NodeId, up: boolean, effects: Effects<RegisterProtocol>): void {
-    const { configuration, membership } = this.#parts;
     if (up) this.#linked.add(peer);
     else this.#linked.delete(peer);
     // The membership sends it to the nodes that share a set with this one.
-    if (up && configuration.layout && !membership.standing.isPeer(peer)) effects.to(peer, configuration.message);
+    if (up && !this.#parts.membership.standing.isPeer(peer)) this.tell(peer, effects);
+  }
+
+  /** Sends the layout to a node that shares no set with this one. If that introduces itself, it has an outdated file. */
+  tell(node: NodeId, effects: Effects<RegisterProtocol>): void {
+    const { configuration } = this.#parts;
+    if (configuration.layout) effects.to(node, configuration.message);
   }
 
   tick(effects: Effects<RegisterProtocol>, now: Time): void {
@@ -95,7 +100,8 @@ export class LayoutKeeper {
     const { layout, replacements, sender } = message;
     const [own, theirs] = [stageOf(configuration.layout), stageOf(layout)];
     if (theirs < own && configuration.isInHistory) effects.to(from, configuration.message);
-    if (!layout || !layouts || (own === 0 && membership.standing.isStranger(from, sender))) return false;
+    if (!layout || !layouts) return false;
+    if (own === 0 && membership.standing.isStranger(from, sender) && !this.#isRelievedBy(layout)) return false;
     if (theirs <= own && configuration.isInHistory) return false;
     const latest = theirs > own ? layout : configuration.layout!;
     const isInHistory = membership.standing.hasHistory || this.#mayTakeIdFrom(from, latest);
@@ -129,6 +135,11 @@ export class LayoutKeeper {
     if (!layout) return true;
     const lacksId = !isInHistory && this.#parts.membership.standing.hasKeys;
     return !lacksId && !layout.previous;
+  }
+
+  /** An empty disk with an outdated file would wait for ever for peers that it no longer has. Nothing rests on a node without keys. */
+  #isRelievedBy(layout: Layout): boolean {
+    return this.#isEmpty && this.#belongsTo(layout) && !groupsOf(layout).has(this.#parts.self);
   }
 
   /** A disk gets the cluster id of the peer that brings it into the history, and another group may have another id. */
