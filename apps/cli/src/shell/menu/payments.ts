@@ -87,12 +87,12 @@ export class Payments {
     });
   }
 
-  /** Finds a pending transfer by its full id, or by the shown one if no other run has left the same in the queue. */
+  /** Finds a pending transfer by its full id, or by the shown one. That means this run's, or else the only one of another run. */
   async #pending(from: AccountId, id: string): Promise<Transfer> {
     const matches: Transfer[] = [];
     const others: string[] = [];
     for await (const transfer of this.#options.cluster.ledger.pending(from)) {
-      if (transfer.id === id) return transfer;
+      if (transfer.id === id || this.shortId(transfer.id) === id) return transfer;
       const shown = withoutRunPrefix(transfer.id);
       if (shown === id) matches.push(transfer);
       else others.push(shownName(shown));
