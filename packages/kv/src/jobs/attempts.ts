@@ -1,5 +1,6 @@
 // The record of attempts that `runOnce` and `defineJob` keep for each run, and how it changes. It does no IO.
 import { inspect } from 'node:util';
+import { SynodError } from '@synod/kernel';
 import type { JobAttempt, JobRun } from './api.js';
 
 /** A record keeps so many of the latest attempts, and the start of each error. */
@@ -49,7 +50,7 @@ export interface Ending {
 /** `error` is recorded unless the attempt is done. */
 export function endingOf(token: number, outcome: Ending['outcome'], endedAt: number, error?: unknown): Ending {
   const ending = { token, outcome, endedAt };
-  return outcome === 'done' ? ending : { ...ending, error: firstLineOf(error) };
+  return outcome === 'done' ? ending : { ...ending, error: summaryOf(error) };
 }
 
 /** The end of an attempt that was stopped, or has lost its lock, while its start was being recorded. */
@@ -154,6 +155,39 @@ export function withoutRunner(record: RunRecord, now: number): RunRecord {
 
 export function outcomeWithoutRunner({ isStopping }: StoredAttempt): Ending['outcome'] {
   return isStopping ? 'interrupted' : 'lost';
+}
+
+/** A first line such as `fetch failed` says too little, so the error's code and its first cause follow. */
+function summaryOf(error: unknown): string {
+  const line = lineWithCodeOf(error);
+  // An error of Synod tells its cause itself.
+  if (error instanceof SynodError) return line;
+  const cause = causeOf(error);
+  if (cause === undefined) return line;
+  // A connection that has failed on every address has only a list of errors.
+  const first = propertyOf(cause, 'message') === '' ? (causeOf(cause) ?? cause) : cause;
+  const reason = lineWithCodeOf(first);
+  return line.includes(reason) ? line : `${line}, caused by: ${reason}`;
+}
+
+function lineWithCodeOf(error: unknown): string {
+  const line = firstLineOf(error).replace(/^(AggregateError.*):\s*$/, '$1');
+  const code = error instanceof SynodError ? undefined : propertyOf(error, 'code');
+  const isCode = typeof code === 'string' || typeof code === 'number';
+  return isCode && !line.includes(String(code)) ? `${line} (${firstLineOf(String(code))})` : line;
+}
+
+function causeOf(error: unknown): unknown {
+  return propertyOf(error, 'cause') ?? propertyOf(propertyOf(error, 'errors'), '0');
+}
+
+/** A task may throw any value, also one whose getters throw. */
+function propertyOf(value: unknown, name: string): unknown {
+  try {
+    return typeof value === 'object' ? (value as Record<string, unknown> | null)?.[name] : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** The first line of whatever a task has thrown. */
