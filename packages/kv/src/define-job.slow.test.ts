@@ -5,7 +5,8 @@ import { never, settled, startWorkers } from '../test/workers.js';
 import type { FullKv } from './api.js';
 import { defineJob } from './define-job.js';
 import type { Job, JobContext } from './jobs/api.js';
-import { jobNames, retryRun } from './jobs/history.js';
+import { retryRun } from './jobs/commands.js';
+import { jobNames } from './jobs/history.js';
 import { openKv } from './open-kv.js';
 
 const work = ({ id }: JobContext) => `sent ${id}`;

@@ -3,7 +3,7 @@ import type { Job, JobContext, JobOptions } from './jobs/api.js';
 import { jobsOf } from './jobs/client-jobs.js';
 
 /**
- * Makes this process a worker of a job, until the client closes. Once `run(id)` of any process has reached the store, the
+ * Makes this process a worker of a job, until the client closes or `signal` fires. Once `run(id)` of any process has reached the store, the
  * processes that define the job take that run up: through a deploy, a crash and a full stop.
  *
  * Runs of one job do not overlap, and wait in order. A task can start several times for one run, so make its effects safe to repeat.

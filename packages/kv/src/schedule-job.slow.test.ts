@@ -2,6 +2,8 @@ import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { never, startWorkers } from '../test/workers.js';
 import { defineJob } from './define-job.js';
 import type { JobContext, ScheduleOptions } from './jobs/api.js';
+import { pauseJob, queueRun, resumeJob } from './jobs/commands.js';
+import { scheduleOf } from './jobs/history.js';
 import { Ticks } from './jobs/schedule/ticks.js';
 import { scheduleJob } from './schedule-job.js';
 
@@ -49,6 +51,9 @@ test.each<[unknown, object, string]>([
   ['0 0 6 * * * 2027', {}, 'five or six fields'],
   ['2027 01 01 06:00 Z', {}, 'five or six fields'],
   [6, {}, 'five or six fields'],
+  ['0 6 * * ? *', {}, "as on AWS, since six fields begin with the second: write '0 6 * * ?'"],
+  ['0 6 ? * 2-6 *', {}, "write '0 6 ? * MON-FRI'"],
+  ['@reboot', {}, 'five or six fields'],
   ['61 * * * *', {}, 'minute'],
   ['0 0 30 2 *', {}, 'a date that exists'],
   [daily, { timeZone: 'Europe/Berlim' }, 'timeZone'],
@@ -174,6 +179,7 @@ describe('a second upgrade after a rollback', () => {
   test.each([
     ['repeats no tick after its keep', [jan(2)], jan(2, '12:00:00'), []],
     ['repeats none that a run by hand has displaced', [jan(2), 'by hand'], jan(2, '12:00:00'), []],
+    ['repeats none that a run for an older tick has displaced', [jan(2), jan(1)], jan(2, '12:00:00'), []],
     ['catches up a tick that nobody ran', [jan(2), 'by hand'], jan(3, '12:00:00'), [jan(3)]],
     ['is not held up by a run for a future tick', [jan(31)], jan(3, '12:00:00'), [jan(3)]],
   ])('%s', async (_, ids, upgradedAt, caughtUp) => {
@@ -181,7 +187,10 @@ describe('a second upgrade after a rollback', () => {
     await start();
     await stop();
     await at(jan(2));
-    for (const id of ids) await runByHand(id);
+    for (const id of ids) {
+      await runByHand(id);
+      await at(jan(2, '09:00:00'));
+    }
     await store.advance(5_000);
     await at(upgradedAt);
     await start();
@@ -253,4 +262,162 @@ test("a tick in the grace period is queued for the next process, or skipped with
   await store.advance(3_000);
   expect(await observer.get(`run-once/open/wait/${jan(1, '06:00:02')}`)).toBeDefined();
   expect((await observer.get(`run-once/ended/skip/${jan(1, '06:00:02')}`))?.value).toContain('skipped');
+});
+
+describe('after a clock was far ahead, and no worker has ticked since', () => {
+  test.each([
+    ['a year', ['2028-01-01T12:00Z'], jan(1)],
+    ['two ticks', [jan(2, '12:00:00')], undefined],
+    ['twice', ['2028-01-01T12:00Z', '2029-01-01T12:00Z'], jan(30)],
+  ])('(%s) the check sees a missed tick, and the next worker runs it', async (_, leaps, overdue) => {
+    const { store, observer, ran, at, start, stop } = await startService();
+    await start();
+    for (const leap of leaps) await at(leap);
+    await stop();
+    const [now, tick] = overdue ? [jan(30, '12:00:00'), jan(30)] : [jan(1, '12:00:00'), jan(1)];
+    await at(now);
+    const status = await store.advanceUntil(scheduleOf(observer, 'invoices', Date.parse(now)));
+    expect(status!.overdueTick).toBe(Date.parse(overdue ?? tick));
+    await start();
+    expect(ran.filter((id) => id === tick)).toHaveLength(1);
+  });
+
+  test('a tick from before the leap does not run again after its keep', async () => {
+    const { store, ran, at, start, stop } = await startService({ keep: 2 });
+    await start();
+    await at(jan(1));
+    await at('2028-01-01T12:00Z');
+    await stop();
+    await store.advance(5_000);
+    await at(jan(1, '12:00:00'));
+    await start();
+    expect(ran).toEqual([jan(1), '2028-01-01T06:00:00.000Z']);
+  });
+});
+
+describe('an upgrade from 0.7.0', () => {
+  test.each([
+    ['0 6 1-7 * */7', {}, { pattern: '0 6 1-7 * +*/7', timeZone: 'UTC' }],
+    [daily, { timeZone: undefined, timezone: 'Asia/Tokyo' }, { pattern: daily, timeZone: 'Asia/Tokyo' }],
+  ])('that changes the ticks of %s with %j warns once, and catches nothing up', async (pattern, options, stored) => {
+    const { observer, ran, at, start, warnings } = await startService(options);
+    await observer.put(scheduleKey, { pattern, timeZone: 'UTC', lastTick: Date.parse(jan(1, '05:00:00')) });
+    await at(jan(3, '12:00:00'));
+    await start(pattern, 2);
+    expect(ran).toEqual([]);
+    expect(warnings().filter((line) => line.startsWith('job-pattern'))).toEqual([
+      expect.stringContaining('have changed'),
+    ]);
+    expect(JSON.parse((await observer.get(scheduleKey))!.value)).toMatchObject(stored);
+  });
+
+  test.each([
+    ['0 2,14 * * *', '2027-03-25', 1],
+    ['0 2,14 * * *', '2027-05-25', 0],
+    ['0 6,14 * * *', '2027-03-25', 0],
+  ])('of %s on %s gives %i warnings about the change of the clocks', async (pattern, day, count) => {
+    const { observer, at, start, warnings } = await startService({ timeZone: 'Europe/Berlin' });
+    await observer.put(scheduleKey, { pattern, timeZone: 'Europe/Berlin', lastTick: Date.parse(day) });
+    await at(day);
+    await start(pattern);
+    expect(warnings()).toHaveLength(count);
+  });
+});
+
+test.each([
+  ['0 6 1-7 * MON', {}, [/^job-pattern: .*'0 6 1-7 \* \+MON'.*next ticks are 2027-01-01T06:00:00.000Z, 2027-01-02/]],
+  ['0 6 1-7 * +MON', {}, []],
+  ['* * * * * *', {}, [/^job-keep: .* about 604,800 runs.*`keep`/]],
+  ['* * * * *', { keep: Infinity }, [/^job-keep: /]],
+  ['* * * * * *', { keep: 3_600 }, []],
+  [daily, { keep: Infinity }, []],
+])('%s with %j warns at the call: %s', async (pattern, options, expected) => {
+  const { start, warnings } = await startService(options);
+  await start(pattern);
+  expect(warnings()).toEqual(expected.map((each) => expect.stringMatching(each)));
+});
+
+describe('a pause', () => {
+  async function startPaused(options: ScheduleOptions = {}) {
+    const service = await startService(options);
+    const command = <R>(
+      change: (kv: typeof service.observer, job: string, wall: () => number) => Promise<R>,
+      time: string,
+    ) => service.store.advanceUntil(change(service.observer, 'invoices', () => Date.parse(time)));
+    const worker = await service.start();
+    await command(pauseJob, jan(1, '05:00:01'));
+    return { ...service, command, faults: worker.faults, requests: worker.requests };
+  }
+
+  test.each(['runs', 'is stopped', 'is deployed with another pattern'])(
+    'leaves out its ticks while the worker %s',
+    async (how) => {
+      const { ran, at, start, stop, command, warnings } = await startPaused();
+      if (how !== 'runs') await stop();
+      await at(jan(1));
+      await at(jan(2, '12:00:00'));
+      const pattern = how.includes('pattern') ? '0 0 6 * * *' : daily;
+      if (how.includes('pattern')) await start(pattern);
+      await command(resumeJob, jan(2, '12:00:01'));
+      await start(pattern);
+      await at(jan(3));
+      expect([ran, warnings()]).toEqual([[jan(3)], []]);
+    },
+  );
+
+  test('is not caught up by a worker that has slept through it', async () => {
+    const { store, ran, at, command, faults } = await startPaused();
+    faults.stall();
+    await at(jan(1, '06:00:20'));
+    await command(resumeJob, jan(1, '06:00:20'));
+    faults.heal();
+    await store.advance(5_000);
+    expect(ran).toEqual([]);
+  });
+
+  test('holds a queued run back without polling, and says so', async () => {
+    const { store, observer, ran, command, requests, warnings } = await startPaused();
+    await store.advanceUntil(queueRun(observer, 'invoices', 'by hand', () => 0));
+    await store.advance(30_000);
+    requests.length = 0;
+    await store.advance(60_000);
+    expect([ran, requests, warnings()]).toEqual([[], [], [expect.stringMatching(/^job-paused: the run by hand/)]]);
+    await command(resumeJob, jan(1, '05:02:00'));
+    await store.advance(100);
+    expect(ran).toEqual(['by hand']);
+  });
+});
+
+describe('the signal of a job', () => {
+  test('hands a running attempt to another worker once it has returned, and leaves the client open', async () => {
+    const { store, observer, worker, ran, at, start } = await startService({ attempts: 1 });
+    const { kv, requests, warnings } = worker();
+    const stop = new AbortController();
+    let running: { signal: AbortSignal; finish: () => void } | undefined;
+    const task = ({ signal }: JobContext) => new Promise<void>((finish) => (running = { signal, finish }));
+    scheduleJob(kv, 'invoices', daily, task, { timeZone: 'UTC', attempts: 1, signal: stop.signal });
+    await store.advance(100);
+    await at(jan(1));
+    await start();
+    stop.abort();
+    await store.advance(3_000);
+    expect([running!.signal.aborted, ran]).toEqual([true, []]);
+    running!.finish();
+    await store.advance(30_000);
+    requests.length = 0;
+    await at(jan(2));
+    await store.advance(3_000);
+    expect([ran, requests]).toEqual([[jan(1), jan(2)], []]);
+    expect((await observer.get(`run-once/ended/invoices/${jan(1)}`))!.value).toContain('interrupted');
+    expect(await store.advanceUntil(defineJob(kv, 'invoices', () => 1).run(jan(1)))).toEqual({ ran: false });
+    expect(warnings).toEqual([]);
+  });
+
+  test('that has fired before the call makes no worker', async () => {
+    const { store, worker } = await startService();
+    const { kv, requests } = worker();
+    scheduleJob(kv, 'invoices', daily, never, { timeZone: 'UTC', signal: AbortSignal.abort() });
+    await store.advance(1_000);
+    expect(requests).toEqual([]);
+  });
 });

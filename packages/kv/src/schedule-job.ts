@@ -6,10 +6,10 @@ import { jobsOf } from './jobs/client-jobs.js';
  * {@link defineJob} with a clock: at each tick of a cron pattern, one of the processes that call this queues a run, whose id is
  * the tick's `toISOString()`. If no process was running at a tick, the next one to start catches up the latest that was missed.
  *
- * It keeps the process alive until the client closes. A task can start several times for one run, so make it safe to repeat.
+ * It keeps the process alive until the client closes or `signal` fires. A task can start several times for one run, so make it safe to repeat.
  *
  * @param kv - A client from {@link openKv} or `startTestKv`.
- * @param pattern - Minute, hour, day, month and day of the week. A sixth field in front of them gives the second.
+ * @param pattern - Minute, hour, day, month and day of the week. A sixth field in front of them gives the second. Or `@daily` and its kin.
  * @throws {@link SynodError} `invalid_argument`, or `cancelled` if the client is closed.
  *
  * @example

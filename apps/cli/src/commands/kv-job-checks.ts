@@ -17,11 +17,18 @@ export interface Series {
   readonly read: (limit: number) => Promise<JobRun[]>;
 }
 
+interface Demands {
+  readonly maxAgeMs: number | undefined;
+  readonly maxWaiting: number | undefined;
+  /** Its runs are then meant to wait. */
+  readonly isPaused: boolean;
+}
+
 /** `look` gives the store as it is at the time of the call. */
 export async function problemsOf(
   look: () => Promise<Kv>,
   series: Series,
-  maxAgeMs: number | undefined,
+  { maxAgeMs, maxWaiting = Infinity, isPaused }: Demands,
 ): Promise<string[]> {
   const { job } = series;
   const subject = job === null ? 'runOnce' : `the job ${shownName(job)}`;
@@ -39,12 +46,15 @@ export async function problemsOf(
 
   const [oldest] = open;
   const last = runs.find(({ state }) => state === 'done' || state === 'failed');
-  const isLate = job !== null && oldest !== undefined && hasWaitedLong(oldest, last);
+  const isLate = job !== null && !isPaused && oldest !== undefined && hasWaitedLong(oldest, last);
   const blocked = isLate ? await blockedTurnOf(look, job) : undefined;
   if (blocked) {
     const since = timeOf(lastActivityOf(blocked.run));
     problems.push(`${named(blocked.run)} has waited since ${since}, and no worker takes it up${lockOf(blocked)}`);
   }
+
+  const waiting = open.filter(({ state }) => state === 'waiting').length;
+  if (waiting > maxWaiting) problems.push(`${subject} has more waiting runs than ${maxWaiting}: ${waiting}`);
 
   if (last?.state === 'failed') problems.push(`the last run of ${subject}, ${shownName(last.id)}, has failed`);
 

@@ -1,10 +1,16 @@
-// What `synod kv jobs` says about a schedule.
+// What `synod kv jobs` says about a schedule and a pause.
 import { escapeLine } from '@synod/kernel';
-import { commandLine } from '@synod/kernel/internal/command-line';
 import type { ScheduleStatus } from '@synod/kv/internal/job-history';
 import { shownName } from '@synod/lab/internal/text';
 import { timeOf } from './kv-job-checks.js';
+import { jobsCommand } from './kv-job-commands.js';
 import type { StoreChoices } from './kv-store.js';
+
+export interface PausedJob {
+  readonly job: string;
+  /** In Unix milliseconds; 0 if the store does not say. */
+  readonly since: number;
+}
 
 export function scheduleLine({ job, pattern, timeZone, nextTick, overdueTick, dropped }: ScheduleStatus): string {
   const parts = [`schedule of ${shownName(job)}: ${pattern} in ${timeZone}`, `next tick ${timeOf(nextTick)}`];
@@ -13,11 +19,13 @@ export function scheduleLine({ job, pattern, timeZone, nextTick, overdueTick, dr
   return escapeLine(parts.join(', '));
 }
 
-export function overdueProblem({ job, key, overdueTick }: ScheduleStatus, choices: StoreChoices): string {
-  const { connect, data, user } = choices;
-  const flags = data === undefined ? ['--connect', connect] : ['--data', data];
-  if (user !== undefined) flags.push('--user', user);
-  const command = commandLine(['synod', 'kv', 'delete'], [key], flags);
+export function pauseLine({ job, since }: PausedJob, choices: StoreChoices): string {
+  const time = since === 0 ? '' : ` since ${timeOf(since)}`;
+  return escapeLine(`${shownName(job)} is paused${time}; ${jobsCommand(['resume', job], choices)} ends that`);
+}
+
+export function overdueProblem({ job, overdueTick }: ScheduleStatus, choices: StoreChoices): string {
   const problem = `no worker has queued the tick ${timeOf(overdueTick!)} of the job ${shownName(job)}`;
-  return `${problem}. Start or restart a worker that schedules it. To retire the schedule instead, run \`${command}\``;
+  const command = jobsCommand(['retire', job], choices);
+  return `${problem}. Start or restart a worker that schedules it. To retire the job instead, run ${command}`;
 }

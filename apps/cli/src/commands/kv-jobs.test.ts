@@ -107,7 +107,80 @@ test('--check fails for a tick that is unqueued after two minutes, until its adv
   const { code, stderr } = await jobs('--check');
   expect([code, stderr]).toEqual([exitCodes.failed, expect.stringContaining('no worker has queued the tick')]);
   await runMain(.../`synod (.*)`/.exec(stderr)![1]!.split(' '));
-  expect(await json('--check')).toMatchObject({ problems: [] });
+  expect(await kv.list('run-once/')).toEqual([]);
+});
+
+describe('on call', () => {
+  const nightly = { pattern: '0 6 * * *', timeZone: 'Europe/Berlin' };
+  const schedule = (lastTick = Date.now()) => kv.put('run-once/schedule/invoices', { ...nightly, lastTick });
+
+  test('`run` queues a past tick under its own id, and refuses to do so twice', async () => {
+    await schedule();
+    const id = '2020-01-04T05:00:00.000Z';
+    expect(await json('run', 'invoices', '2020-01-04T06:00+01:00')).toEqual({ job: 'invoices', id, queued: true });
+    expect((await jobs('run', 'invoices', id)).stderr).toContain('is queued already');
+    expect((await jobs('invoices')).stdout).toContain(` ${id} `);
+    await defineJob(kv, 'invoices', () => {}).run(id);
+    expect((await jobs('run', 'invoices', '2020-01-04')).stderr).toContain('use `retry`');
+    expect(await json('run', 'invoices')).toMatchObject({ id: expect.stringMatching(/^manual-\w+$/) });
+  });
+
+  test.each([
+    [['run', 'invoices', '2999-01-04T05:00Z'], 'in the future'],
+    [['run', 'invoices', '2020-01-04T06:00Z'], 'is no tick'],
+    [['run', 'invoces'], 'knows no job'],
+    [['pause', 'invoces'], 'knows no job'],
+    [['resume', 'invoces'], 'knows no job'],
+    [['retire', 'invoces'], 'knows no job'],
+    [['pause', 'invoices', 'now'], 'expected one name'],
+  ])('%j is refused, and writes nothing', async (words, problem) => {
+    await schedule();
+    const { code, stderr } = await jobs(...words);
+    expect([code === exitCodes.done, stderr]).toEqual([false, expect.stringContaining(problem)]);
+    expect(await kv.list('run-once/')).toHaveLength(1);
+  });
+
+  test('one word alone is the name of a job', async () => {
+    await defineJob(kv, 'pause', () => {}).run('a');
+    expect(await json('pause')).toMatchObject({ runs: [{ job: 'pause', id: 'a' }] });
+  });
+
+  test('a paused job is shown as such, and is neither overdue nor unattended', async () => {
+    await schedule(Date.now() - 3 * 86_400_000);
+    await kv.put('run-once/open/invoices/monday', { queuedAt: 1, attempts: [], failures: 0 });
+    expect(await json('pause', 'invoices')).toEqual({ job: 'invoices', paused: true });
+    const stdout = expect.stringContaining('invoices is paused since');
+    expect(await jobs('--check')).toEqual({ code: exitCodes.done, stdout, stderr: '' });
+    expect((await jobs('run', 'invoices')).stdout).toContain('the job is paused');
+    expect((await jobs('resume', 'invoices')).stdout).toContain('missed before the pause');
+    expect(await json('resume', 'invoices')).toEqual({ job: 'invoices', paused: false, wasPaused: false });
+    expect(await json('invoices')).not.toHaveProperty('schedules.0.overdueTick');
+  });
+
+  test('`retire` refuses while a run is running, and leaves other jobs alone', async () => {
+    let finish: (() => void) | undefined;
+    const run = defineJob(kv, 'a', () => new Promise<void>((resolve) => (finish = resolve))).run('slow');
+    await defineJob(kv, 'a/b', () => {}).run('kept');
+    await until(() => finish, 'the task has begun');
+    expect(await json('pause', 'a')).toMatchObject({ running: 'slow' });
+    expect((await jobs('retire', 'a')).stderr).toContain('the run slow of the job a is running');
+    finish!();
+    await run;
+    await jobs('run', 'a');
+    expect(await json('retire', 'a')).toEqual({ job: 'a', retired: true });
+    expect(await json()).toEqual({ runs: [expect.objectContaining({ job: 'a/b' })] });
+  });
+
+  test('a backlog fails only --max-waiting, and the list says that it is shortened', async () => {
+    await schedule();
+    for (const id of 'abc') await jobs('run', 'invoices', id);
+    expect(await json('--check')).toMatchObject({ problems: [] });
+    expect(await json('--max-waiting', '3')).toMatchObject({ problems: [] });
+    expect(await json('--max-waiting', '2')).toMatchObject({ problems: [expect.stringContaining('than 2: 3')] });
+    expect((await jobs('--limit', '2')).stderr).toContain('the list of invoices is shortened');
+    expect(await json('--limit', '2')).toMatchObject({ shortened: ['invoices'] });
+    expect((await jobs('--limit', '3')).stderr).toBe('');
+  });
 });
 
 describe('--check', () => {

@@ -1,14 +1,15 @@
 import { InvalidArgumentError, type Command } from 'commander';
 import { SynodError } from '@synod/kernel';
 import type { FullKv, JobRun, Kv } from '@synod/kv';
-import { describeAttempt, jobNames, lastOutcomeOf, onceRunsOf, retryRun, runsOf } from '@synod/kv/internal/job-history';
-import { scheduleOf, type ScheduleStatus } from '@synod/kv/internal/job-history';
+import { describeAttempt, jobNames, lastOutcomeOf, onceRunsOf, runsOf } from '@synod/kv/internal/job-history';
+import { isJob, pauseOf, scheduleOf, type ScheduleStatus } from '@synod/kv/internal/job-history';
 import { shownName, table } from '@synod/lab/internal/text';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
-import { countOf } from './arguments.js';
+import { countOf, wholeNumber } from './arguments.js';
 import { backToLastDone, problemsOf, timeOf, type Series } from './kv-job-checks.js';
+import { changeJob, jobCommandUsage } from './kv-job-commands.js';
 import type { JobSource } from './kv-job-copy.js';
-import { overdueProblem, scheduleLine } from './kv-job-schedules.js';
+import { overdueProblem, pauseLine, scheduleLine, type PausedJob } from './kv-job-schedules.js';
 import { clientOf, keyText, onStore, storeIn, useAndClose, withStore, type StoreChoices } from './kv-store.js';
 import { request } from './request.js';
 import { writeErr, writeFound } from './write-out.js';
@@ -18,36 +19,35 @@ interface JobsChoices extends StoreChoices {
   readonly check?: boolean;
   /** In milliseconds. */
   readonly maxAge?: number;
+  readonly maxWaiting?: number;
 }
 
 /** The owner of a shared store may exit just as it is asked, and the next one may be slow to step in. */
 const takeoverTries = 3;
 const unitsMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
-/** `synod kv jobs`. `retry` is an argument and no subcommand, so that the flags of the store may stand anywhere. */
+/** `synod kv jobs`. A word such as `retry` is an argument and no subcommand, so that the flags of the store may stand anywhere. */
 export function addJobCommands(group: Command, end: (code: ExitCode) => void): void {
   withStore(group.command('jobs'))
-    .description('list the runs and schedules of jobs and the runs of runOnce, or queue a run again')
-    .usage('[options] [name | retry <name> <id>]')
-    .argument('[words...]', 'a job, or the beginning of names of runOnce; or `retry`, a job, and the id of its run')
+    .description(
+      'list the runs and schedules of jobs and the runs of runOnce, or run, retry, pause, resume or retire a job',
+    )
+    .usage(`[options] [name | ${jobCommandUsage}]`)
+    .argument('[words...]', 'a job, or the beginning of names of runOnce; or what to do, a job, and the id of its run')
     .option('--limit <n>', 'the most runs to list for each job', countOf('runs'), 10)
     .option(
       '--check',
       'exit with 1 if the last run of a job has failed, one is stuck or has no worker, or a tick is overdue',
     )
     .option('--max-age <time>', 'like --check, and also if no run was done within this time, such as 90m or 26h', age)
+    .option('--max-waiting <n>', 'like --check, and also if more runs of a job than this are waiting', wholeNumber)
     .action((words: string[], choices: JobsChoices) => {
       if (words.length <= 1) {
         const list = async (source: JobSource): Promise<void> =>
           end(await listRuns(source, words.map(keyText)[0], choices));
         return request(() => withSource(choices, list), { json: choices.json, end });
       }
-      return onStore(choices, end, async (kv) => {
-        const [first, job, id] = words.map(keyText);
-        const isRetry = first === 'retry' && words.length === 3;
-        if (!isRetry) throw new SynodError('invalid_argument', 'expected one name, or `retry NAME ID`');
-        await retry(kv, job!, id!, choices);
-      });
+      return onStore(choices, end, (kv) => changeJob(kv, words.map(keyText), choices));
     });
 }
 
@@ -73,14 +73,8 @@ async function withSource(choices: JobsChoices, use: (source: JobSource) => Prom
   await useAndClose(kv, (client) => use({ kv: client, look: async () => client, outage: undefined }));
 }
 
-function asksForCheck({ check, maxAge }: JobsChoices): boolean {
-  return check === true || maxAge !== undefined;
-}
-
-async function retry(kv: Kv, job: string, id: string, { json }: JobsChoices): Promise<void> {
-  await retryRun(kv, job, id);
-  const line = `the run ${shownName(id)} of ${shownName(job)} is queued again; a process that defines the job will run it`;
-  await writeFound({ job, id, queued: true }, { json, render: () => [line] });
+function asksForCheck({ check, maxAge, maxWaiting }: JobsChoices): boolean {
+  return check === true || maxAge !== undefined || maxWaiting !== undefined;
 }
 
 async function listRuns(
@@ -94,12 +88,19 @@ async function listRuns(
   const problems: string[] = isCheck && outage ? [outage] : [];
   const backlogs: string[] = [];
   const schedules: ScheduleStatus[] = [];
+  const paused: PausedJob[] = [];
+  const shortened: Series['job'][] = [];
   for (const series of await seriesIn(kv, name)) {
-    const newest = await series.read(limit);
+    const withOneMore = await series.read(limit + 1);
+    const newest = withOneMore.slice(0, limit);
+    if (withOneMore.length > limit) shortened.push(series.job);
+    const pause = series.job === null ? undefined : await pauseOf(kv, series.job);
+    if (pause) paused.push({ job: series.job!, ...pause });
     runs.push(...newest.map((run) => ({ job: series.job, ...run })));
     const mayHideBacklog = newest.length === limit && newest.at(-1)!.state === 'waiting';
     if (mayHideBacklog && !json) backlogs.push(await backlogOf(series));
-    if (isCheck && newest.length > 0) problems.push(...(await problemsOf(look, series, maxAge)));
+    const demands = { maxAgeMs: maxAge, maxWaiting: choices.maxWaiting, isPaused: pause !== undefined };
+    if (isCheck && newest.length > 0) problems.push(...(await problemsOf(look, series, demands)));
     const schedule = series.job === null ? undefined : await scheduleOf(kv, series.job, Date.now());
     if (!schedule) continue;
     schedules.push(schedule);
@@ -109,12 +110,22 @@ async function listRuns(
   }
   const nothing = name === undefined ? 'the store knows no run' : `the store knows no run of ${shownName(name)}`;
   // A misspelt name, or a job that has never run, must not pass for a healthy one.
-  if (runs.length === 0 && schedules.length === 0 && isCheck) problems.push(nothing);
+  if (runs.length === 0 && schedules.length === 0 && paused.length === 0 && isCheck) problems.push(nothing);
   const header = ['job', 'run', 'state', 'queued', 'ended', 'last attempt'];
   const listed = runs.length > 0 || isCheck ? [...table(header, runs.map(rowOf)), ...backlogs] : [nothing];
-  const render = (): string[] => [...listed, ...schedules.map(scheduleLine)];
-  const found = { runs, ...(schedules.length > 0 && { schedules }), ...(isCheck && { problems }) };
-  await writeFound(found, { json, render });
+  const notes = shortened.map(
+    (job) => `the list of ${shownName(job ?? 'runOnce')} is shortened to its newest ${limit}; --limit shows more`,
+  );
+  // Scripts read the rows of a list, and monitors the errors of a check, so the notes go to the other stream.
+  const below = [
+    ...(isCheck ? notes : []),
+    ...schedules.map(scheduleLine),
+    ...paused.map((each) => pauseLine(each, choices)),
+  ];
+  const lists = Object.entries({ schedules, paused, shortened }).filter(([, list]) => list.length > 0);
+  const found = { runs, ...Object.fromEntries(lists), ...(isCheck && { problems }) };
+  await writeFound(found, { json, render: () => [...listed, ...below] });
+  if (!json && !isCheck) for (const note of notes) writeErr(`synod: ${note}\n`);
   if (outage && !isCheck) writeErr(`synod: ${outage}\n`);
   if (!json) for (const problem of problems) writeErr(`synod: ${problem}\n`);
   return problems.length > 0 ? exitCodes.failed : exitCodes.done;
@@ -125,9 +136,7 @@ async function seriesIn(kv: Kv, name: string | undefined): Promise<Series[]> {
   const ofJob = (job: string): Series => ({ job, read: (limit) => runsWithLastOutcome(kv, job, limit) });
   const once: Series = { job: null, read: (limit) => onceRunsOf(kv, name ?? '', limit) };
   if (name === undefined) return [...(await jobNames(kv)).map(ofJob), once];
-  const hasRun = (await ofJob(name).read(1)).length > 0;
-  const isJob = hasRun || (await scheduleOf(kv, name, Date.now())) !== undefined;
-  return [isJob ? ofJob(name) : once];
+  return [(await isJob(kv, name)) ? ofJob(name) : once];
 }
 
 /** The last outcome stands in for its run once `keep` has passed. */

@@ -17,6 +17,9 @@ export type WarningKind =
   | 'job-missed'
   | 'job-clock'
   | 'job-time-zone'
+  | 'job-pattern'
+  | 'job-keep'
+  | 'job-paused'
   | 'job-defined-twice';
 
 /** What a task has thrown, which may be any value. */

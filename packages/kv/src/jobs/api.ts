@@ -13,11 +13,15 @@ export interface JobOptions extends Pick<LockOptions, 'ttl'> {
   readonly overlap?: 'wait' | 'skip' | undefined;
   /** Seconds for which a run is remembered after its end; at least 2. `Infinity` keeps it for ever. Default: a week. */
   readonly keep?: number | undefined;
+  /** Makes this process stop working for the job, and fires the signal of a running task. The client stays open. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface ScheduleOptions extends JobOptions {
   /** The zone of the pattern, such as `Europe/Berlin`. Default `UTC`, whatever zone the host has. */
   readonly timeZone?: string | undefined;
+  /** node-cron's spelling of `timeZone`. */
+  readonly timezone?: string | undefined;
   /** Whether to run the latest of the ticks that were missed (`once`, the default), or none (`skip`). */
   readonly missed?: 'once' | 'skip' | undefined;
 }
@@ -44,7 +48,7 @@ export interface JobAttempt {
    * `lost`: its process has died, or has lost the lock.
    */
   readonly outcome: 'running' | 'stuck' | 'done' | 'failed' | 'interrupted' | 'lost';
-  /** The first line of what the task has thrown. */
+  /** The first line of what the task has thrown, with its code and its first cause. */
   readonly error?: string | undefined;
 }
 

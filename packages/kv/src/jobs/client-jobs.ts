@@ -1,8 +1,10 @@
+import { SynodError } from '@synod/kernel';
 import type { Holding, Kv, RunOnceOptions, RunOnceResult } from '../api.js';
 import { invalid, optionCheck, wholeNumber } from '../client/requests.js';
+import { follow } from '../client/signals.js';
 import type { Job, JobOptions, JobRun, JobRunsOptions, ScheduleOptions } from './api.js';
 import { checkIsObject, checkName } from './checks.js';
-import { definitionOf, scheduleFrom, type Definition, type JobTask } from './definition.js';
+import { definitionOf, scheduleFrom, type Definition, type JobTask, type Schedule } from './definition.js';
 import { runsOf } from './history.js';
 import { JobWorker } from './job-worker.js';
 import { OnceCall } from './once-call.js';
@@ -17,6 +19,10 @@ import { TickOrder } from './tick-order.js';
 export const jobsKey = Symbol.for('synod.kv.jobs');
 
 const defaultLimit = 100;
+/** More runs of one job than this take a large part of a store's room. */
+const manyRuns = 100_000;
+/** Runs that are kept for ever are counted over ten years. */
+const longestKeepDays = 3_650;
 const checkRunsOptions = optionCheck('runs', 'limit', 'signal', 'timeoutMs');
 
 export function jobsOf(kv: Kv): ClientJobs {
@@ -30,8 +36,8 @@ export class ClientJobs {
   readonly #kv: Kv;
   readonly #parts: ClientParts;
   readonly #holder: string | undefined;
-  /** The jobs that are defined on this client, by name. */
-  readonly #orders = new Map<string, TickOrder>();
+  /** The jobs that have a worker on this client, by name. */
+  readonly #defined = new Map<string, { readonly order: TickOrder; workers: number }>();
   #store: RecordStore | undefined;
 
   /** For `holder` see `RecordStore`. */
@@ -59,12 +65,20 @@ export class ClientJobs {
     const job = definitionOf('scheduleJob', name, task, options);
     const schedule = scheduleFrom(pattern, options);
     const worker = this.#startWorker(job);
-    void new Scheduler({ kv: this.#kv, store, job, schedule, worker }).run();
-    if (options.timeZone === undefined) {
-      const hostZone = new Intl.DateTimeFormat().resolvedOptions().timeZone;
-      if (schedule.ticks.differsIn(hostZone, store.now)) worker.warnings.defaultZone(hostZone);
-    }
+    const stopped = this.#endOf(job, store.context.closing);
+    void new Scheduler({ kv: this.#kv, store, job, schedule, worker, stopped }).run();
+    this.#warnOfSchedule(schedule, job, worker);
     return this.#jobOf(name, worker);
+  }
+
+  #warnOfSchedule<T>({ ticks, doubts, hasZone }: Schedule, { keep }: Definition<T>, { warnings }: JobWorker<T>): void {
+    const { now } = this.#records;
+    if (doubts.length > 0) warnings.doubtfulPattern(ticks, doubts);
+    const keptRuns = ticks.perDay * Math.min(keep / 86_400, longestKeepDays);
+    if (keptRuns > manyRuns) warnings.keepsMany(keep === Infinity ? undefined : keptRuns);
+    if (hasZone) return;
+    const hostZone = new Intl.DateTimeFormat().resolvedOptions().timeZone;
+    if (ticks.differsIn(hostZone, now)) warnings.defaultZone(hostZone);
   }
 
   async listRuns(name: string, options: JobRunsOptions): Promise<JobRun[]> {
@@ -78,12 +92,38 @@ export class ClientJobs {
 
   #startWorker<T>(definition: Definition<T>): JobWorker<T> {
     const { name } = definition;
-    const isDefined = this.#orders.has(name);
-    const order = this.#orders.get(name) ?? new TickOrder();
-    const worker = new JobWorker(this.#records, definition, order);
-    this.#orders.set(name, order);
-    if (isDefined) worker.warnings.definedTwice();
+    const defined = this.#defined.get(name) ?? { order: new TickOrder(), workers: 0 };
+    // A worker that stops by its signal behaves as under a `close` whose grace period never ends.
+    const { context } = this.#parts;
+    const draining = this.#endOf(definition, context.draining);
+    const store = definition.signal
+      ? new RecordStore({ ...this.#parts, context: { ...context, draining } }, this.#holder)
+      : this.#records;
+    const worker = new JobWorker(store, definition, defined.order);
+    if (defined.workers > 0 && !draining.aborted) worker.warnings.definedTwice();
+    this.#defined.set(name, defined);
+    defined.workers++;
+    const leave = (): void => {
+      defined.workers--;
+      if (defined.workers === 0) this.#defined.delete(name);
+      if (definition.signal?.aborted) worker.stopTask();
+    };
+    if (definition.signal) follow({ abort: leave }, draining);
     return worker;
+  }
+
+  /** A signal that fires with a step of the client's close, or with the job's own signal. */
+  #endOf<T>({ name, signal }: Definition<T>, ofClient: AbortSignal): AbortSignal {
+    if (!signal) return ofClient;
+    const controller = new AbortController();
+    const abort = (cause: unknown): void => {
+      const stop = new SynodError('cancelled', `this process has stopped working for the job ${name}`, { cause });
+      controller.abort(ofClient.aborted ? ofClient.reason : stop);
+    };
+    const unfollow = follow({ abort }, ofClient, signal);
+    // Either signal may outlive many jobs.
+    follow({ abort: unfollow }, controller.signal);
+    return controller.signal;
   }
 
   #jobOf<T>(name: string, worker: JobWorker<T>): Job<T> {

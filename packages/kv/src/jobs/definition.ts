@@ -3,14 +3,16 @@ import { invalid, optionCheck } from '../client/requests.js';
 import type { JobContext, JobOptions, ScheduleOptions } from './api.js';
 import { checkIsObject, checkName, checkRunOptions, defaultKeep, maxKeep } from './checks.js';
 import { keysOfJob, type JobKeys } from './keys.js';
-import { Ticks } from './schedule/ticks.js';
+import { readPattern, type Reading } from './schedule/patterns.js';
+import type { Ticks } from './schedule/ticks.js';
+import { isTimeZone } from './schedule/zones.js';
 
 /** About 25 days. */
 const maxPauseMs = 2 ** 31 - 2;
-const optionNames = ['ttl', 'keep', 'attempts', 'pauseMs', 'limitMs', 'overlap'];
+const optionNames = ['ttl', 'keep', 'attempts', 'pauseMs', 'limitMs', 'overlap', 'signal'];
 const checkNames = {
   defineJob: optionCheck('defineJob', ...optionNames),
-  scheduleJob: optionCheck('scheduleJob', ...optionNames, 'timeZone', 'missed'),
+  scheduleJob: optionCheck('scheduleJob', ...optionNames, 'timeZone', 'timezone', 'missed'),
 };
 
 export type JobTask<T> = (context: JobContext) => T | PromiseLike<T>;
@@ -27,12 +29,16 @@ export interface Definition<T> {
   /** Undefined if there is none. `Infinity` also turns off the report of a stuck attempt. */
   readonly limitMs: number | undefined;
   readonly overlap: 'wait' | 'skip';
+  readonly signal: AbortSignal | undefined;
 }
 
 /** What `scheduleJob` takes beyond a definition. */
-export interface Schedule {
-  readonly ticks: Ticks;
+export interface Schedule extends Reading {
   readonly missed: 'once' | 'skip';
+  /** Whether the caller has named the zone. */
+  readonly hasZone: boolean;
+  /** What release 0.7.0 has stored for the same arguments. */
+  readonly earlierReading: Pick<Ticks, 'pattern' | 'timeZone'>;
 }
 
 export function definitionOf<T>(
@@ -53,12 +59,32 @@ export function definitionOf<T>(
   const isLimit = limitMs === undefined || (typeof limitMs === 'number' && limitMs > 0);
   if (!isLimit) throw invalid('limitMs', 'be a positive number of milliseconds, or Infinity', limitMs);
   if (overlap !== 'wait' && overlap !== 'skip') throw invalid('overlap', 'be wait or skip', overlap);
-  return { name, keys: keysOfJob(name), task, ttl, keep, attempts, pauseMs, limitMs, overlap };
+  // Programs could pass anything under this name before it was an option, so it is no error.
+  const signal = typeof options.signal?.addEventListener === 'function' ? options.signal : undefined;
+  if (options.signal && !signal) warnOfIgnored(`${caller}: signal is ignored: it must be an AbortSignal`);
+  return { name, keys: keysOfJob(name), task, ttl, keep, attempts, pauseMs, limitMs, overlap, signal };
 }
 
-export function scheduleFrom(pattern: string, { timeZone = 'UTC', missed = 'once' }: ScheduleOptions): Schedule {
+export function scheduleFrom(pattern: string, options: ScheduleOptions): Schedule {
+  const { missed = 'once', timeZone: earlierZone = 'UTC' } = options;
   if (missed !== 'once' && missed !== 'skip') throw invalid('missed', 'be once or skip', missed);
-  return { ticks: new Ticks(pattern, timeZone), missed };
+  const zone = zoneIn(options);
+  const reading = readPattern(pattern, zone === undefined ? 'UTC' : zone);
+  const earlierReading = { pattern: pattern.trim().replace(/\s+/g, ' '), timeZone: earlierZone };
+  return { ...reading, missed, hasZone: zone !== undefined, earlierReading };
+}
+
+/** Release 0.7.0 has ignored node-cron's spelling, so a wrong value of that is no error. */
+function zoneIn({ timeZone, timezone }: ScheduleOptions): string | undefined {
+  if (!timezone || timezone === timeZone) return timeZone;
+  if (timeZone === undefined && isTimeZone(timezone)) return timezone;
+  const reason = timeZone === undefined ? 'it names no time zone, so the job runs in UTC' : 'timeZone is given too';
+  warnOfIgnored(`scheduleJob: timezone is ignored: ${reason}`);
+  return timeZone;
+}
+
+function warnOfIgnored(message: string): void {
+  process.emitWarning(message, { code: 'SYNOD_IGNORED_OPTION' });
 }
 
 /** Names a run in errors and warnings. */

@@ -42,9 +42,13 @@ export class GuardedRecord {
 
   /**
    * Writes what `change` makes of the record, until it returns the record itself. A write also demands the version that it has
-   * changed, so a late copy of it changes nothing. Resolves to false if the guards no longer hold.
+   * changed, so a late copy of it changes nothing. Resolves to false if the guards or `conditions` do not hold.
    */
-  async update(change: (record: RunRecord) => RunRecord, limits: CallOptions): Promise<boolean> {
+  async update(
+    change: (record: RunRecord) => RunRecord,
+    limits: CallOptions,
+    conditions: readonly Condition[] = [],
+  ): Promise<boolean> {
     const { key } = this;
     for (;;) {
       const before = this.record;
@@ -53,7 +57,7 @@ export class GuardedRecord {
       const modRevision = Number(this.#stored?.modRevision ?? 0);
       const [stored] = await this.#store.commit(
         {
-          conditions: [...this.#guards, { key, modRevision }],
+          conditions: [...this.#guards, { key, modRevision }, ...conditions],
           writes: (lease) => [{ put: key, value: after, lease }],
           keep: this.#keepOf(after),
           reads: [key],

@@ -1,5 +1,4 @@
 // What the store remembers of runs, for `Job.runs` and `synod kv jobs`. It needs no definition of a job.
-import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Entry, Kv } from '../api.js';
 import type { JobAttempt, JobRun } from './api.js';
@@ -11,8 +10,8 @@ import {
   type RunRecord,
   type StoredAttempt,
 } from './attempts.js';
-import { subjectOf } from './definition.js';
 import { jobInKey, jobPrefixes, keysOfJob, oncePrefixes } from './keys.js';
+import { parsePause, type Pause } from './pause.js';
 
 export { describeAttempt, keptAttempts } from './attempts.js';
 export { scheduleOf, type ScheduleStatus } from './schedule/schedule-status.js';
@@ -84,10 +83,26 @@ export async function turnOf(kv: Kv, job: string): Promise<Turn | undefined> {
   return { run, revision: entry.modRevision, holder: contenders[0], isPauseDue };
 }
 
-/** The names of all jobs that have a run, a last outcome or a schedule in the store, in order. */
+/** Undefined if the job is not paused. */
+export async function pauseOf(kv: Kv, job: string): Promise<Pause | undefined> {
+  const entry = await kv.get(keysOfJob(job).paused);
+  return entry && parsePause(entry.value);
+}
+
+/** Whether `jobNames` has this name. */
+export async function isJob(kv: Kv, job: string): Promise<boolean> {
+  const { open, ended, last, schedule, paused } = keysOfJob(job);
+  const prefixes = [open, ended].map((key) => ({ key, prefix: true, createRevision: 0 }));
+  const keys = [last, schedule, paused].map((key) => ({ key, createRevision: 0 }));
+  const { succeeded: areAllAbsent } = await kv.transaction({ if: [...prefixes, ...keys] });
+  return !areAllAbsent;
+}
+
+/** The names of all jobs that have a run, a last outcome, a schedule or a pause in the store, in order. */
 export async function jobNames(kv: Kv): Promise<string[]> {
   const names = new Set<string>();
-  for (const prefix of [jobPrefixes.open, jobPrefixes.ended, jobPrefixes.last, jobPrefixes.schedule]) {
+  const { open, ended, last, schedule, paused } = jobPrefixes;
+  for (const prefix of [open, ended, last, schedule, paused]) {
     for (const { key } of await kv.list(prefix, { keysOnly: true })) names.add(jobInKey(key, prefix));
   }
   return [...names].sort();
@@ -108,33 +123,6 @@ export async function onceRunsOf(kv: Kv, prefix: string, limit: number): Promise
   }
   const names = [...orders.keys()].sort((a, b) => orders.get(b)! - orders.get(a)!).slice(0, limit);
   return Promise.all(names.map((name) => onceRunOf(kv, name)));
-}
-
-/**
- * Queues a run that has ended again, with all its attempts. After its `keep`, that works only for the job's last outcome.
- * Throws `SynodError` `unknown_key` or `refused`.
- */
-export async function retryRun(kv: Kv, job: string, id: string): Promise<void> {
-  const keys = keysOfJob(job);
-  const open = keys.open + id;
-  const ended = keys.ended + id;
-  for (;;) {
-    const { results } = await kv.transaction({ then: [{ get: open }, { get: ended }, { get: keys.last }] });
-    const [openEntry, endedEntry, lastEntry] = results.map(([found]) => found);
-    if (openEntry) throw new SynodError('refused', `${subjectOf(job, id)} has not ended, so it needs no retry`);
-    const isLast = lastEntry !== undefined && parseRecord(lastEntry.value).id === id;
-    const entry = endedEntry ?? (isLast ? lastEntry : undefined);
-    if (!entry) throw new SynodError('unknown_key', `the store does not know ${subjectOf(job, id)}`);
-    const record = parseRecord(entry.value);
-    const value = { order: entry.createRevision, ...record, failures: 0, end: undefined, id: undefined };
-    const isUnchanged = [
-      { key: open, modRevision: 0 },
-      { key: ended, modRevision: endedEntry?.modRevision ?? 0 },
-      { key: entry.key, modRevision: entry.modRevision },
-    ];
-    const { succeeded } = await kv.transaction({ if: isUnchanged, then: [{ delete: ended }, { put: open, value }] });
-    if (succeeded) return;
-  }
 }
 
 /** The store sorts runs by their end. A long or repeated run ends after later ones, so this may have to read further. */

@@ -5,24 +5,26 @@ import { describeAttempt, firstLineOf, isUncalled, type RunRecord } from './atte
 import { subjectOf, type Definition } from './definition.js';
 import type { RecordStore } from './record-store.js';
 import type { TickRange } from './schedule/stored-schedule.js';
-import { idOfTick } from './schedule/ticks.js';
+import { idOfTick, type Ticks } from './schedule/ticks.js';
 
-/** A backlog, a refusal and a wrong clock last, and are reported at most once in this time. */
+/** A backlog, a refusal, a pause and a wrong clock last, and are reported at most once in this time. */
 const repeatMs = 60_000;
 /** One interruption is a deploy. More of the same run may mean that the run itself ends its workers. */
 const suspiciousInterruptions = 2;
+const shownTicks = 3;
 
 const reasonsToDrop = {
   once: 'Only the latest missed tick is caught up, and only if it cannot have run yet',
   skip: "The job has `missed: 'skip'`",
   newSchedule: 'A new or changed schedule catches nothing up',
+  pause: 'The job was paused before they were caught up',
   otherSchedule: "The stored schedule is not this worker's, so it catches nothing up",
 };
 
 export class JobWarnings {
   readonly #store: RecordStore;
   readonly #job: Pick<Definition<unknown>, 'name' | 'attempts'>;
-  readonly #throttle: WarningThrottle<'job-backlog' | 'job-refused' | 'job-clock'>;
+  readonly #throttle: WarningThrottle<'job-backlog' | 'job-refused' | 'job-clock' | 'job-paused'>;
 
   constructor(store: RecordStore, job: Pick<Definition<unknown>, 'name' | 'attempts'>) {
     this.#store = store;
@@ -76,7 +78,8 @@ export class JobWarnings {
   dropped({ first, last }: TickRange, reason: keyof typeof reasonsToDrop): void {
     const ticks = first === last ? `tick ${idOfTick(first)}` : `ticks from ${idOfTick(first)} to ${idOfTick(last)}`;
     const problem = `the job ${this.#job.name} has dropped its missed ${ticks}`;
-    const advice = "To run a tick all the same, pass that time to the job's `run`";
+    const command = this.#store.context.jobsCommand('run', this.#job.name, idOfTick(last));
+    const advice = `To run a tick all the same, ${command ? `use ${command}` : "pass that time to the job's `run`"}`;
     this.#store.context.warn('job-missed', `${problem}. ${reasonsToDrop[reason]}. ${advice}`);
   }
 
@@ -91,6 +94,44 @@ export class JobWarnings {
     const problem = `the job ${this.#job.name} is scheduled in UTC, and would have other ticks in this host's time zone`;
     const advice = `Give it \`timeZone: '${hostZone}'\` or \`timeZone: 'UTC'\``;
     this.#store.context.warn('job-time-zone', `${problem}. ${advice}`);
+  }
+
+  doubtfulPattern(ticks: Ticks, doubts: readonly string[]): void {
+    const problem = `the pattern '${ticks.pattern}' of the job ${this.#job.name} has several meanings`;
+    this.#store.context.warn('job-pattern', `${problem}. ${doubts.join('. ')}. ${this.#nextTicksOf(ticks)}`);
+  }
+
+  readAnew(former: Ticks, ticks: Ticks): void {
+    const [before, now] = [former, ticks].map(({ pattern, timeZone }) => `'${pattern}' in ${timeZone}`);
+    const problem = `the ticks of the job ${this.#job.name} have changed: 0.7.0 read its schedule as ${before}, and this release reads it as ${now}`;
+    const effect = 'Nothing is caught up, and workers of 0.7.0 queue the former ticks until they stop';
+    this.#store.context.warn('job-pattern', `${problem}. ${effect}. ${this.#nextTicksOf(ticks)}`);
+  }
+
+  newRuleForClocks(): void {
+    const problem = `the clocks change within a week of now, and the job ${this.#job.name} runs once for each of its times on that night`;
+    const effect = 'Workers of 0.7.0 skip a time that is left out, and run a repeated one twice';
+    this.#store.context.warn('job-pattern', `${problem}. ${effect}`);
+  }
+
+  /** `runs`: undefined if they grow without end. */
+  keepsMany(runs: number | undefined): void {
+    const count = runs === undefined ? 'ever more' : `about ${Math.round(runs).toLocaleString('en-US')}`;
+    const problem = `the job ${this.#job.name} will keep ${count} runs, which may fill the store`;
+    this.#store.context.warn('job-keep', `${problem}. Give it a shorter \`keep\`, in seconds`);
+  }
+
+  paused(id: string): void {
+    if (!this.#throttle.tryPass('job-paused')) return;
+    const command = this.#store.context.jobsCommand('resume', this.#job.name);
+    const advice = command ? `${command} ends the pause` : 'It starts when the job is resumed';
+    this.#store.context.warn('job-paused', `${this.#subjectOf(id)} waits, because the job is paused. ${advice}`);
+  }
+
+  #nextTicksOf(ticks: Ticks): string {
+    const next = [ticks.after(this.#store.now)];
+    while (next.length < shownTicks) next.push(ticks.after(next.at(-1)!));
+    return `Its next ticks are ${next.map(idOfTick).join(', ')}`;
   }
 
   #interrupted(id: string, { attempts }: RunRecord): void {

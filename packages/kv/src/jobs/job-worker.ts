@@ -8,6 +8,7 @@ import { isAttended } from './attendance.js';
 import type { Definition } from './definition.js';
 import { JobWarnings } from './job-warnings.js';
 import { OpenRuns, type OpenRun } from './open-runs.js';
+import { untilResumed } from './pause.js';
 import { QueuedRun, type OwnAttempt } from './queued-run.js';
 import type { RecordStore } from './record-store.js';
 import { RunCall } from './run-call.js';
@@ -28,7 +29,7 @@ const timing = {
   afterRefusalMs: 5_000,
 };
 
-/** One process's part in a job. Until the client closes, it makes attempts for the oldest open run of any process. */
+/** One process's part in a job. Until the client closes or the job's signal fires, it makes attempts for the oldest open run of any process. */
 export class JobWorker<T> {
   readonly warnings: JobWarnings;
   readonly #store: RecordStore;
@@ -89,6 +90,11 @@ export class JobWorker<T> {
     return hasWritten;
   }
 
+  /** Fires the signal of a running task. Its lock is kept until it has returned. */
+  stopTask(): void {
+    this.#current?.stopTask(this.#store.context.draining.reason);
+  }
+
   async #isOldestAttended(limits: CallOptions): Promise<boolean> {
     const isAtWork = this.#hasEndedAttempt || this.#current?.isAttempting === true;
     if (isAtWork) return true;
@@ -124,6 +130,8 @@ export class JobWorker<T> {
     this.#current = run;
     try {
       await run.makeAttempt();
+      if (run.wasStartRefused)
+        await untilResumed(this.#store, this.#job.keys.paused, () => this.warnings.paused(open.id));
     } catch (error) {
       if (run.isOver || draining.aborted) return;
       if (!isTransient(error)) this.warnings.refused(error);

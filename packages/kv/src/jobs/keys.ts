@@ -13,9 +13,10 @@ export const jobPrefixes = {
   lock: 'run-once/job-lock/',
   last: 'run-once/last/',
   schedule: 'run-once/schedule/',
+  paused: 'run-once/paused/',
 };
 
-/** The name of a job's lock, the keys of its last outcome and its schedule, and the prefixes that the ids of its runs follow. */
+/** The name of a job's lock, the keys of its last outcome, schedule and pause, and the prefixes that the ids of its runs follow. */
 export type JobKeys = Readonly<typeof jobPrefixes>;
 
 /** The name is escaped, so that the keys of the job `a` do not include those of `a/b`. */
@@ -27,6 +28,7 @@ export function keysOfJob(name: string): JobKeys {
     lock: `${jobPrefixes.lock}${escaped}`,
     last: `${jobPrefixes.last}${escaped}`,
     schedule: `${jobPrefixes.schedule}${escaped}`,
+    paused: `${jobPrefixes.paused}${escaped}`,
   };
 }
 

@@ -50,6 +50,8 @@ export class QueuedRun<T> implements Run<T> {
   isOver = false;
   /** From the start of the task to the end of its attempt. */
   isAttempting = false;
+  /** The store has not taken the start of the latest attempt, perhaps because the job is paused. */
+  wasStartRefused = false;
   readonly #store: RecordStore;
   readonly #job: Definition<T>;
   readonly #listener: RunListener<T>;
@@ -70,6 +72,7 @@ export class QueuedRun<T> implements Run<T> {
   /** If the lock is lost, the next attempt goes on from the record. */
   async makeAttempt(): Promise<void> {
     this.#controller = new AbortController();
+    this.wasStartRefused = false;
     const attempt = new Attempt(this.#store, this, {
       blindTaskIsDoneAfter: 'anySignal',
       closed: this.#store.context.draining,
@@ -111,6 +114,10 @@ export class QueuedRun<T> implements Run<T> {
     if (this.isOver) return;
     this.isOver = true;
     this.#controller.abort(new SynodError('cancelled', `${this.subject} is no longer queued`));
+  }
+
+  stopTask(reason: unknown): void {
+    this.#controller.abort(reason);
   }
 
   #limit(): AttemptOptions['limit'] {
@@ -238,9 +245,11 @@ export class QueuedRun<T> implements Run<T> {
     };
     // Unless the task starts, the attempt that this may record is no fault of the task.
     this.unrecorded = uncalledEnding(held.token, this.#store.now);
-    await this.#request(hold, (limits) => record.update(change, limits));
+    const isNotPaused = { key: this.#job.keys.paused, createRevision: 0 };
+    await this.#request(hold, (limits) => record.update(change, limits, [isNotPaused]));
     const recorded = record.record;
     const isRefused = record.stored !== undefined && !attemptOf(recorded, held.token);
+    this.wasStartRefused = isRefused;
     if (isRefused) this.unrecorded = undefined;
     const isRecorded = openAttemptOf(recorded)?.token === held.token;
     if (!isRecorded || contender.isLost) return false;

@@ -11,7 +11,8 @@ import { defineJob } from '../define-job.js';
 import { listRuns } from '../list-runs.js';
 import { openKv } from '../open-kv.js';
 import type { JobContext } from './api.js';
-import { jobNames, lastOutcomeOf, retryRun } from './history.js';
+import { retryRun } from './commands.js';
+import { jobNames, lastOutcomeOf } from './history.js';
 
 afterEach(() => void jest.restoreAllMocks());
 

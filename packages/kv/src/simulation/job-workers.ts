@@ -6,7 +6,7 @@ import { sleep } from '../clock.js';
 import { hasCode, isTransient } from '../errors.js';
 import type { Job, JobContext } from '../jobs/api.js';
 import { ClientJobs } from '../jobs/client-jobs.js';
-import { retryRun } from '../jobs/history.js';
+import { retryRun } from '../jobs/commands.js';
 import { keysOfJob } from '../jobs/keys.js';
 import { JobChecks, type Start } from './job-checks.js';
 import { jobDefinitions, jobWorkers, type JobName, type JobOperation, type RunPlan } from './job-operations.js';

@@ -175,7 +175,11 @@ class Run implements RunningSystem<Operation> {
       this.#jobs.operate(operation);
       return true;
     }
-    if (operation.type === 'schedule-start' || operation.type === 'schedule-trouble') {
+    if (
+      operation.type === 'schedule-start' ||
+      operation.type === 'schedule-trouble' ||
+      operation.type === 'schedule-pause'
+    ) {
       this.#schedules.operate(operation);
       return true;
     }
@@ -227,7 +231,7 @@ class Run implements RunningSystem<Operation> {
     // A client that closes tries for three seconds only.
     await sleep(this.#clock, 2_000);
     const embedded = [...this.#servers.values()].flatMap(({ client }) => client ?? []);
-    const workers = [...this.#jobs.clients, ...this.#schedules.clients];
+    const workers = [...this.#jobs.clients, ...this.#schedules.clients, ...this.#schedules.operators];
     const living = [...this.#remote, ...embedded, ...workers].filter(({ process }) => process.isAlive);
     for (const client of living) workload.closed.add(client);
     await Promise.all(living.map(({ kv, process }) => kv.close().then(() => process.crash())));

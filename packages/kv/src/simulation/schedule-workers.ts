@@ -2,12 +2,15 @@
 import { invariant, type Random } from '@synod/kernel';
 import { drawIndex, type SimulationControls, type Timed } from '@synod/simulator';
 import { partsOf } from '../client/kv-client.js';
+import { sleep } from '../clock.js';
+import { hasCode, mayPass } from '../errors.js';
 import type { ScheduleOptions } from '../jobs/api.js';
 import { parseRecord } from '../jobs/attempts.js';
 import { ClientJobs } from '../jobs/client-jobs.js';
+import { pauseJob, resumeJob } from '../jobs/commands.js';
 import { keysOfJob } from '../jobs/keys.js';
-import { parseSchedule, type ScheduleRecord } from '../jobs/schedule/stored-schedule.js';
-import { idOfTick } from '../jobs/schedule/ticks.js';
+import { parseSchedule, type ScheduleRecord, type TickRange } from '../jobs/schedule/stored-schedule.js';
+import { idOfTick, tickInId } from '../jobs/schedule/ticks.js';
 import type { Client, Workload } from './workload.js';
 
 const job = 'scheduled';
@@ -20,6 +23,8 @@ const troubles = ['cut', 'repeat', 'stall', 'reset', 'crash', 'crash', 'sleep', 
 
 export type ScheduleOperation =
   | { readonly type: 'schedule-start'; readonly options: ScheduleOptions; readonly hasWrongClocks: boolean }
+  /** The operator pauses the job, and resumes it after `forMs`. */
+  | { readonly type: 'schedule-pause'; readonly forMs: number }
   /** It ends after `forMs`. A `sleep` of all machines moves every wall clock by `ms`, and a `wrong clock` only one. */
   | {
       readonly type: 'schedule-trouble';
@@ -29,7 +34,11 @@ export type ScheduleOperation =
       readonly forMs: number;
     };
 
-export const scheduleOperationTypes: readonly ScheduleOperation['type'][] = ['schedule-start', 'schedule-trouble'];
+export const scheduleOperationTypes: readonly ScheduleOperation['type'][] = [
+  'schedule-start',
+  'schedule-trouble',
+  'schedule-pause',
+];
 
 export function drawScheduleOperations(random: Random, untilMs: number): Timed<ScheduleOperation>[] {
   const oneOf = <const T>(items: readonly T[]): T => items[drawIndex(random, items.length)]!;
@@ -51,17 +60,26 @@ export function drawScheduleOperations(random: Random, untilMs: number): Timed<S
       forMs: 20_000 * random(),
     });
   }
+  // Workers with wrong clocks disagree on which ticks fall into a pause.
+  if (!hasWrongClocks && random() < 0.6) {
+    operations.push({ at: untilMs * random(), type: 'schedule-pause', forMs: 30_000 * random() });
+  }
   return operations;
 }
 
 export class ScheduleWorkers {
   readonly clients: Client[] = [];
+  readonly operators: Client[] = [];
   readonly #simulation: SimulationControls;
   readonly #workload: Workload;
   readonly #connect: (index: number) => Client;
   readonly #clockErrorsMs = new Map<number, number>();
   readonly #ranTicks = new Set<string>();
   #options: ScheduleOptions = {};
+  /** Each lasts from the first try of `pause` until `resume` has succeeded, in the right time. */
+  readonly #pauses: { readonly from: number; until: number }[] = [];
+  /** Each lasts from the success of `pause` until the first try of `resume`. */
+  readonly #certainPauses: { readonly from: number; readonly until: number }[] = [];
   #starts = 0;
   #sleptMs = 0;
   /** The first tick after all faults have ended and all workers are back, for which nothing is an excuse. */
@@ -75,6 +93,7 @@ export class ScheduleWorkers {
 
   /** What has yet to happen after healing. */
   get unfinished(): string[] {
+    if (this.#isPaused) return ['the pause'];
     if (this.#healedTick === undefined) return [];
     const id = idOfTick(this.#healedTick);
     const hasEnded = this.#workload.truth.changes.some(({ key }) => key === keys.ended + id);
@@ -89,6 +108,7 @@ export class ScheduleWorkers {
       for (let index = 0; index < workerCount; index++) this.#start(index);
       return;
     }
+    if (operation.type === 'schedule-pause') return void this.#pause(operation.forMs);
     const { scheduler: index, trouble, ms, forMs } = operation;
     const process = this.clients[index]?.process;
     if (!process) return;
@@ -106,7 +126,7 @@ export class ScheduleWorkers {
     this.#healedTick = tickAfter(this.#rightTime);
   }
 
-  /** Every tick since the schedule was recorded is queued once, or is recorded as dropped. */
+  /** Every tick since the schedule was recorded is queued once, is recorded as dropped, or has fallen into a pause. */
   checkTicks(): void {
     if (this.#healedTick === undefined) return;
     const { changes } = this.#workload.truth;
@@ -114,14 +134,84 @@ export class ScheduleWorkers {
     const queued = this.#queuedTicks();
     for (let tick = tickAfter(records[0]!.lastTick); tick <= this.#healedTick; tick += everyMs) {
       const id = idOfTick(tick);
-      invariant(queued.has(id) || isDropped(tick, records), () => `the tick ${id} is run or reported`);
-      this.#workload.count(queued.has(id) ? 'tick queued' : 'tick dropped');
+      if (queued.has(id)) this.#workload.count('tick queued');
+      else if (isDropped(tick, records)) this.#workload.count('tick dropped');
+      else if (this.#isInPause(tick)) this.#workload.count('tick paused');
+      else invariant(false, () => `the tick ${id} is run or reported`);
     }
+    this.#checkPauses();
     if (this.#options.missed === 'skip') return;
-    for (const { dropped } of records) {
-      const isCaughtUp = !dropped || queued.has(idOfTick(dropped.last + everyMs));
-      invariant(isCaughtUp, 'the latest missed tick runs');
+    for (const { last } of this.#dropsOutsidePauses()) {
+      invariant(queued.has(idOfTick(last + everyMs)), 'the latest missed tick runs');
     }
+  }
+
+  /** A pause drops all ticks that were missed before it, because it may queue none. */
+  #dropsOutsidePauses(): TickRange[] {
+    const drops: TickRange[] = [];
+    let isPaused = false;
+    let known: number | undefined;
+    for (const { key, value, version } of this.#workload.truth.changes) {
+      if (key === keys.paused) isPaused = version > 0;
+      const dropped = key === keys.schedule ? parseSchedule(value)!.dropped : undefined;
+      if (!dropped || dropped.last === known) continue;
+      known = dropped.last;
+      if (!isPaused && dropped.by !== 'resume') drops.push(dropped);
+    }
+    return drops;
+  }
+
+  /** While the store has the pause, no tick is queued and no attempt starts. Afterwards, none of its ticks is queued. */
+  #checkPauses(): void {
+    let isPaused = false;
+    const attempts = new Map<string, number>();
+    for (const { key, value, version } of this.#workload.truth.changes) {
+      if (key === keys.paused) isPaused = version > 0;
+      if (!key.startsWith(keys.open) || version === 0) continue;
+      const count = parseRecord(value).attempts.at(-1)?.number ?? 0;
+      invariant(!isPaused || count === attempts.get(key), () => `${key} is neither queued nor started in a pause`);
+      attempts.set(key, count);
+      const tick = tickInId(key.slice(keys.open.length))!;
+      const isOfPause = this.#certainPauses.some(({ from, until }) => from < tick && tick < until);
+      invariant(!isOfPause, () => `${key} is not caught up after its pause`);
+    }
+  }
+
+  async #pause(forMs: number): Promise<void> {
+    if (this.#starts === 0 || this.#isPaused) return;
+    const operator = this.#connect(0);
+    this.operators.push(operator);
+    const { clock } = partsOf(operator.kv).context;
+    const wall = (): number => Math.round(this.#rightTime);
+    const pause = { from: wall(), until: Infinity };
+    this.#pauses.push(pause);
+    // An operator repeats a command until it succeeds. `pause` does not know the job before a worker has recorded it.
+    const repeat = async (command: typeof pauseJob | typeof resumeJob): Promise<void> => {
+      for (;;) {
+        try {
+          return void (await command(operator.kv, job, wall));
+        } catch (error) {
+          const isExpected = mayPass(error) || hasCode(error, 'unknown_key');
+          this.#workload.check(() => invariant(isExpected, `a command fails with: ${String(error)}`));
+          await sleep(clock, 500);
+        }
+      }
+    };
+    await repeat(pauseJob);
+    const from = wall();
+    await sleep(clock, forMs);
+    this.#certainPauses.push({ from, until: wall() });
+    await repeat(resumeJob);
+    pause.until = wall();
+    if (this.#healedTick !== undefined) this.#healedTick = tickAfter(this.#rightTime);
+  }
+
+  get #isPaused(): boolean {
+    return this.#pauses.at(-1)?.until === Infinity;
+  }
+
+  #isInPause(tick: number): boolean {
+    return this.#pauses.some(({ from, until }) => from <= tick && tick <= until);
   }
 
   #queuedTicks(): Set<string> {

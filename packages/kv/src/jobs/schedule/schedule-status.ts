@@ -1,20 +1,17 @@
 // A job's schedule as `synod kv jobs` shows and checks it.
 import type { Kv } from '../../api.js';
 import { keysOfJob } from '../keys.js';
-import { StoredSchedule, type TickRange } from './stored-schedule.js';
-
-/** A tick may stay unqueued for so long, as during a deploy. */
-const graceMs = 120_000;
+import { graceMs, StoredSchedule, type TickRange } from './stored-schedule.js';
 
 /** Times are Unix milliseconds. */
 export interface ScheduleStatus {
   readonly job: string;
-  /** Deleting it retires the schedule. */
+  /** Where it is stored. */
   readonly key: string;
   readonly pattern: string;
   readonly timeZone: string;
   readonly nextTick: number;
-  /** The oldest tick that no worker has queued or dropped in time. */
+  /** The oldest tick that no worker has queued or dropped in time. A paused job has none. */
   readonly overdueTick: number | undefined;
   /** The latest ticks that were dropped. */
   readonly dropped: TickRange | undefined;
@@ -26,7 +23,7 @@ export async function scheduleOf(kv: Kv, job: string, now: number): Promise<Sche
   const stored = await StoredSchedule.read(kv, keys, {});
   const ticks = stored.ticks();
   if (!ticks) return undefined;
-  const overdue = await stored.unqueued(ticks, stored.settledUntil(now), now - graceMs);
+  const overdue = stored.pause ? undefined : await stored.missedUntil(ticks, now - graceMs, now);
   const dropped = stored.record?.dropped;
   return {
     job,

@@ -12,16 +12,17 @@ import { sleepUnless } from '../../client/signals.js';
 import type { Definition, Schedule } from '../definition.js';
 import type { JobWorker } from '../job-worker.js';
 import type { RecordStore } from '../record-store.js';
-import { StoredSchedule, type ScheduleRecord, type TickRange } from './stored-schedule.js';
+import { liveMs, StoredSchedule, type ScheduleRecord, type TickRange } from './stored-schedule.js';
 import { idOfTick } from './ticks.js';
 
 const timing = {
-  liveMs: 60_000,
   /** Timers stand still while the machine sleeps, and ignore a clock that is set. So it looks at the time this often. */
   longestSleepMs: 60_000,
   afterRefusalMs: 5_000,
   /** Clocks that differ by less are not worth a warning. */
   clockToleranceMs: 5_000,
+  /** A worker that starts so near to a change of the clocks may share it with workers of an earlier release. */
+  upgradeMs: 7 * 86_400_000,
 };
 
 interface SchedulerParts {
@@ -30,6 +31,8 @@ interface SchedulerParts {
   readonly job: Pick<Definition<unknown>, 'keys' | 'keep'>;
   readonly schedule: Schedule;
   readonly worker: Pick<JobWorker<unknown>, 'queue' | 'warnings'>;
+  /** Fires when the client has closed, or the job's own signal has fired. */
+  readonly stopped: AbortSignal;
 }
 
 /**
@@ -57,19 +60,19 @@ export class Scheduler {
 
   /** Goes on through the grace period of `close`, so that the next process finds a tick of that time queued. Never rejects. */
   async run(): Promise<void> {
-    const { store, job, schedule, worker } = this.#parts;
-    const { clock, closing } = store.context;
-    const patience = { kind: 'the schedule', key: job.keys.schedule, signal: closing };
-    while (!closing.aborted) {
+    const { store, job, schedule, worker, stopped } = this.#parts;
+    const { clock } = store.context;
+    const patience = { kind: 'the schedule', key: job.keys.schedule, signal: stopped };
+    while (!stopped.aborted) {
       const turnBeganAt = clock.now();
       try {
         const dueInMs = this.#phase === 'ticking' ? schedule.ticks.after(this.#position) - store.now : 0;
-        if (dueInMs > 0) await sleepUnless(clock, Math.min(dueInMs, timing.longestSleepMs), closing, clock.wallSet?.());
+        if (dueInMs > 0) await sleepUnless(clock, Math.min(dueInMs, timing.longestSleepMs), stopped, clock.wallSet?.());
         else await store.throughOutages(patience, (limits) => this.#step(limits));
       } catch (error) {
-        if (closing.aborted) return;
+        if (stopped.aborted) return;
         worker.warnings.refused(error);
-        await sleepUnless(clock, timing.afterRefusalMs, closing);
+        await sleepUnless(clock, timing.afterRefusalMs, stopped);
       }
       // The clock was set back at some moment of this turn. The ticks since that moment are live.
       if (this.#position > store.now) this.#position = Math.round(store.now - (clock.now() - turnBeganAt));
@@ -79,18 +82,23 @@ export class Scheduler {
   /** Makes at most one write. If another worker's has come first, the next step reads again. */
   async #step(limits: CallOptions): Promise<void> {
     const { kv, store, job, schedule, worker } = this.#parts;
+    const askedAt = store.now;
     const stored = await StoredSchedule.read(kv, job.keys, limits);
     const { now } = store;
     const own = this.#ownRecordIn(stored);
-    this.#reportOwnDrop(stored.record);
+    this.#reportOwnDrop(stored, stored.record);
     if (own && own.lastTick > now + timing.clockToleranceMs) worker.warnings.tickInFuture(own.lastTick, now);
 
     if (this.#phase === 'recording') {
       if (!own) return this.#record(stored, limits);
       this.#phase = 'catchingUp';
+      const isRuleNew = schedule.ticks.differsFromEarlierRule(now - timing.upgradeMs, now + timing.upgradeMs);
+      if (isRuleNew) worker.warnings.newRuleForClocks();
     }
+    // The pause may have ended since it was read, so only the ticks before that are known to be in it.
+    if (stored.pause) return this.#passPause(stored, askedAt, limits);
 
-    const liveAfter = Math.max(this.#position, now - timing.liveMs);
+    const liveAfter = Math.max(this.#position, now - liveMs);
     const missed = await stored.unqueued(schedule.ticks, this.#settledUntil(stored, now), Math.min(liveAfter, now));
     if (missed && own) return this.#catchUp(stored, own, missed, limits);
     if (missed) worker.warnings.dropped(missed, 'otherSchedule');
@@ -118,13 +126,27 @@ export class Scheduler {
 
   /** A new or changed schedule begins at this worker's start, and catches up nothing from before. */
   async #record(stored: StoredSchedule, limits: CallOptions): Promise<void> {
-    const { store, schedule } = this.#parts;
+    const { store, schedule, worker } = this.#parts;
     const { pattern, timeZone } = schedule.ticks;
     // Without a stored pattern, another scheduler may have called `run` on this one.
     const formerTicks = stored.ticks() ?? schedule.ticks;
-    const missed = await stored.unqueued(formerTicks, stored.settledUntil(store.now), this.#position);
+    const missed = await stored.missedUntil(formerTicks, this.#position, store.now);
     const record = { pattern, timeZone, lastTick: this.#position, dropped: missed && { ...missed, by: this.#name } };
-    if (await this.#write(stored, record, limits)) this.#phase = 'catchingUp';
+    if (!(await this.#write(stored, record, limits))) return;
+    this.#phase = 'catchingUp';
+    const isReadAnew = stored.record !== undefined && formerTicks.equals(schedule.earlierReading);
+    if (isReadAnew && !formerTicks.equals(schedule.ticks)) worker.warnings.readAnew(formerTicks, schedule.ticks);
+  }
+
+  /** Moves past the ticks of a pause, so that they are not caught up even if somebody just deletes its key. */
+  async #passPause(stored: StoredSchedule, until: number, limits: CallOptions): Promise<void> {
+    const { ticks } = this.#parts.schedule;
+    const isBehind =
+      this.#ownRecordIn(stored) !== undefined && ticks.after(Math.max(0, stored.settledUntil(until))) <= until;
+    const record = isBehind ? await stored.recordInPause(until, this.#name) : undefined;
+    if (record && !(await this.#write(stored, record, limits))) return;
+    this.#phase = 'ticking';
+    this.#position = until;
   }
 
   /** Queues the latest of the missed ticks if the job wants that, and drops the others. */
@@ -144,6 +166,8 @@ export class Scheduler {
   /** Resolves to false if the store has changed since it was read. */
   async #queueLive(stored: StoredSchedule, tick: number, limits: CallOptions): Promise<boolean> {
     const own = this.#ownRecordIn(stored);
+    // A late worker may have slept through a pause, which has left no run.
+    if (own && stored.hasPassed(tick, this.#parts.store.now)) return true;
     const hasRun = await stored.hasRun(tick);
     const isNext = own !== undefined && own.lastTick < tick;
     if (hasRun || this.#mayHaveRun(stored, tick)) {
@@ -169,7 +193,7 @@ export class Scheduler {
   ): Promise<boolean> {
     const together = { conditions: stored.isUnchanged, writes: record ? [this.#put(record)] : [] };
     const hasWritten = await this.#parts.worker.queue(idOfTick(tick), together, limits);
-    if (hasWritten) this.#reportOwnDrop(record);
+    if (hasWritten) this.#reportOwnDrop(stored, record);
     return hasWritten;
   }
 
@@ -177,7 +201,7 @@ export class Scheduler {
     const writes = (): Operation[] => [this.#put(record)];
     const commit = { conditions: stored.isUnchanged, writes, keep: Infinity, reads: [] };
     const { hasWritten } = await this.#parts.store.tryCommit(commit, limits);
-    if (hasWritten) this.#reportOwnDrop(record);
+    if (hasWritten) this.#reportOwnDrop(stored, record);
     return hasWritten;
   }
 
@@ -186,11 +210,12 @@ export class Scheduler {
   }
 
   /** Only the worker whose write has dropped the ticks warns of them. */
-  #reportOwnDrop(record: ScheduleRecord | undefined): void {
+  #reportOwnDrop({ pause }: StoredSchedule, record: ScheduleRecord | undefined): void {
     const { schedule, worker } = this.#parts;
     const dropped = record?.dropped;
     if (dropped?.by !== this.#name || dropped.last === this.#reportedTick) return;
     this.#reportedTick = dropped.last;
-    worker.warnings.dropped(dropped, this.#phase === 'recording' ? 'newSchedule' : schedule.missed);
+    if (this.#phase === 'recording') worker.warnings.dropped(dropped, 'newSchedule');
+    else worker.warnings.dropped(dropped, pause ? 'pause' : schedule.missed);
   }
 }

@@ -3,7 +3,13 @@ import type { CallOptions } from '@synod/replica';
 import type { Condition, Entry, Kv } from '../../api.js';
 import { parseRecord } from '../attempts.js';
 import type { JobKeys } from '../keys.js';
-import { idOfTick, tickInId, Ticks } from './ticks.js';
+import { parsePause, type Pause } from '../pause.js';
+import { idOfTick, isTime, tickInId, Ticks } from './ticks.js';
+
+/** A running worker queues a tick that is less late than this. */
+export const liveMs = 60_000;
+/** A tick may stay unqueued for so long, as during a deploy, before it is overdue. */
+export const graceMs = 120_000;
 
 /** The ticks from `first` to `last`, in Unix milliseconds. */
 export interface TickRange {
@@ -15,17 +21,18 @@ export interface TickRange {
 export interface ScheduleRecord {
   readonly pattern: string;
   readonly timeZone: string;
-  /** Every tick up to this time was queued or dropped. Before the first tick, it is the start of the first worker. */
+  /** Every tick up to this time was queued, dropped or paused. Before the first tick, it is the start of the first worker. */
   readonly lastTick: number;
   /** The latest ticks that were dropped. `by` tells a worker that this was its own write, even if the answer was lost. */
   readonly dropped?: (TickRange & { readonly by: string }) | undefined;
 }
 
-/** A job's schedule and its last outcome, at one revision. */
+/** A job's schedule, its pause and its last outcome, at one revision. */
 export class StoredSchedule {
   /** Undefined if the job has none, or somebody has overwritten it. */
   readonly record: ScheduleRecord | undefined;
-  /** They hold while both keys are as they were read. */
+  readonly pause: Pause | undefined;
+  /** They hold while these keys are as they were read. */
   readonly isUnchanged: readonly Condition[];
   readonly #kv: Kv;
   readonly #keys: JobKeys;
@@ -34,21 +41,24 @@ export class StoredSchedule {
 
   /** `limits` also apply to each later read. */
   static async read(kv: Kv, keys: JobKeys, limits: CallOptions): Promise<StoredSchedule> {
-    const { results } = await kv.transaction({ then: [{ get: keys.schedule }, { get: keys.last }] }, limits);
-    const [schedule, last] = results.map(([entry]) => entry);
-    return new StoredSchedule(kv, keys, limits, { schedule, last });
+    const gets = [keys.schedule, keys.last, keys.paused].map((get) => ({ get }));
+    const { results } = await kv.transaction({ then: gets }, limits);
+    const [schedule, last, paused] = results.map(([entry]) => entry);
+    return new StoredSchedule(kv, keys, limits, { schedule, last, paused });
   }
 
   private constructor(
     kv: Kv,
     keys: JobKeys,
     limits: CallOptions,
-    { schedule, last }: Record<'schedule' | 'last', Entry | undefined>,
+    { schedule, last, paused }: Record<'schedule' | 'last' | 'paused', Entry | undefined>,
   ) {
     this.record = schedule && parseSchedule(schedule.value);
+    this.pause = paused && parsePause(paused.value);
     this.isUnchanged = [
       { key: keys.schedule, modRevision: schedule?.modRevision ?? 0 },
       { key: keys.last, modRevision: last?.modRevision ?? 0 },
+      { key: keys.paused, modRevision: paused?.modRevision ?? 0 },
     ];
     this.#kv = kv;
     this.#keys = keys;
@@ -56,31 +66,85 @@ export class StoredSchedule {
     this.#lastRun = last && parseRecord(last.value);
   }
 
+  /** The id of the last outcome. */
+  get lastId(): string | undefined {
+    return this.#lastRun?.id;
+  }
+
   /** Undefined also if this runtime does not know the stored pattern or zone. */
   ticks(): Ticks | undefined {
-    try {
-      return this.record && new Ticks(this.record.pattern, this.record.timeZone);
-    } catch {
-      return undefined;
-    }
+    return this.record && Ticks.ifValid(this.record.pattern, this.record.timeZone);
+  }
+
+  /** The time up to which ticks need no further look; `-Infinity` if nothing tells. */
+  settledUntil(now: number): number {
+    const known = this.#knownUntil(now);
+    const ticks = known === -Infinity && this.#isFarAhead(now) ? this.ticks() : undefined;
+    const isAheadByTicks = ticks !== undefined && ticks.after(now) < this.record!.lastTick;
+    if (!isAheadByTicks) return known;
+    // A wrong clock has overwritten all that told. The latest tick is then judged by its run, or nothing would ever be missed.
+    const first = ticks.after(0);
+    const until = now - graceMs;
+    return first <= until ? ticks.lastUntil(until, first) - 1 : known;
   }
 
   /**
-   * The time up to which ticks have been dealt with; `-Infinity` if nothing tells. The last outcome counts too, because a
-   * caller of `run`, such as a worker of 0.6.0, does not advance the schedule. A time in the future is from a wrong clock.
+   * The time up to which ticks are known to have been dealt with. The last outcome counts too, because a caller of `run`, such
+   * as a worker of 0.6.0, does not advance the schedule. A time in the future is from a wrong clock.
    */
-  settledUntil(now: number): number {
+  #knownUntil(now: number): number {
     const times = [this.record?.lastTick, tickInId(this.#lastRun?.id)].filter((time) => time !== undefined);
-    return Math.max(...times.filter((time) => time <= now));
+    return Math.max(this.#beforeLeap(now), ...times.filter((time) => time <= now));
+  }
+
+  /** A clock that leaps ahead drops the ticks that it leaps over. So the first of them tells where the schedule was. */
+  #beforeLeap(now: number): number {
+    const dropped = this.record?.dropped;
+    const ticks = dropped && this.#isFarAhead(now) ? this.ticks() : undefined;
+    if (!dropped || !ticks) return -Infinity;
+    const isByLeap = dropped.last > now || ticks.after(dropped.last) >= this.record!.lastTick;
+    const isFromRightTime = dropped.first <= ticks.after(now);
+    return isByLeap && isFromRightTime ? Math.min(dropped.first - 1, now) : -Infinity;
+  }
+
+  #isFarAhead(now: number): boolean {
+    return this.record !== undefined && this.record.lastTick > now + liveMs;
   }
 
   /** Whether a tick that has no record may have run all the same, because a record would have expired by now. */
   mayHaveRun(tick: number, keepMs: number, now: number): boolean {
     if (now - tick < keepMs) return false;
-    if (tick <= this.settledUntil(now)) return true;
-    // A run with another kind of id may have displaced this tick as the last outcome.
+    const known = this.#knownUntil(now);
+    if (tick <= known) return true;
+    const isUnknowable = known === -Infinity && this.#isFarAhead(now) && now - tick >= liveMs;
+    if (isUnknowable) return true;
+    // A later run, such as one for an older tick, may have displaced this tick as the last outcome.
     const last = this.#lastRun;
-    return last !== undefined && tickInId(last.id) === undefined && tick <= last.queuedAt && last.queuedAt <= now;
+    if (last === undefined || last.queuedAt > now) return false;
+    // But a late worker queues its live ticks one after the other.
+    const marginMs = tickInId(last.id) === undefined ? 0 : liveMs;
+    return tick <= last.queuedAt - marginMs;
+  }
+
+  /** Whether the schedule has moved past a tick without dropping it: the tick was queued, or fell into a pause. */
+  hasPassed(tick: number, now: number): boolean {
+    const { lastTick = -Infinity, dropped } = this.record ?? {};
+    const isDropped = dropped !== undefined && dropped.first <= tick && tick <= dropped.last;
+    return tick <= lastTick && lastTick <= now && !isDropped;
+  }
+
+  /** The ticks up to a time that were missed. Those of a pause are not. */
+  missedUntil(ticks: Ticks, until: number, now: number): Promise<TickRange | undefined> {
+    return this.unqueued(ticks, this.settledUntil(now), Math.min(until, this.pause?.since ?? Infinity));
+  }
+
+  /** The record that moves the schedule of a paused job to `now`. It drops the ticks that were missed before the pause. */
+  async recordInPause(now: number, by: string): Promise<ScheduleRecord | undefined> {
+    const { record } = this;
+    const ticks = this.ticks();
+    if (!record || !ticks) return undefined;
+    const missed = await this.missedUntil(ticks, now, now);
+    return { ...record, lastTick: now, dropped: missed ? { ...missed, by } : record.dropped };
   }
 
   async hasRun(tick: number): Promise<boolean> {
@@ -109,9 +173,4 @@ export function parseSchedule(value: string): ScheduleRecord | undefined {
     // It is no JSON, or has another shape.
   }
   return undefined;
-}
-
-function isTime(time: unknown): boolean {
-  // oxlint-disable-next-line no-restricted-globals -- it reads no clock
-  return typeof time === 'number' && !Number.isNaN(new Date(time).getTime());
 }

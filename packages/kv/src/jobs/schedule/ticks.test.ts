@@ -1,5 +1,7 @@
 import { expect, jest, test } from '@jest/globals';
 import { seededRandom } from '@synod/simulator';
+import { readPattern } from './patterns.js';
+import { timesIn } from './tick-in-text.js';
 import { idOfTick, Ticks } from './ticks.js';
 
 const hourMs = 3_600_000;
@@ -15,8 +17,12 @@ function between(ticks: Ticks, after: number, until: number): number[] {
 test.each([
   ['30 2 * * *', '2027-03-28', '01:00'],
   ['30 2 * * *', '2027-10-31', '00:30'],
-  ['0,30 2 * * *', '2027-03-28', ''],
-  ['0,30 2 * * *', '2027-10-31', '00:00 00:30 01:00 01:30'],
+  ['0,30 2 * * *', '2027-03-28', '01:00'],
+  ['0,30 2 * * *', '2027-10-31', '00:00 00:30'],
+  ['0 2,14 * * *', '2027-03-28', '01:00'],
+  ['0 2,14 * * *', '2027-10-31', '00:00'],
+  ['0 0-23 * * *', '2027-10-31', '00:00 01:00 02:00 03:00'],
+  ['0 0-11,12-23 * * *', '2027-10-31', '00:00 01:00 02:00 03:00'],
   ['0 * * * *', '2027-03-28', '00:00 01:00 02:00 03:00'],
   ['0 * * * *', '2027-10-31', '00:00 01:00 02:00 03:00'],
 ])('%s in Berlin ticks on %s at "%s" UTC, whenever a worker starts', (pattern, day, times) => {
@@ -57,9 +63,58 @@ test.each([
   ['0 6 * * *', 'Europe/London', true],
   ['0 * * * *', 'Asia/Kolkata', true],
   ['* * * * 1-5', 'Europe/Berlin', true],
+  ['0 */2 * * *', 'Europe/London', true],
+  ['*/30 * * * 0-6', 'Asia/Kolkata', false],
   ['0 * * * *', 'Europe/Berlin', false],
   ['0 6 * * *', 'Atlantic/Reykjavik', false],
   ['0 6 * * *', 'Etc/Unknown', false],
 ])('%s has other ticks in %s than in UTC: %s', (pattern, zone, differs) => {
   expect(new Ticks(pattern, 'UTC').differsIn(zone, start)).toBe(differs);
+});
+
+test.each([
+  ['@daily', '0 0 * * *'],
+  [' @Weekly ', '0 0 * * 0'],
+  ['0 6 * March,MAY Monday-friday', '0 6 * Mar,MAY Mon-fri'],
+  ['0 6 1-7 * */7', '0 6 1-7 * +*/7'],
+  ['0 0 6 */2 * MON', '0 0 6 */2 * +MON'],
+  ['0 6 */2 * *', '0 6 */2 * *'],
+  ['0 0 6 ? * MON#2', '0 0 6 ? * MON#2'],
+  ['0 0 6 * * 1-5', '0 0 6 * * 1-5'],
+  ['0 0 6 ? * 0', '0 0 6 ? * 0'],
+])('%s is stored as %s, without a doubt', (pattern, stored) => {
+  expect(readPattern(pattern, 'UTC')).toMatchObject({ ticks: { pattern: stored }, doubts: [] });
+});
+
+test.each([
+  ['0 6 1-7 * MON', ['0 6 1-7 * +MON']],
+  ['0 0 6 ? * 2-6', ['0 0 6 ? * TUE-SAT', '0 0 6 ? * MON-FRI']],
+  ['0 0 6 ? * 6#3', ['0 0 6 ? * SAT#3', '0 0 6 ? * FRI#3']],
+  ['0 0 6 ? * 6L', ['0 0 6 ? * SAT#L', '0 0 6 ? * FRI#L']],
+  ['0 0 6 * * */3', ['0 0 6 * * SUN,WED,SAT', '0 0 6 * * MON,THU,SUN']],
+])('%s keeps its meaning, and its doubt offers %j, which have none', (pattern, offers) => {
+  const { ticks, doubts } = readPattern(pattern, 'UTC');
+  expect(ticks.pattern).toBe(pattern);
+  expect([...doubts.join().matchAll(/ '([^']+)'/g)].map(([, offer]) => offer)).toEqual(offers);
+  for (const offer of offers) expect(readPattern(offer, 'UTC').doubts).toEqual([]);
+});
+
+test('a pattern whose day fields never both match is not refused', () => {
+  expect(readPattern('0 6 */15 * MON#2', 'UTC')).toMatchObject({
+    doubts: [expect.stringContaining('either day field')],
+  });
+});
+
+test.each([
+  ['2027-01-04T05:00:00Z', ['2027-01-04T05:00']],
+  ['2027-01-04 06:00:00,000+01', ['2027-01-04T05:00']],
+  ['20270103T2330-0530', ['2027-01-04T05:00']],
+  ['2027-07-04T06:00', ['2027-07-04T04:00']],
+  ['2027-01-04', ['2027-01-04T05:00']],
+  ['2027-10-31T02:30', ['2027-10-31T00:30', '2027-10-31T01:30']],
+  ['2027-02-30', []],
+  ['monday', undefined],
+])('for a schedule in Berlin, %s stands for %j UTC', (text, times) => {
+  const found = timesIn(text, new Ticks('0 6 * * *', 'Europe/Berlin'));
+  expect(found?.map((time) => idOfTick(time).slice(0, 16))).toEqual(times);
 });

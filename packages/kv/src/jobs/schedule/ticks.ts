@@ -1,7 +1,12 @@
-import { Cron } from 'croner';
+import { Cron, CronPattern } from 'croner';
 import { invalid } from '../../client/requests.js';
+import { isTimeZone, offsetOf } from './zones.js';
 
+const minutesOfDay = 1_440;
+const halfHourMs = 1_800_000;
 const dayMs = 86_400_000;
+/** croner has a bit for each week of the month in which a weekday matches. */
+const everyWeek = 63;
 
 /** The times of a cron pattern in a time zone, in Unix milliseconds. It sets no timer, and reads no clock. */
 export class Ticks {
@@ -9,6 +14,16 @@ export class Ticks {
   readonly pattern: string;
   readonly timeZone: string;
   readonly #cron: Cron;
+  readonly #fields: CronPattern;
+
+  /** Undefined if the constructor would throw. */
+  static ifValid(pattern: string, timeZone: string): Ticks | undefined {
+    try {
+      return new Ticks(pattern, timeZone);
+    } catch {
+      return undefined;
+    }
+  }
 
   /** Throws `SynodError` `invalid_argument`. */
   constructor(pattern: string, timeZone: string) {
@@ -20,7 +35,10 @@ export class Ticks {
     this.pattern = fields.join(' ');
     this.timeZone = timeZone;
     try {
-      this.#cron = new Cron(this.pattern, { timezone: timeZone });
+      this.#fields = new CronPattern(this.pattern);
+      // A list of times runs once each when the clocks change. A pattern for every hour would lose one by that rule.
+      const fixedTimeRule = this.#fields.hour.every(Boolean) ? 'single-value' : 'no-wildcard';
+      this.#cron = new Cron(this.pattern, { timezone: timeZone, fixedTimeRule });
     } catch (error) {
       throw invalid('pattern', `be a cron pattern (${(error as Error).message})`, pattern);
     }
@@ -29,8 +47,7 @@ export class Ticks {
 
   /** The first tick that is later than `time`. `Infinity` if none comes. */
   after(time: number): number {
-    // oxlint-disable-next-line no-restricted-globals -- it reads no clock
-    return this.#cron.nextRun(new Date(time))?.getTime() ?? Infinity;
+    return nextRunOf(this.#cron, time);
   }
 
   /** The last tick up to and including `until`, given an earlier one. Its cost does not grow with the ticks between them. */
@@ -53,16 +70,60 @@ export class Ticks {
     return this.pattern === other.pattern && this.timeZone === other.timeZone;
   }
 
-  /** Whether the pattern has other ticks in that zone. It samples a year, so that summer time counts. */
+  /** Whether a pattern in UTC has other ticks in that zone within a year, so that summer time counts. */
   differsIn(timeZone: string, from: number): boolean {
-    if (timeZone === this.timeZone || !isTimeZone(timeZone)) return false;
-    const other = new Ticks(this.pattern, timeZone);
-    // A step of a day and an hour reaches every hour of every day of the week.
-    for (let time = from; time < from + 366 * dayMs; time += (25 / 24) * dayMs) {
-      if (this.after(time) !== other.after(time)) return true;
+    if (!isTimeZone(timeZone)) return false;
+    const months = Array.from({ length: 13 }, (_, month) => from + month * 30 * dayMs);
+    const offsets = new Set(months.map((time) => offsetOf(timeZone, time)));
+    return [...offsets].some((offset) => offset !== 0 && !this.#staysWhenMovedBy(offset));
+  }
+
+  #staysWhenMovedBy(minutes: number): boolean {
+    if (this.#shareOfDays < 1) return false;
+    const { hour, minute } = this.#fields;
+    const ticksAt = (time: number): boolean => hour[Math.floor(time / 60)] === 1 && minute[time % 60] === 1;
+    for (let time = 0; time < minutesOfDay; time++) {
+      if (ticksAt(time) !== ticksAt((time + minutes + minutesOfDay) % minutesOfDay)) return false;
+    }
+    return true;
+  }
+
+  /** Whether release 0.7.0 has other ticks in a span of time. It skips or doubles a list of times when the clocks change. */
+  differsFromEarlierRule(from: number, until: number): boolean {
+    for (let day = from; day < until; day += dayMs) {
+      if (offsetOf(this.timeZone, day) === offsetOf(this.timeZone, day + dayMs)) continue;
+      const earlier = new Cron(this.pattern, { timezone: this.timeZone });
+      for (let time = day; time <= day + dayMs; time += halfHourMs) {
+        if (nextRunOf(earlier, time) !== this.after(time)) return true;
+      }
     }
     return false;
   }
+
+  /** About how many ticks a day has on average. */
+  get perDay(): number {
+    const { second, minute, hour } = this.#fields;
+    return countOf(second) * countOf(minute) * countOf(hour) * this.#shareOfDays;
+  }
+
+  /** It is 1 if the pattern ticks on every day. Days such as `L` and `5#2` are left out. */
+  get #shareOfDays(): number {
+    const { day, month, dayOfWeek, starDOM, starDOW, useAndLogic } = this.#fields;
+    const ofMonth = countOf(day) / 31;
+    const ofWeek = dayOfWeek.filter((weeks) => weeks === everyWeek).length / 7;
+    const mustMatchBoth = useAndLogic || starDOM || starDOW;
+    const days = mustMatchBoth ? ofMonth * ofWeek : 1 - (1 - ofMonth) * (1 - ofWeek);
+    return (days * countOf(month)) / 12;
+  }
+}
+
+function nextRunOf(cron: Cron, time: number): number {
+  // oxlint-disable-next-line no-restricted-globals -- it reads no clock
+  return cron.nextRun(new Date(time))?.getTime() ?? Infinity;
+}
+
+function countOf(field: readonly number[]): number {
+  return field.filter(Boolean).length;
 }
 
 /** The id of a tick's run. */
@@ -78,17 +139,7 @@ export function tickInId(id: string | undefined): number | undefined {
   return !Number.isNaN(time) && idOfTick(time) === id ? time : undefined;
 }
 
-/** The zones of the IANA database that have three letters. */
-const shortZones = new Set(['CET', 'EET', 'EST', 'GMT', 'HST', 'MET', 'MST', 'PRC', 'ROC', 'ROK', 'UCT', 'UTC', 'WET']);
-
-function isTimeZone(timeZone: unknown): boolean {
-  if (typeof timeZone !== 'string') return false;
-  // The runtime knows further abbreviations, but in its own sense: `BST` is Bangladesh.
-  if (/^[a-z]{3}$/i.test(timeZone)) return shortZones.has(timeZone.toUpperCase());
-  try {
-    new Intl.DateTimeFormat('en-US', { timeZone });
-    return true;
-  } catch {
-    return false;
-  }
+export function isTime(time: unknown): boolean {
+  // oxlint-disable-next-line no-restricted-globals -- it reads no clock
+  return typeof time === 'number' && !Number.isNaN(new Date(time).getTime());
 }

@@ -1,0 +1,93 @@
+// The words of `synod kv jobs` that change a job.
+import { SynodError } from '@synod/kernel';
+import { commandLine } from '@synod/kernel/internal/command-line';
+import type { Kv } from '@synod/kv';
+import { pauseJob, queueRun, resumeJob, retireJob, retryRun } from '@synod/kv/internal/job-commands';
+import { pauseOf, turnOf } from '@synod/kv/internal/job-history';
+import { shownName } from '@synod/lab/internal/text';
+import type { StoreChoices } from './kv-store.js';
+import { writeFound } from './write-out.js';
+
+/** What a command has done, for `--json` and in words. */
+interface Report {
+  readonly found: object;
+  readonly lines: readonly string[];
+}
+
+export const jobCommandUsage = 'run <job> [id] | retry <job> <id> | pause <job> | resume <job> | retire <job>';
+
+export async function changeJob(kv: Kv, words: readonly string[], choices: StoreChoices): Promise<void> {
+  const { found, lines } = await carryOut(kv, words, choices);
+  await writeFound(found, { json: choices.json, render: () => [...lines] });
+}
+
+function carryOut(kv: Kv, words: readonly string[], choices: StoreChoices): Promise<Report> {
+  const [word, job = '', id] = words;
+  if (word === 'run' && words.length <= 3) return run(kv, job, id, choices);
+  if (word === 'retry' && words.length === 3) return retry(kv, job, id!, choices);
+  if (word === 'pause' && words.length === 2) return pause(kv, job, choices);
+  if (word === 'resume' && words.length === 2) return resume(kv, job, choices);
+  if (word === 'retire' && words.length === 2) return retire(kv, job);
+  throw new SynodError('invalid_argument', `expected one name, or ${jobCommandUsage}`);
+}
+
+/** `synod kv jobs` with these words for the same store, in backticks. */
+export function jobsCommand(words: readonly string[], { connect, data, user }: StoreChoices): string {
+  const flags = data === undefined ? ['--connect', connect] : ['--data', data];
+  if (user !== undefined) flags.push('--user', user);
+  return `\`${commandLine(['synod', 'kv', 'jobs'], words, flags)}\``;
+}
+
+async function run(kv: Kv, job: string, given: string | undefined, choices: StoreChoices): Promise<Report> {
+  const next = await nextStepOf(kv, job, choices);
+  const id = await queueRun(kv, job, given, Date.now);
+  const line = `the run ${shownName(id)} of ${shownName(job)} is queued; ${next}`;
+  return { found: { job, id, queued: true }, lines: [line] };
+}
+
+async function retry(kv: Kv, job: string, id: string, choices: StoreChoices): Promise<Report> {
+  const next = await nextStepOf(kv, job, choices);
+  await retryRun(kv, job, id);
+  const line = `the run ${shownName(id)} of ${shownName(job)} is queued again; ${next}`;
+  return { found: { job, id, queued: true }, lines: [line] };
+}
+
+/** It is read before the change, so that its failure cannot hide that a run was queued. */
+async function nextStepOf(kv: Kv, job: string, choices: StoreChoices): Promise<string> {
+  if (!(await pauseOf(kv, job))) return 'a process that defines the job will run it';
+  return `the job is paused, so it waits for ${jobsCommand(['resume', job], choices)}`;
+}
+
+async function pause(kv: Kv, job: string, choices: StoreChoices): Promise<Report> {
+  await pauseJob(kv, job, Date.now);
+  const turn = await turnOf(kv, job);
+  const running = turn && turn.run.state !== 'waiting' ? turn.run.id : undefined;
+  const lines = [
+    `${shownName(job)} is paused: no tick is queued and no attempt starts until ${jobsCommand(['resume', job], choices)}`,
+    'workers of 0.7.0 and earlier ignore the pause',
+  ];
+  if (running !== undefined) lines.push(`the run ${shownName(running)} is still running, and may finish`);
+  return { found: { job, paused: true, running }, lines };
+}
+
+async function resume(kv: Kv, job: string, choices: StoreChoices): Promise<Report> {
+  const { wasPaused, dropped } = await resumeJob(kv, job, Date.now);
+  const found = { job, paused: false, wasPaused, dropped };
+  if (!wasPaused) return { found, lines: [`${shownName(job)} was not paused`] };
+  const advice = `to make one up, use ${jobsCommand(['run', job, 'TICK'], choices)}`;
+  const lines = [`${shownName(job)} is resumed`, `the ticks of the pause are not caught up; ${advice}`];
+  if (dropped) {
+    const [first, last] = [dropped.first, dropped.last].map((tick) => new Date(tick).toISOString());
+    lines.push(`neither are those from ${first} to ${last}, which were missed before the pause`);
+  }
+  return { found, lines };
+}
+
+async function retire(kv: Kv, job: string): Promise<Report> {
+  await retireJob(kv, job);
+  const lines = [
+    `${shownName(job)} is retired: its schedule, its pause and the records of its runs are removed`,
+    'workers that still have the job go on queuing its ticks, so remove it from your program too',
+  ];
+  return { found: { job, retired: true }, lines };
+}
