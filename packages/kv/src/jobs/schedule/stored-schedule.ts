@@ -102,7 +102,7 @@ export class StoredSchedule {
     const dropped = this.record?.dropped;
     const ticks = dropped && this.#isFarAhead(now) ? this.ticks() : undefined;
     if (!dropped || !ticks) return -Infinity;
-    const isByLeap = dropped.last > now || ticks.after(dropped.last) >= this.record!.lastTick;
+    const isByLeap = dropped.last > now || ticks.after(dropped.last) >= this.record.lastTick;
     const isFromRightTime = dropped.first <= ticks.after(now);
     return isByLeap && isFromRightTime ? Math.min(dropped.first - 1, now) : -Infinity;
   }
