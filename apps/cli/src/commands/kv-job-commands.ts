@@ -14,8 +14,6 @@ interface Report {
   readonly lines: readonly string[];
 }
 
-export const jobCommandUsage = 'run <job> [id] | retry <job> <id> | pause <job> | resume <job> | retire <job>';
-
 export async function changeJob(kv: Kv, words: readonly string[], choices: StoreChoices): Promise<void> {
   const { found, lines } = await carryOut(kv, words, choices);
   await writeFound(found, { json: choices.json, render: () => [...lines] });
@@ -28,7 +26,8 @@ function carryOut(kv: Kv, words: readonly string[], choices: StoreChoices): Prom
   if (word === 'pause' && words.length === 2) return pause(kv, job, choices);
   if (word === 'resume' && words.length === 2) return resume(kv, job, choices);
   if (word === 'retire' && words.length === 2) return retire(kv, job);
-  throw new SynodError('invalid_argument', `expected one name, or ${jobCommandUsage}`);
+  const commands = '`run NAME [ID]`, `retry NAME ID`, `pause NAME`, `resume NAME` or `retire NAME`';
+  throw new SynodError('invalid_argument', `expected one name, or ${commands}`);
 }
 
 /** `synod kv jobs` with these words for the same store, in backticks. */

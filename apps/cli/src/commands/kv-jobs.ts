@@ -7,7 +7,7 @@ import { shownName, table } from '@synod/lab/internal/text';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
 import { countOf, wholeNumber } from './arguments.js';
 import { backToLastDone, problemsOf, timeOf, type Series } from './kv-job-checks.js';
-import { changeJob, jobCommandUsage } from './kv-job-commands.js';
+import { changeJob } from './kv-job-commands.js';
 import type { JobSource } from './kv-job-copy.js';
 import { overdueProblem, pauseLine, scheduleLine, type PausedJob } from './kv-job-schedules.js';
 import { clientOf, keyText, onStore, storeIn, useAndClose, withStore, type StoreChoices } from './kv-store.js';
@@ -32,7 +32,7 @@ export function addJobCommands(group: Command, end: (code: ExitCode) => void): v
     .description(
       'list the runs and schedules of jobs and the runs of runOnce, or run, retry, pause, resume or retire a job',
     )
-    .usage(`[options] [name | ${jobCommandUsage}]`)
+    .usage('[options] [name | run <job> [id] | retry <job> <id> | pause <job> | resume <job> | retire <job>]')
     .argument('[words...]', 'a job, or the beginning of names of runOnce; or what to do, a job, and the id of its run')
     .option('--limit <n>', 'the most runs to list for each job', countOf('runs'), 10)
     .option(
