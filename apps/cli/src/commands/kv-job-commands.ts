@@ -2,7 +2,7 @@
 import { SynodError } from '@synod/kernel';
 import { commandLine } from '@synod/kernel/internal/command-line';
 import type { Kv } from '@synod/kv';
-import { pauseJob, queueRun, resumeJob, retireJob, retryRun } from '@synod/kv/internal/job-commands';
+import { idMeantBy, pauseJob, queueRun, resumeJob, retireJob, retryRun } from '@synod/kv/internal/job-commands';
 import { pauseOf, turnOf } from '@synod/kv/internal/job-history';
 import { shownName } from '@synod/lab/internal/text';
 import type { StoreChoices } from './kv-store.js';
@@ -13,6 +13,8 @@ interface Report {
   readonly found: object;
   readonly lines: readonly string[];
 }
+
+export const jobWords: readonly string[] = ['run', 'retry', 'pause', 'resume', 'retire'];
 
 export async function changeJob(kv: Kv, words: readonly string[], choices: StoreChoices): Promise<void> {
   const { found, lines } = await carryOut(kv, words, choices);
@@ -44,7 +46,8 @@ async function run(kv: Kv, job: string, given: string | undefined, choices: Stor
   return { found: { job, id, queued: true }, lines: [line] };
 }
 
-async function retry(kv: Kv, job: string, id: string, choices: StoreChoices): Promise<Report> {
+async function retry(kv: Kv, job: string, given: string, choices: StoreChoices): Promise<Report> {
+  const id = await idMeantBy(kv, job, given);
   const next = await nextStepOf(kv, job, choices);
   await retryRun(kv, job, id);
   const line = `the run ${shownName(id)} of ${shownName(job)} is queued again; ${next}`;
@@ -70,16 +73,21 @@ async function pause(kv: Kv, job: string, choices: StoreChoices): Promise<Report
 }
 
 async function resume(kv: Kv, job: string, choices: StoreChoices): Promise<Report> {
-  const { wasPaused, dropped } = await resumeJob(kv, job, Date.now);
-  const found = { job, paused: false, wasPaused, dropped };
+  const { wasPaused, skipped, dropped } = await resumeJob(kv, job, Date.now);
+  const found = { job, paused: false, wasPaused, skipped, dropped };
   if (!wasPaused) return { found, lines: [`${shownName(job)} was not paused`] };
-  const advice = `to make one up, use ${jobsCommand(['run', job, 'TICK'], choices)}`;
-  const lines = [`${shownName(job)} is resumed`, `the ticks of the pause are not caught up; ${advice}`];
-  if (dropped) {
-    const [first, last] = [dropped.first, dropped.last].map((tick) => new Date(tick).toISOString());
-    lines.push(`neither are those from ${first} to ${last}, which were missed before the pause`);
-  }
+  const lines = [`${shownName(job)} is resumed`];
+  if (dropped) lines.push(`missed before the pause, and not caught up: ${spanOf(dropped)}`);
+  if (skipped) lines.push(`in the pause, and not caught up: ${spanOf(skipped)}`);
+  const latest = skipped ?? dropped;
+  if (latest)
+    lines.push(`to make up a tick, use ${jobsCommand(['run', job, new Date(latest.last).toISOString()], choices)}`);
   return { found, lines };
+}
+
+function spanOf({ first, last }: Record<'first' | 'last', number>): string {
+  const [from, to] = [first, last].map((tick) => new Date(tick).toISOString());
+  return first === last ? `the tick ${from}` : `the ticks from ${from} to ${to}`;
 }
 
 async function retire(kv: Kv, job: string): Promise<Report> {

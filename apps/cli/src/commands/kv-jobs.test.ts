@@ -122,6 +122,7 @@ describe('on call', () => {
     expect((await jobs('invoices')).stdout).toContain(` ${id} `);
     await defineJob(kv, 'invoices', () => {}).run(id);
     expect((await jobs('run', 'invoices', '2020-01-04')).stderr).toContain('use `retry`');
+    expect(await json('retry', 'invoices', '2020-01-04T05:00Z')).toEqual({ job: 'invoices', id, queued: true });
     expect(await json('run', 'invoices')).toMatchObject({ id: expect.stringMatching(/^manual-\w+$/) });
   });
 
@@ -143,6 +144,16 @@ describe('on call', () => {
   test('one word alone is the name of a job', async () => {
     await defineJob(kv, 'pause', () => {}).run('a');
     expect(await json('pause')).toMatchObject({ runs: [{ job: 'pause', id: 'a' }] });
+    expect((await jobs('resume')).stderr).toContain('nothing was changed');
+  });
+
+  test('`resume` names the ticks of the pause, and its advice makes up the last', async () => {
+    await schedule();
+    await kv.put('run-once/paused/invoices', { since: Date.now() - 3 * 86_400_000 });
+    const { stdout } = await jobs('resume', 'invoices');
+    const [, last] = /in the pause, and not caught up: the ticks from \S+ to (\S+)/.exec(stdout)!;
+    await runMain(.../`synod (.*)`/.exec(stdout)![1]!.split(' '));
+    expect(await json('invoices')).toMatchObject({ runs: [{ id: last, state: 'waiting' }] });
   });
 
   test('a paused job is shown as such, and is neither overdue nor unattended', async () => {

@@ -7,7 +7,7 @@ import { shownName, table } from '@synod/lab/internal/text';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
 import { countOf, wholeNumber } from './arguments.js';
 import { backToLastDone, problemsOf, timeOf, type Series } from './kv-job-checks.js';
-import { changeJob } from './kv-job-commands.js';
+import { changeJob, jobWords } from './kv-job-commands.js';
 import type { JobSource } from './kv-job-copy.js';
 import { overdueProblem, pauseLine, scheduleLine, type PausedJob } from './kv-job-schedules.js';
 import { clientOf, keyText, onStore, storeIn, useAndClose, withStore, type StoreChoices } from './kv-store.js';
@@ -126,6 +126,8 @@ async function listRuns(
   const found = { runs, ...Object.fromEntries(lists), ...(isCheck && { problems }) };
   await writeFound(found, { json, render: () => [...listed, ...below] });
   if (!json && !isCheck) for (const note of notes) writeErr(`synod: ${note}\n`);
+  const lacksJob = name !== undefined && jobWords.includes(name) && runs.length === 0 && lists.length === 0;
+  if (lacksJob && !json) writeErr(`synod: nothing was changed; to ${name} a job, give its name after \`${name}\`\n`);
   if (outage && !isCheck) writeErr(`synod: ${outage}\n`);
   if (!json) for (const problem of problems) writeErr(`synod: ${problem}\n`);
   return problems.length > 0 ? exitCodes.failed : exitCodes.done;

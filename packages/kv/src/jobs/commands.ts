@@ -10,7 +10,7 @@ import { keysOfJob } from './keys.js';
 import type { Pause } from './pause.js';
 import { StoredSchedule, type TickRange } from './schedule/stored-schedule.js';
 import { timesIn } from './schedule/tick-in-text.js';
-import { idOfTick } from './schedule/ticks.js';
+import { idOfTick, type Ticks } from './schedule/ticks.js';
 
 /** Gives the time of day in Unix milliseconds. */
 type WallClock = () => number;
@@ -29,7 +29,8 @@ export async function retryRun(kv: Kv, job: string, id: string): Promise<void> {
     if (openEntry) throw new SynodError('refused', `${subjectOf(job, id)} has not ended, so it needs no retry`);
     const isLast = lastEntry !== undefined && parseRecord(lastEntry.value).id === id;
     const entry = endedEntry ?? (isLast ? lastEntry : undefined);
-    if (!entry) throw new SynodError('unknown_key', `the store does not know ${subjectOf(job, id)}`);
+    if (!entry)
+      throw new SynodError('unknown_key', `the store does not know ${subjectOf(job, id)}; \`run\` queues a new one`);
     const record = parseRecord(entry.value);
     const value = { order: entry.createRevision, ...record, failures: 0, end: undefined, id: undefined };
     const isUnchanged = [
@@ -40,6 +41,17 @@ export async function retryRun(kv: Kv, job: string, id: string): Promise<void> {
     const { succeeded } = await kv.transaction({ if: isUnchanged, then: [{ delete: ended }, { put: open, value }] });
     if (succeeded) return;
   }
+}
+
+/** The id of the run that an operator means. A tick may have any spelling, unless a run has exactly that id. */
+export async function idMeantBy(kv: Kv, job: string, given: string): Promise<string> {
+  const keys = keysOfJob(job);
+  const stored = await StoredSchedule.read(kv, keys, {});
+  const ticks = stored.ticks();
+  const [time, other] = (ticks && timesIn(given, ticks)) ?? [];
+  if (time === undefined || other !== undefined || stored.lastId === given) return given;
+  const isKnown = await stored.hasRunWithId(given);
+  return isKnown ? given : idOfTick(time);
 }
 
 /**
@@ -100,6 +112,8 @@ export async function pauseJob(kv: Kv, job: string, wall: WallClock): Promise<vo
 
 export interface Resumed {
   readonly wasPaused: boolean;
+  /** The ticks that have fallen into the pause. */
+  readonly skipped?: TickRange | undefined;
   /** The ticks that were missed before the pause, and that no worker has reported. */
   readonly dropped?: TickRange | undefined;
 }
@@ -111,14 +125,23 @@ export async function resumeJob(kv: Kv, job: string, wall: WallClock): Promise<R
   for (;;) {
     const stored = await StoredSchedule.read(kv, keys, {});
     if (!stored.pause) return { wasPaused: false };
-    const record = await stored.recordInPause(wall(), 'resume');
+    const now = wall();
+    const record = await stored.recordInPause(now, 'resume');
     const writes: Operation[] = [{ delete: keys.paused }];
     if (record) writes.push({ put: keys.schedule, value: record });
     const { succeeded } = await kv.transaction({ if: stored.isUnchanged, then: writes });
     if (!succeeded) continue;
     const dropped = record?.dropped === stored.record?.dropped ? undefined : record?.dropped;
-    return { wasPaused: true, dropped: dropped && { first: dropped.first, last: dropped.last } };
+    const skipped = ticksOfPause(stored.ticks(), stored.pause, now);
+    return { wasPaused: true, skipped, dropped: dropped && { first: dropped.first, last: dropped.last } };
   }
+}
+
+function ticksOfPause(ticks: Ticks | undefined, { since }: Pause, until: number): TickRange | undefined {
+  // A pause that was put by hand does not say when it began.
+  if (!ticks || since === 0) return undefined;
+  const first = ticks.after(since);
+  return first <= until ? { first, last: ticks.lastUntil(until, first) } : undefined;
 }
 
 /** Removes all keys of a job but its lock, which ends by itself. Throws `SynodError` `unknown_key` or `refused`. */

@@ -73,7 +73,7 @@ export function refuseJoiningLineages(current: Layout, target: Placement, report
   if (!holdsKeys(current, conflict.other)) throw strangerIn(current, conflict);
   const problem = `this file connects ${conflict.member} and ${conflict.other}, whose groups have bootstrapped separately`;
   const advice =
-    'To join them, run `synod backup`, stop all servers, and run `synod restore` with this file for each of them ' +
+    'To join them, stop the clients, run `synod backup`, stop all servers, and run `synod restore` with this file for each of them ' +
     '(docs/operating/membership.md#separate-groups)';
   throw new SynodError('refused', `${problem}; nothing was changed. ${advice}`);
 }

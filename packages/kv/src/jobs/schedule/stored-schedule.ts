@@ -147,8 +147,12 @@ export class StoredSchedule {
     return { ...record, lastTick: now, dropped: missed ? { ...missed, by } : record.dropped };
   }
 
-  async hasRun(tick: number): Promise<boolean> {
-    const gets = [this.#keys.open, this.#keys.ended].map((prefix) => ({ get: prefix + idOfTick(tick) }));
+  hasRun(tick: number): Promise<boolean> {
+    return this.hasRunWithId(idOfTick(tick));
+  }
+
+  async hasRunWithId(id: string): Promise<boolean> {
+    const gets = [this.#keys.open, this.#keys.ended].map((prefix) => ({ get: prefix + id }));
     const { results } = await this.#kv.transaction({ then: gets }, this.#limits);
     return results.some((entries) => entries.length > 0);
   }
