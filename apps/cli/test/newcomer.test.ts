@@ -94,7 +94,7 @@ test('who has read nothing but the screen plays a set, sees why a transfer waits
   person.press('5', '5. NextIteration');
   await person.sees(`✓ Enter plays set 2 of 2: 4 transfers, live S1 S2 S3 S4 S5; ${leader} has crashed`);
   person.press('\r', 'Enter plays set 2');
-  await person.sees('── 5  ✓ done', `Set 2: ${leader} should be live, but has crashed.`, '↑↓ scroll, Esc closes');
+  await person.sees('── 5  ✓ done', `Set 2: ${leader} should be live, but has crashed.`, 'on crashed servers');
   await person.closes();
   const after = await person.sees(
     'height 2',
