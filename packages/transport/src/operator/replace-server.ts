@@ -22,6 +22,8 @@ const pauseMs = 500;
 const waitLimitMs = 2_000;
 /** How long the new server may take to listen. It is short, because a mistyped address looks the same. */
 const startLimitMs = 5_000;
+/** How long it may take to open its disk. A register server first asks its peers for the layout, for up to five seconds. */
+const openLimitMs = 15_000;
 /** How often a long wait is looked into. */
 const explainEveryMs = 3_000;
 
@@ -86,16 +88,16 @@ export async function replaceServer(order: ReplaceOrder): Promise<ReplaceOutcome
 
 /** A script starts the new server and the command together, so the server may not listen yet. */
 async function describeOnceStarted(address: string, left: () => number): Promise<NodeDescription> {
-  const giveUpAt = performance.now() + startLimitMs;
+  const began = performance.now();
+  const hasTime = (limitMs: number): boolean => performance.now() - began < limitMs && left() > 2 * pauseMs;
   for (;;) {
-    const hasTime = (): boolean => performance.now() < giveUpAt && left() > 2 * pauseMs;
     try {
       const description = await describe(address, left());
       // A server listens before it has opened its disk.
-      if (description.disk !== '' || !hasTime()) return description;
+      if (description.disk !== '' || !hasTime(openLimitMs)) return description;
     } catch (error) {
       const isAbsent = error instanceof SynodError && error.code === 'unavailable';
-      if (!isAbsent || !hasTime()) throw error;
+      if (!isAbsent || !hasTime(startLimitMs)) throw error;
     }
     await sleep(pauseMs);
   }
