@@ -3,6 +3,7 @@ import { fileOf } from '../../test/disk-search/files.js';
 import { LayoutNodes } from '../../test/layout-nodes.js';
 import { incarnationOf, LoneNode } from '../../test/lone-node.js';
 import type { LayoutReport } from '../protocol.js';
+import { registerKeys } from '../replica/records.js';
 import { groupsOf, refuseJoiningLineages, refuseOtherLineages } from './groups.js';
 import { patternsIn, type Layout } from './layout.js';
 import type { Poll } from './polls.js';
@@ -107,4 +108,17 @@ test('an empty disk with an outdated file learns that it has no keys any more, a
   nodes.startEmpty('C');
   nodes.run('ABC');
   expect(reportsOf(nodes, {})).toContainEqual(expect.objectContaining({ node: 'C', isReady: true, isEmpty: true }));
+});
+
+test('a node without keys does not answer a layout with replacements that its sender would ignore', () => {
+  const first = { ...fileOf('AB,C'), fingerprints: ['first'] };
+  const layout = { ...first, fingerprints: ['first', 'next'] };
+  const options = { replicaSetOf: patternsIn(first), replicaSets: first.registers, layouts: { first } };
+  const node = new LoneNode({ self: 'C', members: ['C'], ...options });
+  const replacement = { node: 'B', version: 1, disk: incarnationOf(7), address: 'B', done: true };
+  node.deliver('B', { type: 'configuration', replacements: [replacement], layout });
+  expect(node.stored.has(registerKeys.replacement('B'))).toBe(true);
+  node.sent = [];
+  node.deliver('A', { type: 'configuration', replacements: [], layout });
+  expect(node.sent).toEqual([]);
 });

@@ -201,7 +201,9 @@ export class Membership {
     const concernsThisNode = replacements.some(({ node }) => node === this.#self);
     if (this.standing.isStranger(from, sender) && !concernsThisNode) return false;
     const isNews = this.#take(replacements, effects);
-    if (this.#configuration.exceeds(replacements)) this.#replacements.sendTo(from, effects);
+    // A node that is no peer takes replacements only with a layout. Without one it would send its own again, without end.
+    const isHeeded = this.standing.isPeer(from) || this.#configuration.message.layout !== undefined;
+    if (isHeeded && this.#configuration.exceeds(replacements)) this.#replacements.sendTo(from, effects);
     return isNews;
   }
 
