@@ -721,11 +721,11 @@ const directed = [
   },
   {
     name: 'replacements that are taken only from nodes with shared keys',
-    rule: 'a change of layout loses no write',
+    rule: 'replacements travel with a layout to every node',
     file: 'src/machine.ts',
     find: 'return message.layout !== undefined',
     replace: 'return false',
-    killedBy: { file: layouts, test: 'has the layout from a node that shares no keys with it' },
+    killedBy: { file: groups, test: 'takes later replacements too' },
   },
   {
     name: 'a superseded disk that counts for the opening',

@@ -1,6 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { execute, simulate } from '@synod/simulator';
 import { registerSystem } from './simulation/register-system.js';
+import { shapeOf } from './simulation/shapes.js';
 
 /** `npm run soak` tries more: SEEDS per number of nodes, from FROM. */
 const seeds = Number(process.env['SEEDS'] ?? (process.env['npm_lifecycle_event'] === 'soak' ? 1000 : 30));
@@ -20,8 +21,11 @@ describe.each([2, 3])('%i nodes, through every fault but a disk that lies', (nod
 
 // Shrinking a stale read takes longer than a mutant may run, so this test leaves the schedule as it is.
 test('(large) whole schedules on five nodes read nothing stale', () => {
-  for (let seed = 1; seed <= 30; seed++) {
-    const { answers } = execute(registerSystem, registerSystem.plan(seed, { nodes: 5 }));
+  for (let seed = 1; seed <= 100; seed++) {
+    const schedule = registerSystem.plan(seed, { nodes: 5 });
+    // Most other shapes have no replica set of five.
+    if (shapeOf(seed, schedule.nodes) !== 'whole') continue;
+    const { answers } = execute(registerSystem, schedule);
     expect(answers['read']).toBeGreaterThan(0);
   }
 });

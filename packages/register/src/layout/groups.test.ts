@@ -110,12 +110,13 @@ test('an empty disk with an outdated file learns that it has no keys any more, a
   expect(reportsOf(nodes, {})).toContainEqual(expect.objectContaining({ node: 'C', isReady: true, isEmpty: true }));
 });
 
-test('a node without keys does not answer a layout with replacements that its sender would ignore', () => {
+test('a node without keys takes later replacements too, but sends none that would be ignored', () => {
   const first = { ...fileOf('AB,C'), fingerprints: ['first'] };
   const layout = { ...first, fingerprints: ['first', 'next'] };
   const options = { replicaSetOf: patternsIn(first), replicaSets: first.registers, layouts: { first } };
   const node = new LoneNode({ self: 'C', members: ['C'], ...options });
   const replacement = { node: 'B', version: 1, disk: incarnationOf(7), address: 'B', done: true };
+  node.deliver('B', { type: 'configuration', replacements: [], layout });
   node.deliver('B', { type: 'configuration', replacements: [replacement], layout });
   expect(node.stored.has(registerKeys.replacement('B'))).toBe(true);
   node.sent = [];

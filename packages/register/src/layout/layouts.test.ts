@@ -37,6 +37,9 @@ describe('keys that move', () => {
     const nodes = new LayoutNodes(placement('ABC'));
     nodes.write('A', 'x', 'last', 'ABC');
     nodes.poll(nodes.drive(nodes.command(placement('DEC'), 'next'), nodes.all, isSeal) as Poll, 'ADE');
+    // The new nodes get their cluster id from A, so that only the seal holds them back.
+    for (const node of 'DE') nodes.connect('A', node);
+    nodes.run('ADE');
     expect(nodes.read('D', 'x', 'DE')).toBe('not_ready');
     expect(nodes.write('B', 'still', 'on', 'AB')).toBe('written');
   });
