@@ -159,7 +159,7 @@ test('a node that starts with the new file while its peers are down learns the l
 test('another writer rescues the keys of a dead one, also for a client that has the old layout', async () => {
   await stop('S1');
   expect((await apply(await fileOf('next', ['S2', 'S3']))).code).toBe(0);
-  expect(await client.register('a/1').write(Buffer.from('two'))).toEqual({ tag: [2, 'S2'] });
+  expect(await client.register('a/1').write(Buffer.from('two'))).toEqual({ tag: [1_000_000_001, 'S2'] });
   await client.token('1').drop();
 });
 

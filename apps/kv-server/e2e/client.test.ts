@@ -190,7 +190,7 @@ for (const { name, start, isAvailable } of places) {
       await using second = await openKv({ endpoints: place.endpoints, logger });
       const years: string[] = [];
       const seconds: number[] = [];
-      const options = { ...long, timeZone: 'UTC' };
+      const options = { ...long, timeZone: 'UTC', keep: 3_600 };
       for (const worker of [first, second]) {
         scheduleJob(worker, 'yearly', yearly.pattern, ({ id }) => years.push(id), options);
         scheduleJob(worker, 'often', '* * * * * *', ({ id }) => seconds.push(Date.parse(id)), options);

@@ -66,7 +66,11 @@ export async function replaceServer(order: ReplaceOrder): Promise<ReplaceOutcome
   const unrelated = others.filter(({ id }) => status.peers?.every(({ peer }) => peer !== id));
   const isRelated = (at: string): boolean => !unrelated.some((other) => other.address === at);
   const stranger = asked.find((at, i) => isRelated(at) && areOfOtherHistories(status, statuses[i] ?? {}));
-  if (stranger !== undefined) {
+  // That takes a refused link, which a repeated command may be ahead of. The server is then accepted by its own group already.
+  const isOfOwnHistory = (other: Partial<NodeStatus>): boolean =>
+    Boolean(other.founding) && !areOfOtherHistories(status, other);
+  const isAccepted = next.since > 0 && statuses.some(isOfOwnHistory);
+  if (stranger !== undefined && !isAccepted) {
     const advice = 'Mount the data directory that it had in that cluster, or start a replacement on a new one';
     throw new SynodError(
       'invalid_argument',
