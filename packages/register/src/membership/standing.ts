@@ -183,6 +183,9 @@ export class Standing {
     if (!this.hasKeys) return false;
     if (this.#configuration.replacements.length > 0) return true;
     if (this.state !== 'member') return this.state === 'lost' && this.#registers.size > 0;
+    // A restored disk has cells before it has served. Two parts of a group must not found it without the nodes that connect them.
+    const hasWiderGroup = (this.#group?.size ?? 0) > this.others.length + 1;
+    if (hasWiderGroup && !this.otherReplicas.some((others) => this.#registration.isKnownTo(others))) return false;
     const needed = this.#registers.size > 0 ? quorumSize(this.others.length + 1) - 1 : this.others.length;
     return this.#registration.knownTo.length >= needed;
   }
