@@ -997,11 +997,7 @@ export const mutants = [
   ...directed,
   bySearch('a layout that is relayed before the replacements are merged', 'a layout that is relayed'),
   bySearch('a replacement without peers that ends at once', 'loses its keys and gets them again'),
-  bySearch('a layout that a majority of the nodes chooses', 'servers without keys that are a majority'),
-  alsoKilledBy('a layout that a majority of the nodes chooses', 'when a group is lost', {
-    file: diskSearch,
-    test: 'a group that is a majority',
-  }),
+  bySearch('a layout that a majority of the nodes chooses', 'a power cut after a vote'),
   bySearch('a new disk that takes the cluster id of any sender', 'two groups, of which one gains a node'),
   bySearch('a new disk that supersedes the lost one before it can recover', 'two nodes with further empty disks'),
   bySearch('a missing node that is admitted by a first meeting', 'a missing node, and two replacements'),

@@ -110,6 +110,16 @@ const searchesOfShapes: [string, Search & { readonly firstFile: string }][] = [
     },
   ],
   [
+    'a power cut after a vote of servers without keys',
+    {
+      firstFile: 'A,BC',
+      disks: { C: ['empty'] },
+      changes: ['AB,C losing A', 'AC,B'],
+      cuts: 1,
+      mayFoundAgain: ['B', 'C'],
+    },
+  ],
+  [
     'a group that is a majority, and loses all its disks',
     {
       firstFile: 'A/BC',
