@@ -88,6 +88,7 @@ test('the cache remembers a suite that has passed, but not one with a skipped te
       await asTask();
       expect(resultsOfRun()).toBe(first);
 
+      // The sample suite gets a skipped test, which must keep it out of the cache.
       write('test.skip');
       await expect(asTask()).rejects.toThrow('does not count as passed');
       await expect(asTask()).rejects.toThrow('does not count as passed');

@@ -22,7 +22,9 @@ test("the store's package has the page that an error of the replica cites", () =
 test('after two packings that overlap, the files are as before, unless they were edited meanwhile', () => {
   mkdirSync(join(repository, '.nx'), { recursive: true });
   const folder = mkdtempSync(join(repository, '.nx', 'packing-'));
-  const [kept, edited, journal] = ['kept.md', 'edited.md', 'journal'].map((name) => `.nx/${basename(folder)}/${name}`);
+  const kept = `.nx/${basename(folder)}/kept.md`;
+  const edited = `.nx/${basename(folder)}/edited.md`;
+  const journal = `.nx/${basename(folder)}/journal`;
   try {
     writeFileSync(join(folder, 'kept.md'), 'original');
     writeFileSync(join(folder, 'edited.md'), 'original');

@@ -3,7 +3,7 @@ import { SynodError } from '@synod/kernel';
 import { commandLine } from '@synod/kernel/internal/command-line';
 import type { Kv } from '@synod/kv';
 import { idMeantBy, pauseJob, queueRun, resumeJob, retireJob, retryRun } from '@synod/kv/internal/job-commands';
-import { pauseOf, turnOf } from '@synod/kv/internal/job-history';
+import { idOfTick, pauseOf, turnOf } from '@synod/kv/internal/job-history';
 import { shownName } from '@synod/lab/internal/text';
 import type { StoreChoices } from './kv-store.js';
 import { writeFound } from './write-out.js';
@@ -80,14 +80,13 @@ async function resume(kv: Kv, job: string, choices: StoreChoices): Promise<Repor
   if (dropped) lines.push(`missed before the pause, and not caught up: ${spanOf(dropped)}`);
   if (skipped) lines.push(`in the pause, and not caught up: ${spanOf(skipped)}`);
   const latest = skipped ?? dropped;
-  if (latest)
-    lines.push(`to make up a tick, use ${jobsCommand(['run', job, new Date(latest.last).toISOString()], choices)}`);
+  if (latest) lines.push(`to make up a tick, use ${jobsCommand(['run', job, idOfTick(latest.last)], choices)}`);
   return { found, lines };
 }
 
 function spanOf({ first, last }: Record<'first' | 'last', number>): string {
-  const [from, to] = [first, last].map((tick) => new Date(tick).toISOString());
-  return first === last ? `the tick ${from}` : `the ticks from ${from} to ${to}`;
+  if (first === last) return `the tick ${idOfTick(first)}`;
+  return `the ticks from ${idOfTick(first)} to ${idOfTick(last)}`;
 }
 
 async function retire(kv: Kv, job: string): Promise<Report> {

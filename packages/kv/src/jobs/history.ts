@@ -14,6 +14,7 @@ import { jobInKey, jobPrefixes, keysOfJob, oncePrefixes } from './keys.js';
 import { parsePause, type Pause } from './pause.js';
 
 export { describeAttempt, keptAttempts } from './attempts.js';
+export { idOfTick } from './schedule/ticks.js';
 export { scheduleOf, type ScheduleStatus } from './schedule/schedule-status.js';
 
 /** A run, and the revision at which it was first queued. */

@@ -102,7 +102,8 @@ export class JobWarnings {
   }
 
   readAnew(former: Ticks, ticks: Ticks): void {
-    const [before, now] = [former, ticks].map(({ pattern, timeZone }) => `'${pattern}' in ${timeZone}`);
+    const before = `'${former.pattern}' in ${former.timeZone}`;
+    const now = `'${ticks.pattern}' in ${ticks.timeZone}`;
     const problem = `the ticks of the job ${this.#job.name} have changed: 0.7.0 read its schedule as ${before}, and this release reads it as ${now}`;
     const effect = 'Nothing is caught up, and workers of 0.7.0 queue the former ticks until they stop';
     this.#store.context.warn('job-pattern', `${problem}. ${effect}. ${this.#nextTicksOf(ticks)}`);

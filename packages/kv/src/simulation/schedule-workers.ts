@@ -189,7 +189,8 @@ export class ScheduleWorkers {
     const repeat = async (command: typeof pauseJob | typeof resumeJob): Promise<void> => {
       for (;;) {
         try {
-          return void (await command(operator.kv, job, wall));
+          await command(operator.kv, job, wall);
+          return;
         } catch (error) {
           const isExpected = mayPass(error) || hasCode(error, 'unknown_key');
           this.#workload.check(() => invariant(isExpected, `a command fails with: ${String(error)}`));

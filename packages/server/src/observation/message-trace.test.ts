@@ -54,7 +54,7 @@ test('the narrator works only while somebody listens, and learns of each gap', (
   expect(calls).toEqual(['watch true', 'follow', 'watch false']);
 });
 
-test('what a message to the server itself has decided is told with the messages that it caused', () => {
+test('the effect of a message to the server itself is reported with the messages that it caused', () => {
   const { trace, traced, listen } = open();
   listen();
   trace.released({ kind: 'deliver', from: 'S1', message: { type: 'promise' } }, output);

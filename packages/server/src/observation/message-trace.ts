@@ -39,7 +39,7 @@ export class MessageTrace<P extends ServedProtocol> {
     if (!this.#arrivals) return;
     const reaction = this.#describer.narrator?.follow(input, output);
     if (input.kind === 'deliver') this.#reportReceipt(input.from, input.message, output, reaction);
-    // A message of a server to itself is not reported, so what it has decided is told with the messages that follow.
+    // A server's message to itself is not reported, so its effect is added to the messages that it causes.
     const isOwn = input.kind === 'deliver' && input.from === this.#self;
     const cause = isOwn && reaction !== undefined ? [`On its own ${input.message.type}, ${reaction}`] : [];
     for (const { to, message } of output.send) {

@@ -62,11 +62,11 @@ export async function replaceServer(order: ReplaceOrder): Promise<ReplaceOutcome
     throw new SynodError('invalid_argument', `${address}: ${server} knows no other server; name one with --connect`);
   }
   const statuses = status.founding === undefined ? [] : await Promise.all(asked.map(statusOf));
-  // Of the servers that it lists, its status leaves out those that share no keys with it and may have another cluster id.
+  // Servers of other groups may have another cluster id. The new server's status omits them once their link is refused.
   const unrelated = others.filter(({ id }) => status.peers?.every(({ peer }) => peer !== id));
   const isRelated = (at: string): boolean => !unrelated.some((other) => other.address === at);
   const stranger = asked.find((at, i) => isRelated(at) && areOfOtherHistories(status, statuses[i] ?? {}));
-  // That takes a refused link, which a repeated command may be ahead of. The server is then accepted by its own group already.
+  // A repeated command may come before that refusal. By then, the server's own group has accepted it.
   const isOfOwnHistory = (other: Partial<NodeStatus>): boolean =>
     Boolean(other.founding) && !areOfOtherHistories(status, other);
   const isAccepted = next.since > 0 && statuses.some(isOfOwnHistory);

@@ -64,18 +64,16 @@ export class TtlLeases {
     return this.#grant(seconds, limits);
   }
 
-  async #grant(seconds: number, limits: CallOptions): Promise<bigint> {
+  async #grant(seconds: number, { signal, timeoutMs }: CallOptions): Promise<bigint> {
+    const { backend } = this.#context;
+    const options = { signal, timeoutMs, isIdempotent: true };
     for (;;) {
       const ID = newLeaseId(this.#random, true);
+      const request = { ID, TTL: BigInt(seconds) };
       // An id that exists belongs to a repeat of this grant, or by rare chance to another key.
-      const granted = await this.#requestGrant(ID, seconds, limits).catch(ignoring('exists'));
+      const granted = await backend.call('leaseGrant', request, options).catch(ignoring('exists'));
       if (granted) return ID;
     }
-  }
-
-  #requestGrant(ID: bigint, seconds: number, { signal, timeoutMs }: CallOptions): Promise<object> {
-    const request = { ID, TTL: BigInt(seconds) };
-    return this.#context.backend.call('leaseGrant', request, { signal, timeoutMs, isIdempotent: true });
   }
 
   /** A write at this revision has replaced or deleted the keys. */

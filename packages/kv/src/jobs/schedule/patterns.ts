@@ -76,7 +76,8 @@ function doubtsAboutWeekday(fields: readonly string[]): string[] {
   // Quartz demands a `?` in one day field, and has no weekday 0.
   const mayBeOfQuartz = fields[3] === '?' && !/(^|[,+-])0/.test(weekday);
   if (mayBeOfQuartz && namedFrom(1, weekday) !== weekday) {
-    const [here, there] = [0, 1].map((sunday) => withWeekday(fields, namedFrom(sunday, weekday)));
+    const here = withWeekday(fields, namedFrom(0, weekday));
+    const there = withWeekday(fields, namedFrom(1, weekday));
     return [
       `Here, as in Spring, 1 is Monday, but in Quartz it is Sunday. Write '${here}', or for Quartz's days '${there}'`,
     ];
@@ -87,7 +88,8 @@ function doubtsAboutWeekday(fields: readonly string[]): string[] {
   const mondayFirst = [...weekdays.slice(1), 'SUN'].filter((_, index) => index % step === 0);
   // Names would otherwise lose the rule that both day fields must match.
   const mark = isAny(fields[3]!) ? '' : '+';
-  const [here, there] = [sundayFirst, mondayFirst].map((days) => withWeekday(fields, mark + days.join()));
+  const here = withWeekday(fields, mark + sundayFirst.join());
+  const there = withWeekday(fields, mark + mondayFirst.join());
   return [
     `Here the steps of the week begin on Sunday, but in Spring on Monday. Write '${here}', or for Spring's days '${there}'`,
   ];
