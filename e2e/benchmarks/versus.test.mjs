@@ -203,6 +203,8 @@ describe('whoever is installed is measured, and leaves nothing', () => {
     ['redlock', { system: 'redlock', servers: 3, inFlight: 4 }],
     ['locks on a shared store', { system: 'shared', work: 'lock', inFlight: 4 }],
     ['runs on a shared store', { system: 'shared', work: 'run', inFlight: 1 }],
+    ['increments on a shared store', { system: 'shared-counters', work: 'increment', keys: 1, inFlight: 2 }],
+    ['increments on Redis', { system: 'redis-counters', keys: 1, inFlight: 2 }],
     ['BullMQ', { system: 'bullmq', inFlight: 1 }],
     ['hashicorp/raft', { system: 'raft', servers: 1, inFlight: 8 }],
   ];

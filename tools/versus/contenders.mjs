@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { findProgram } from '@synod/server/internal/subprocess';
 import { withChecker } from './checker.mjs';
+import { withRedisCounters, withSharedCounters } from './counters.mjs';
 import { hasGoLibrary, withRaft, withReplica } from './embedded.mjs';
 import { withEtcd } from './etcd.mjs';
 import { withKvOnEtcd, withKvServers } from './kv.mjs';
@@ -21,6 +22,8 @@ const contenders = {
   'kv-etcd': { start: withKvOnEtcd, needs: ['etcd', 'setpriv'] },
   redlock: { start: withRedlock, needs: ['redis-server', 'setpriv'] },
   shared: { start: withSharedStore, needs: ['setpriv'] },
+  'shared-counters': { start: withSharedCounters, needs: ['setpriv'] },
+  'redis-counters': { start: withRedisCounters, needs: ['redis-server', 'setpriv'] },
   bullmq: { start: withBullMq, needs: ['redis-server', 'setpriv'] },
   starts: { start: withStarts, needs: ['setpriv'] },
   checker: { start: withChecker, needs: [] },

@@ -218,6 +218,15 @@ const sharedRow = (name, work, against, system, load) => ({
   warmUps: 1,
 });
 
+const counterRows = (name, against, theirs) =>
+  [1, 1000].flatMap((keys) =>
+    [1, 50].map((inFlight) => {
+      const ours = { system: 'shared-counters', work: 'increment', keys, inFlight };
+      const work = `increments of ${keys === 1 ? 'one key' : '1,000 keys'}, 4×${inFlight} in flight`;
+      return { ...row(`${name}-${keys}-${inFlight}`, work, against, [ours, { ...ours, ...theirs }]), warmUps: 1 };
+    }),
+  );
+
 const startRow = (program, work, against, theirProgram) => {
   const sides = [program, theirProgram].map((each) => ({ system: 'starts', program: each }));
   return { ...row(`start-${program}`, work, against, sides, 'startMs'), warmUps: 0 };
@@ -231,6 +240,8 @@ export const sharedRows = [
     work: 'run',
     inFlight: 1,
   }),
+  ...counterRows('increment-put', "Synod's puts", { work: 'put' }),
+  ...counterRows('increment-redis', "Redis's `INCR`", { system: 'redis-counters' }),
   startRow('script', 'a script opens the store, finds its run done, and ends', 'only loading BullMQ', 'bullmq'),
   startRow('worker', 'the same while another process owns the store', 'only loading BullMQ', 'bullmq'),
   startRow('jobs', '`synod kv jobs`', 'an empty Node program', 'node'),

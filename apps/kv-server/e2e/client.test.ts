@@ -57,6 +57,22 @@ for (const { name, start, isAvailable } of places) {
       expect((await ended).stdout).toBe('go\n');
     });
 
+    test('counts and updates beside another client, under the lease with which the key was created', async () => {
+      await using other = await openKv({ endpoints: place.endpoints });
+      const addOne = (client: FullKv, i: number) =>
+        i % 4 > 0 ? client.increment('n', 1, long) : client.update('n', (entry) => Number(entry?.value ?? 0) + 1, long);
+      const counts = await Promise.all(Array.from({ length: 60 }, (_, i) => addOne(i % 2 ? kv : other, i)));
+      expect(new Set(counts).size).toBe(60);
+      const { value, lease } = (await kv.get('n'))!;
+      expect([value, await kv.timeToLive(lease!)]).toMatchObject(['60', long]);
+      await expect(other.increment('n', Number.MAX_SAFE_INTEGER)).rejects.toThrow('would overflow');
+      await kv.transaction({ then: [{ put: 'n', value: 'text', ...long }] });
+      await expect(other.increment('n')).rejects.toMatchObject({ code: 'invalid_argument', definite: true });
+      expect(await kv.get('n')).toMatchObject({ value: 'text', lease: expect.any(BigInt) });
+      await kv.update('n', () => undefined);
+      expect(await kv.get('n')).toBeUndefined();
+    });
+
     test('lists a prefix in pages, in order and up to a limit', async () => {
       const keys = Array.from({ length: 100 }, (_, i) => `l/${String(i).padStart(2, '0')}`);
       await kv.transaction({ then: [...keys, 'l', 'l0'].map((key) => ({ put: key, value: key })) });

@@ -50,6 +50,11 @@ export interface PutOptions extends CallOptions {
   readonly lease?: Lease | bigint | undefined;
 }
 
+export interface UpdateOptions extends CallOptions {
+  /** If the call creates the key, it is deleted after this many seconds, and at least 2. An existing key keeps its lease. */
+  readonly ttl?: number | undefined;
+}
+
 export interface DeleteOptions extends CallOptions {
   /** Deletes all keys that begin with the key. */
   readonly prefix?: boolean | undefined;
@@ -75,7 +80,7 @@ export type Condition = {
 /** One step of a transaction. With `prefix`, it concerns all keys that begin with the key. */
 export type Operation =
   | { readonly get: Key; readonly prefix?: boolean }
-  | { readonly put: Key; readonly value: Value; readonly lease?: Lease | bigint }
+  | { readonly put: Key; readonly value: Value; readonly lease?: Lease | bigint; readonly ttl?: number | undefined }
   | { readonly delete: Key; readonly prefix?: boolean };
 
 /** Each list has at most 128 items, and a branch may write a key only once. */
@@ -286,6 +291,25 @@ export interface FullKv extends Kv<Holding>, Added<FullKvMethods> {
 }
 
 interface FullKvMethods {
+  /**
+   * Replaces a value atomically by what `change` returns for its entry, and resolves to that. Undefined deletes the key.
+   *
+   * `change` must be synchronous and without side effects, because it runs again if somebody else has written the key. This
+   * client's calls for one key run in order and share a write, so an entry may be the result of the call before. Its
+   * `version` and revisions are 0 then. If `change` throws, only this call rejects.
+   */
+  update<T extends Value | undefined>(
+    key: Key,
+    change: (entry: Entry | undefined) => T,
+    options?: UpdateOptions,
+  ): Promise<T>;
+  /**
+   * Adds to a counter atomically, and resolves to the new count. A counter is a safe integer as decimal text, and a missing
+   * key counts as 0. Any other value, and an overflow, are refused with `invalid_argument`.
+   *
+   * @param by - A safe integer, which may be negative. Default 1.
+   */
+  increment(key: Key, by?: number, options?: UpdateOptions): Promise<number>;
   /** Ends any lease, and deletes its keys. It also resolves if the lease has ended before. */
   revoke(lease: Lease | bigint, options?: CallOptions): Promise<void>;
   /**

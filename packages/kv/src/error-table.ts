@@ -64,6 +64,10 @@ const refusals = {
 const table = {
   ...refusals,
 
+  // An increment, which only Synod has, is refused before it reaches the log.
+  notACounter:        [INVALID_ARGUMENT,    'value is not a counter',   'invalid_argument', 'none', 'cluster'],
+  overflow:           [OUT_OF_RANGE,        'increment would overflow', 'invalid_argument', 'none', 'cluster'],
+
   // The member cannot serve.
   learner:            [FAILED_PRECONDITION, 'rpc not supported for learner',                                  'unavailable', 'none',     'member'],
   notCapable:         [FAILED_PRECONDITION, 'not capable',                                                    'unavailable', 'none',     'member'],
@@ -135,6 +139,8 @@ const advice: Partial<Record<ErrorName, string>> = {
   importing: 'wait for synod kv import, or run it again',
   oldMember: 'upgrade and start all servers',
   diverged: 'its log has the remedy',
+  notACounter: 'increment needs a safe integer in decimal, such as 42 or -7, or a missing key',
+  overflow: 'a counter must stay a safe integer',
   notEmpty: 'import into a new cluster',
 };
 

@@ -30,6 +30,7 @@ export type {
   RunOnceResult,
   Transaction,
   TransactionResult,
+  UpdateOptions,
   Value,
   WatchEvent,
   WatchOptions,

@@ -1,8 +1,6 @@
 // The two calls that a lock needs, and their encoding. It is the same in a batch and in the log, and is packed by hand,
 // because every server decodes each of them. proto/synod/kv/v1/batch_service.proto has the layouts.
-import { status } from '@grpc/grpc-js';
 import type { ResponseHeader } from '@synod/rpc/etcd';
-import { StatusError } from './errors.js';
 
 /** Puts a contender's key under its lease. A repeat only reads the key, which so keeps its place. */
 export interface JoinRequest {
@@ -37,9 +35,6 @@ export interface LeaveResponse {
   readonly spare: bigint;
   readonly spareTtl: number;
 }
-
-/** This request was not run, and the client must use etcd's methods instead. */
-export const lockCallsNotOffered: StatusError = new StatusError(status.UNIMPLEMENTED, "use etcd's methods for locks");
 
 export function isLockCall(method: string): boolean {
   return method === 'lockJoin' || method === 'lockLeave';

@@ -125,6 +125,7 @@ async function open(given: TlsMayBeOff<RemoteOptions> | ServerOptions): Promise<
   let end = stop;
   const backend: Backend = {
     ...node.backend(() => end()),
+    defaultTimeoutMs: serverOptions.quorumTimeoutMs,
     startedAt: serverOptions.cluster === undefined ? realClock.wall!() : undefined,
     writeBackup: (file, callOptions) => writeOwnBackup(node, file, callOptions),
   };

@@ -4,6 +4,7 @@ import type { Random } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type * as pb from '@synod/rpc/etcd';
 import type { JoinRequest, JoinResponse, LeaveRequest, LeaveResponse } from './lock-calls.js';
+import type { IncrementRequest, IncrementResponse } from './updates/increment.js';
 
 export * as pb from '@synod/rpc/etcd';
 export { EventType, type Event, type KeyValue } from '@synod/rpc/etcd';
@@ -23,6 +24,7 @@ interface Calls {
   status: [pb.StatusRequest, pb.StatusResponse];
   lockJoin: [JoinRequest, JoinResponse];
   lockLeave: [LeaveRequest, LeaveResponse];
+  increment: [IncrementRequest, IncrementResponse];
 }
 
 export type Method = keyof Calls;
@@ -38,6 +40,8 @@ export interface BackendOptions<M extends Method = Method> extends CallOptions {
   readonly onLate?: ((response: Response<M>) => void) | undefined;
 }
 
+export const embeddedTimeoutMs = 60_000;
+
 /** Where a client's requests go: to a replica in this process, or to servers. */
 export interface Backend {
   call<M extends Method>(method: M, request: Request<M>, options: BackendOptions<M>): Promise<Response<M>>;
@@ -52,8 +56,12 @@ export interface Backend {
   writeBackup?(file: string, options: CallOptions): Promise<void>;
   /** True if the store is known to end the lease of a `ttl` by itself once that has lost its keys. */
   endsTtlLeases?(): boolean;
-  /** True if the store is known to take `lockJoin` and `lockLeave`. They may still reject with `lockCallsNotOffered`. */
+  /** True if the store is known to take `lockJoin` and `lockLeave`. They may still reject with `notOffered`. */
   hasLockCalls?(): boolean;
+  /** The same for `increment`. */
+  hasIncrement?(): boolean;
+  /** How long a call without `timeoutMs` may take. Default: `embeddedTimeoutMs`. */
+  readonly defaultTimeoutMs?: number | undefined;
   /** True if the store may be an etcd that leaves the leases out of a range with `keysOnly`. */
   mayOmitLeases?(): boolean;
   /** Calls `listener` when the store has left its place, so that its leases keep nobody out. Returns what ends that. */

@@ -10,11 +10,15 @@ async function simulate(from: number, to: number) {
 }
 
 const isOfSchedule = (operation: object) => 'type' in operation && String(operation.type).startsWith('schedule-');
+const isCount = (operation: object) => 'type' in operation && operation.type === 'count';
 
 /** For seeds that are chosen for their timing, which the requests of further clients would shift. */
-function withoutSchedules(seed: number) {
+function withFewerClients(seed: number) {
   const plan = kvSystem.plan(seed);
-  return { ...plan, operations: plan.operations.filter((operation) => !isOfSchedule(operation)) };
+  return {
+    ...plan,
+    operations: plan.operations.filter((operation) => !isOfSchedule(operation) && !isCount(operation)),
+  };
 }
 
 test('keys, locks, leases and watches keep their guarantees through the faults of servers and clients', async () => {
@@ -64,19 +68,19 @@ test('a seed gives the same run each time, although its code awaits promises', a
 }, 60_000);
 
 test('(large) a caller starts no task whose completion is noted while it records its own start', async () => {
-  const { violation } = await Tape.of(kvSystem, withoutSchedules(1_035_381_033));
+  const { violation } = await Tape.of(kvSystem, withFewerClients(1_035_381_033));
   expect(violation?.message).toBeUndefined();
 }, 60_000);
 
 test("(large) a refused lock waits a second for its release by its own clock, also if a server's clock jumps", async () => {
-  const { violation } = await Tape.of(kvSystem, withoutSchedules(147_391_095));
+  const { violation } = await Tape.of(kvSystem, withFewerClients(147_391_095));
   expect(violation?.message).toBeUndefined();
 }, 60_000);
 
 // It does not shrink a schedule that fails, so it notices a mutant within seconds.
 test('(large) no call of a random run fails, and no watch ends, without an injected fault', async () => {
   for (let seed = 151; seed <= 160; seed++) {
-    const { violation } = await Tape.of(kvSystem, withoutSchedules(seed));
+    const { violation } = await Tape.of(kvSystem, withFewerClients(seed));
     expect(violation?.message).toBeUndefined();
   }
 }, 300_000);
@@ -85,6 +89,15 @@ test('(large) every tick of a schedule is run or reported, through crashes, outa
   for (let seed = 1; seed <= 10; seed++) {
     const plan = kvSystem.plan(seed);
     const operations = plan.operations.filter(isOfSchedule);
+    const { violation } = await Tape.of(kvSystem, { ...plan, operations });
+    expect(violation?.message).toBeUndefined();
+  }
+}, 300_000);
+
+test('(large) every call counts at most once, and once if it is acknowledged', async () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const plan = kvSystem.plan(seed);
+    const operations = plan.operations.filter((operation) => isCount(operation) || 'forMs' in operation);
     const { violation } = await Tape.of(kvSystem, { ...plan, operations });
     expect(violation?.message).toBeUndefined();
   }

@@ -3,6 +3,7 @@ import type { MethodDefinition } from '@grpc/grpc-js';
 import * as generated from '@synod/rpc/internal/etcd-encoders';
 import { joinWire, leaveWire } from './lock-calls.js';
 import { pb, type Method, type Request, type Response } from './protocol.js';
+import { incrementWire } from './updates/increment.js';
 
 /** A method's place here is its number in a batch. Only methods that every client may call belong here. */
 export const batchedMethods: readonly Method[] = [
@@ -16,6 +17,7 @@ export const batchedMethods: readonly Method[] = [
   'leaseTimeToLive',
   'lockJoin',
   'lockLeave',
+  'increment',
 ];
 
 /** The most in a message with several calls, and the open calls above which a server stops reading a stream. */
@@ -64,9 +66,10 @@ const methods = {
   leaseGrant: frequent(leaseGrant, pb.LeaseGrantRequest, generated.LeaseGrantResponse),
   leaseRevoke: frequent(leaseRevoke, pb.LeaseRevokeRequest, generated.LeaseRevokeResponse),
   leaseKeepAlive: frequent(leaseKeepAlive, pb.LeaseKeepAliveRequest, generated.LeaseKeepAliveResponse),
-  // These two have no path, because they travel only in batches.
+  // These have no path, because they travel only in batches.
   lockJoin: joinWire,
   lockLeave: leaveWire,
+  increment: incrementWire,
 };
 
 /** The path of a method, and the encodings of its messages. */

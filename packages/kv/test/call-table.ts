@@ -32,6 +32,9 @@ export function triedKv(kv: library.FullKv, jobs: Jobs, lease: bigint, name: str
     'put with a ttl': [kv.put.bind(kv), { key, value, options: { ...options, ttl } }],
     delete: [kv.delete.bind(kv), { key, options: { ...options, prefix: false } }],
     compareAndSet: [kv.compareAndSet.bind(kv), { key, expected: value, value, options: { ...options, ttl } }],
+    update: [kv.update.bind(kv), { key, change: () => value, options: { ...options, ttl } }],
+    increment: [kv.increment.bind(kv), { key: `${key}-count`, by: 1, options: { ...options, ttl } }],
+    'transaction with a ttl': [(ttl) => kv.transaction({ then: [{ put: key, value, ttl }] }), { ttl }],
     transaction: [kv.transaction.bind(kv), { transaction, options }],
     watch: [
       (key, options) => watchBriefly(kv.watch(key, options)),

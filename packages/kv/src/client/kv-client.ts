@@ -8,9 +8,20 @@ import { nextTurn, realClock, type KvClock } from '../clock.js';
 import { ignoring } from '../errors.js';
 import { ClientJobs, jobsKey } from '../jobs/client-jobs.js';
 import type { ClientParts } from '../jobs/record-store.js';
-import { pb, type Backend, type BackendOptions, type Method, type Request, type Response } from '../protocol.js';
+import {
+  embeddedTimeoutMs,
+  pb,
+  type Backend,
+  type BackendOptions,
+  type Method,
+  type Request,
+  type Response,
+} from '../protocol.js';
+import type { Update } from '../updates/update-call.js';
+import type { Updates } from '../updates/updates.js';
 import { WriteOrder, type Place } from '../write-order.js';
 import { Cleanups } from './cleanups.js';
+import { clientUpdates, incrementOf, updateOf } from './client-updates.js';
 import type { ClientContext } from './context.js';
 import { takeRoomForLease } from './leases/lease-room.js';
 import { RenewedLease } from './leases/lease.js';
@@ -37,7 +48,7 @@ import { RunningTasks } from './locks/running-tasks.js';
 import { eventsOf, scan, stateAndChanges, watchOf } from './scans.js';
 import { follow, waitWithin } from './signals.js';
 import { SpareLeases } from './leases/spare-leases.js';
-import { TtlLeases } from './leases/ttl-leases.js';
+import { leasesWantedBy, secondsOf, TtlLeases, type WantedLease } from './leases/ttl-leases.js';
 import { LockQueues } from './locks/waiters.js';
 import { OutageWarner } from './outage-warner.js';
 import { Watches } from './watches.js';
@@ -60,6 +71,8 @@ const check = {
   get: optionCheck('get', ...call, 'revision', 'stale'),
   list: optionCheck('list', ...call, 'revision', 'stale', 'limit', 'sortBy', 'reverse', 'keysOnly'),
   put: optionCheck('put', ...call, 'ttl', 'lease'),
+  update: optionCheck('update', ...call, 'ttl'),
+  increment: optionCheck('increment', ...call, 'ttl'),
   delete: optionCheck('delete', ...call, 'prefix'),
   watch: optionCheck('watch', 'signal', 'prefix', 'fromRevision', 'initial'),
   lease: optionCheck('lease', ...call, 'ttl'),
@@ -99,6 +112,7 @@ export class KvClient implements api.FullKv {
   readonly #order = new WriteOrder();
   readonly #watches: Watches;
   readonly #ttls: TtlLeases;
+  readonly #updates: Updates;
   #closed: Promise<void> | undefined;
 
   /** `defaultTimeoutMs` applies to calls that have no limit of their own. `reporter` gets the warnings. */
@@ -120,8 +134,8 @@ export class KvClient implements api.FullKv {
       startedAt: backend.startedAt,
       close: () => backend.close(),
       call: (method, request, options) => {
-        if (this.#order.isFree || !changesKeys.includes(method))
-          return backend.call(method, request, this.#withTimeout(options));
+        const mustWait = this.#order.isFree ? this.#updates.areOpenFor(method, request) : changesKeys.includes(method);
+        if (!mustWait) return backend.call(method, request, this.#withTimeout(options));
         return this.#callAt(this.#order.take(), method, request, options);
       },
     };
@@ -146,6 +160,7 @@ export class KvClient implements api.FullKv {
       closing: this.#closing.signal,
     };
     this.#ttls = new TtlLeases(this.#context, random);
+    this.#updates = clientUpdates(backend, this.#context, this.#ttls);
     const parts: ClientParts = { context: this.#context, ttls: this.#ttls };
     Object.defineProperty(this, partsKey, { value: parts });
     Object.defineProperty(this, jobsKey, { value: new ClientJobs(this, parts) });
@@ -180,8 +195,8 @@ export class KvClient implements api.FullKv {
       this.#context.ownValues.noteWrite({ $case: 'requestPut', value: request }, written);
       return revisionOf(await written);
     }
-    const withLease = (lease: bigint): pb.PutRequest => ({ ...request, lease });
-    const revision = revisionOf(await this.#writeWithTtl('put', withLease, options, () => true));
+    const wanted = { put: request, seconds: secondsOf(options), hasWritten: () => true };
+    const revision = revisionOf(await this.#writeWithTtls('put', request, [wanted], options));
     this.#ttls.sweepBefore(keysOf(key), revision);
     return revision;
   }
@@ -208,21 +223,30 @@ export class KvClient implements api.FullKv {
     const condition = isEntry
       ? { key, modRevision: expected?.modRevision ?? 0 }
       : { key, value: bytesOf(expected, 'expected') };
-    const operation = value === undefined ? { delete: key } : { put: key, value, lease: options.lease };
-    const request = txnOf({ if: [condition], then: [operation] });
+    const { lease, ttl } = options;
+    const operation = value === undefined ? { delete: key } : { put: key, value, lease, ttl };
+    const transaction = { if: [condition], then: [operation] };
+    const request = txnOf(transaction);
     const step = request.success[0]!.request!.value as pb.PutRequest;
     step.prevKv = false;
-    const withLease = (lease: bigint): pb.TxnRequest => {
-      step.lease = lease;
-      return request;
-    };
-    const hasOwnLease = options.ttl !== undefined && value !== undefined;
-    const response = hasOwnLease
-      ? await this.#writeWithTtl('txn', withLease, options, ({ succeeded }) => succeeded)
-      : await this.#transact(request, options);
-    const hasReplaced = response.succeeded && expected !== undefined && (hasOwnLease || value === undefined);
+    const response = await this.#transact(transaction, request, options);
+    const hasReplaced = response.succeeded && expected !== undefined && (ttl !== undefined || value === undefined);
     if (hasReplaced) this.#ttls.sweepBefore(keysOf(key), revisionOf(response));
     return response.succeeded;
+  }
+
+  async update<T extends api.Value | undefined>(
+    key: api.Key,
+    change: (entry: api.Entry | undefined) => T,
+    options: api.UpdateOptions = {},
+  ): Promise<T> {
+    check.update(options);
+    return this.#updateInTurn(keysOf(key).key, updateOf(change, options, this.#updateTimeoutMs));
+  }
+
+  async increment(key: api.Key, by = 1, options: api.UpdateOptions = {}): Promise<number> {
+    check.increment(options);
+    return this.#updateInTurn(keysOf(key).key, incrementOf(by, options, this.#updateTimeoutMs));
   }
 
   async transaction(transaction: api.Transaction, options: CallOptions = {}): Promise<api.TransactionResult> {
@@ -231,7 +255,7 @@ export class KvClient implements api.FullKv {
     // Without any operation, etcd would answer from a state that may be old. This one needs no access right.
     const isBare = request.success.length + request.failure.length === 0;
     if (isBare) request.success = [{ request: { $case: 'requestTxn', value: txnOf({}) } }];
-    const response = await this.#transact(request, options);
+    const response = await this.#transact(transaction, request, options);
     this.#ttls.sweep(
       response.responses.filter((each) => each.response?.$case !== 'responseRange').flatMap(keyValuesOf),
     );
@@ -442,29 +466,53 @@ export class KvClient implements api.FullKv {
     closing.throwIfAborted();
   }
 
-  #transact(request: pb.TxnRequest, options: CallOptions): Promise<pb.TxnResponse> {
-    const response = this.#backend.call('txn', request, options);
+  /** An update makes several requests, so it cannot leave its time limit to the backend. */
+  get #updateTimeoutMs(): number {
+    return this.#defaultTimeoutMs ?? this.#store.defaultTimeoutMs ?? embeddedTimeoutMs;
+  }
+
+  /** An update begins when the earlier writes are on their way. From then on, only writes to its key wait for it. */
+  async #updateInTurn<T>(key: Buffer, update: Update<T>): Promise<T> {
+    if (this.#order.isFree) return this.#updates.run(key, update);
+    const { turn, leave } = this.#order.take();
+    try {
+      const { timeoutMs } = await waitWithin(this.#context.clock, turn!, update);
+      return this.#updates.run(key, { ...update, timeoutMs: timeoutMs! });
+    } finally {
+      leave();
+    }
+  }
+
+  #transact(transaction: api.Transaction, request: pb.TxnRequest, options: CallOptions): Promise<pb.TxnResponse> {
+    const wanted = leasesWantedBy(transaction, request);
+    const response =
+      wanted.length > 0
+        ? this.#writeWithTtls('txn', request, wanted, options)
+        : this.#backend.call('txn', request, options);
     this.#context.ownValues.noteTransaction(request, response);
     return response;
   }
 
-  /** The write takes its place before the grant of its lease, so that later writes do not overtake it. */
-  async #writeWithTtl<M extends 'put' | 'txn'>(
+  /** The write takes its place before the grant of its leases, so that later writes do not overtake it. */
+  async #writeWithTtls<M extends 'put' | 'txn'>(
     method: M,
-    withLease: (lease: bigint) => Request<M>,
-    options: api.PutOptions,
-    hasWritten: (response: Response<M>) => boolean,
+    request: Request<M>,
+    wanted: readonly (WantedLease<Response<M>> & { readonly put: pb.PutRequest })[],
+    options: CallOptions,
   ): Promise<Response<M>> {
     const place = this.#order.take();
-    const write = (lease: bigint): Promise<Response<M>> => this.#callAt(place, method, withLease(lease), options);
+    const write = (leases: readonly bigint[]): Promise<Response<M>> => {
+      for (const [i, { put }] of wanted.entries()) put.lease = leases[i]!;
+      return this.#callAt(place, method, request, options);
+    };
     try {
-      return await this.#ttls.with(options, write, hasWritten);
+      return await this.#ttls.withEach(wanted, options, write);
     } finally {
       place.leave();
     }
   }
 
-  /** Waits for the earlier writes, and leaves the place as soon as the request is on its way. */
+  /** Waits for the earlier writes and for the updates of its keys, and leaves the place as soon as the request is on its way. */
   async #callAt<M extends Method>(
     { turn, leave }: Place,
     method: M,
@@ -473,7 +521,11 @@ export class KvClient implements api.FullKv {
   ): Promise<Response<M>> {
     try {
       const options = this.#withTimeout(given);
-      const rest = turn && (await waitWithin(this.#context.clock, turn, options));
+      const { clock } = this.#context;
+      let rest = turn && (await waitWithin(clock, turn, options));
+      if (this.#updates.areOpenFor(method, request)) {
+        rest = await waitWithin(clock, this.#updates.endedFor(method, request), rest ?? options);
+      }
       return this.#store.call(method, request, { ...options, ...rest });
     } finally {
       leave();

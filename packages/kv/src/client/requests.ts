@@ -179,7 +179,7 @@ function compareOf(condition: Condition): pb.Compare {
 function operationOf(operation: Operation): pb.RequestOp {
   const has = (...names: readonly string[]): boolean =>
     Object.hasOwn(operation ?? {}, names[0]!) && Object.keys(operation).every((name) => names.includes(name));
-  if (has('put', 'value', 'lease') && 'put' in operation) {
+  if (has('put', 'value', 'lease', 'ttl') && 'put' in operation) {
     return { request: { $case: 'requestPut', value: putOf(operation.put, operation.value, operation.lease, true) } };
   }
   if (has('get', 'prefix') && 'get' in operation) {
@@ -189,7 +189,7 @@ function operationOf(operation: Operation): pb.RequestOp {
     const value = { ...keysInTransaction(operation.delete, operation.prefix), prevKv: true };
     return { request: { $case: 'requestDeleteRange', value } };
   }
-  throw invalid('operation', 'be { get, prefix? }, { put, value, lease? } or { delete, prefix? }', operation);
+  throw invalid('operation', 'be { get, prefix? }, { put, value, lease?, ttl? } or { delete, prefix? }', operation);
 }
 
 /** The keys that an operation read, replaced or deleted. */

@@ -6,8 +6,7 @@ import { realTime } from '@synod/kernel/internal/real-time';
 import type { CallOptions, FullPosition, Replica, ReplicaOptions, ReplicaStatus } from '@synod/replica';
 import { follow, waitWithin } from '../client/signals.js';
 import { nextTurn, realClock, type KvClock } from '../clock.js';
-import { EtcdError, type Refusal } from '../errors.js';
-import { lockCallsNotOffered } from '../lock-calls.js';
+import { EtcdError, notOffered, type Refusal } from '../errors.js';
 import { isLocal, isRead, isTtlLease, newLeaseId } from '../protocol.js';
 import type { Backend, BackendOptions, Event, Method, pb, Request, Response } from '../protocol.js';
 import { importLevel, lockLevel, type Command, type LoggedMethod } from '../store/commands.js';
@@ -18,6 +17,7 @@ import { emptyState, readSnapshot } from '../store/state.js';
 import { validateKey, validatePut, validateRange, validateSize, validateTxn } from '../store/validate.js';
 import { backlogRoomFor } from './backlog-room.js';
 import { comfortableStoreBytes } from './heap-limit.js';
+import { Increments } from './increments.js';
 import { OffHeap } from './off-heap.js';
 import { largerHeap, quotaOf, whyLowered, type Quota, type QuotaOptions } from './quota.js';
 import { Upkeep, type UpkeepOptions } from './upkeep.js';
@@ -68,6 +68,7 @@ export class KvNode implements Omit<Backend, 'close'> {
   readonly #options: KvNodeOptions;
   readonly #upkeep: Upkeep;
   readonly #offHeap: OffHeap;
+  readonly #increments: Increments;
   readonly #ids: Pick<pb.ResponseHeader, 'clusterId' | 'memberId'>;
   #replica!: Replica<Command, Result>;
   /** The store was dropped to make room for a snapshot, which is not whole yet. Nothing may be read meanwhile. */
@@ -80,6 +81,8 @@ export class KvNode implements Omit<Backend, 'close'> {
     this.heapBytes = Math.min(this.quota.heapBytes, this.quota.memoryBytes);
     this.#upkeep = new Upkeep(this, options);
     this.#offHeap = new OffHeap(comfortableStoreBytes(this.heapBytes));
+    const ownBackend = this.backend(async () => {});
+    this.#increments = new Increments(ownBackend, this.machine, this.clock, options.random);
     this.#ids = { clusterId: this.#idOf(''), memberId: this.#idOf(options.id) };
     this.#sweepInSlices();
   }
@@ -108,6 +111,7 @@ export class KvNode implements Omit<Backend, 'close'> {
     this.#followDivergence(replica.status());
     replica.on('status', (status) => this.#followDivergence(status));
     this.#upkeep.start(replica);
+    void replica.ended.then(() => this.#increments.stop());
   }
 
   readonly apply = (command: Command, position: FullPosition): Result => {
@@ -120,6 +124,7 @@ export class KvNode implements Omit<Backend, 'close'> {
     else this.#offHeap.moveReplaced(store, logged);
     if (command.type === 'compact' && typeof result !== 'string') this.index.compacted();
     if (command.type === 'import' && this.index.store !== this.machine.state.store) this.#storeReplaced();
+    if (command.type === 'txn' && isConflict(result)) this.#increments.noteConflict(command.request);
     this.#upkeep.applied(command, position.index);
     if (position.last) {
       realTime.queueMicrotask(this.index.notify);
@@ -250,7 +255,14 @@ export class KvNode implements Omit<Backend, 'close'> {
   /** The backend of a client in this process. */
   backend(close: () => Promise<void>): Backend {
     const [call, watch] = [this.call.bind(this), this.watch.bind(this)];
-    return { call, watch, endsTtlLeases: () => this.endsTtlLeases(), hasLockCalls: () => this.hasLockCalls(), close };
+    return {
+      call,
+      watch,
+      endsTtlLeases: () => this.endsTtlLeases(),
+      hasLockCalls: () => this.hasLockCalls(),
+      hasIncrement: () => true,
+      close,
+    };
   }
 
   /** The state of a server that joins or replaces another is too old even for a stale read. */
@@ -305,6 +317,10 @@ export class KvNode implements Omit<Backend, 'close'> {
       this.#refuseDuringImport();
       return accepted(this.machine.txn(request));
     },
+    increment: async (request, options) => {
+      validateKey(request.key);
+      return { header: undefined, count: await this.#increments.run(request, options) };
+    },
     compact: (request, options) => this.#submit('compact', request, options),
     leaseGrant: async ({ ID: given, TTL }, options) => {
       const ID = given || newLeaseId(this.#options.random);
@@ -330,11 +346,11 @@ export class KvNode implements Omit<Backend, 'close'> {
     leaseRevoke: (request, options) => this.#submit('leaseRevoke', request, options),
     leaseKeepAlive: (request, options) => this.#submit('leaseKeepAlive', request, options),
     lockJoin: (request, options) => {
-      if (!this.hasLockCalls()) throw lockCallsNotOffered;
+      if (!this.hasLockCalls()) throw notOffered;
       return this.#submit('lockJoin', request, options);
     },
     lockLeave: ({ name, lease, spareTtl }, options) => {
-      if (!this.hasLockCalls()) throw lockCallsNotOffered;
+      if (!this.hasLockCalls()) throw notOffered;
       const spare = spareTtl > 0 ? newLeaseId(this.#options.random) : 0n;
       const left = this.#submit('lockLeave', { name, lease, spareTtl, spare }, options);
       if (!options.onLate) return left;
@@ -427,6 +443,10 @@ export class KvNode implements Omit<Backend, 'close'> {
   #idOf(server: string): bigint {
     return createHash('sha256').update(`${this.#options.cluster}/${server}`).digest().readBigUInt64BE();
   }
+}
+
+function isConflict(result: Result): boolean {
+  return typeof result === 'object' && 'succeeded' in result && !result.succeeded;
 }
 
 function accepted<T extends object>(result: T | Refusal): T {

@@ -7,6 +7,7 @@ import { restrict } from '@synod/rpc/testing';
 import { startCluster } from '../../test/cluster.js';
 import { keysOf, putOf, rangeOf, txnOf } from '../client/requests.js';
 import { pb } from '../protocol.js';
+import { batchedMethods, wireOf } from '../wire.js';
 import { EtcdServices } from './etcd-services.js';
 
 /** The client may write below `own/`, and also read below `shared/`. */
@@ -73,6 +74,21 @@ test('a request that names a lease needs the right for the keys of that lease', 
     const codes = await Promise.all(leases.map((lease) => codeOf(method, of(lease))));
     expect([method, ...codes]).toEqual([method, status.OK, status.PERMISSION_DENIED]);
   }
+});
+
+test('an increment needs the rights of its own caller, also while it could share a write', async () => {
+  const { a, handlers, callOf } = await setUp();
+  const increment = (key: string) =>
+    new Promise<pb.BatchResponse>((resolve) => {
+      const call = callOf(Object.assign(new EventEmitter(), { write: resolve }));
+      const request = wireOf('increment').requestSerialize({ key: Buffer.from(key), by: 1, ttl: 60 });
+      const calls = [{ id: 1, method: batchedMethods.indexOf('increment'), request }];
+      handlers['batch']!(call);
+      call.emit('data', pb.BatchService.batch.requestSerialize({ calls }));
+    }).then(({ answers }) => answers[0]!.code);
+  const results = await Promise.all([a.increment('shared/n'), ...['own/n', 'shared/n', 'secret'].map(increment)]);
+  expect(results).toEqual([1, status.OK, status.PERMISSION_DENIED, status.PERMISSION_DENIED]);
+  expect((await a.list('')).map(({ key, value }) => `${key}=${value}`)).toEqual(['own/n=1', 'shared/n=1']);
 });
 
 test('a watch needs the right to read its keys', async () => {

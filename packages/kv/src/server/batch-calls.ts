@@ -17,7 +17,15 @@ const responseBytes = 32 << 10;
 /** The first byte of a `BatchRequest` that has a call. */
 const callsTag = 0x0a;
 /** Beside transactions. A renewal is left out, because it must not wait and its order does not matter. */
-const writes: readonly Method[] = ['put', 'deleteRange', 'leaseGrant', 'leaseRevoke', 'lockJoin', 'lockLeave'];
+const writes: readonly Method[] = [
+  'put',
+  'deleteRange',
+  'leaseGrant',
+  'leaseRevoke',
+  'lockJoin',
+  'lockLeave',
+  'increment',
+];
 const notInBatch = new StatusError(status.UNIMPLEMENTED, 'make this call by itself');
 const nothingReserved = Promise.resolve(() => {});
 
@@ -141,7 +149,7 @@ export class BatchCalls {
     // Only the result of a write can be larger than the small answers of one message.
     const release = this.#account.hold(bytes, bytes > responseBytes + smallBytes ? 'large' : 'small');
     this.#addUnread(count);
-    this.#call.write({ answers, lockCalls: this.#port.node.hasLockCalls() }, () => {
+    this.#call.write({ answers, lockCalls: this.#port.node.hasLockCalls(), increment: true }, () => {
       if (this.#call.cancelled) return;
       release();
       this.#addUnread(-count);

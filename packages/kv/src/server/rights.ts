@@ -16,6 +16,10 @@ const checks: { readonly [M in Method]?: (rights: Rights, request: Request<M>) =
   },
   deleteRange: (rights, request) => demandKeys(rights, 'write', request),
   txn: demandTxn,
+  increment: (rights, request) => {
+    demandKeys(rights, 'read', request);
+    demandKeys(rights, 'write', request);
+  },
   leaseRevoke: (_, { ID }) => [ID],
   leaseTimeToLive: (_, { ID, keys }) => (keys ? [ID] : []),
   lockJoin: (rights, { name, lease }) => {

@@ -79,7 +79,7 @@ function forEachField(message: Uint8Array, visit: (field: number, content: Uint8
 
 /** About the most that the response would take in this state. Infinity if it would take long to find out. */
 export function responseBytes(state: State, method: Method, request: object): number {
-  if (isLockCall(method)) return 0;
+  if (isLockCall(method) || method === 'increment') return 0;
   if (method === 'put' && !(request as pb.PutRequest).prevKv) return 0;
   const { key, rangeEnd, revision, keysOnly, countOnly } = request as pb.RangeRequest;
   if (method !== 'range' || rangeEnd.length > 0 || revision > 0) return probe(state, method, request);

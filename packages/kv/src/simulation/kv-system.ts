@@ -18,6 +18,7 @@ import { drawJobOperations, jobOperationTypes, type JobOperation } from './job-o
 import { JobWorkers } from './job-workers.js';
 import {
   drawCopies,
+  drawCounts,
   drawCrowds,
   drawOperations,
   drawServices,
@@ -53,7 +54,7 @@ const shortQueues: QueueLimits = { windows: [3, 5], near: 1, wakeAhead: 2 };
 
 /**
  * The store, its lease clock and its clients, under the faults and the operator of the replica. Clients are cut off, slow,
- * repeated, stalled and crashed. In all runs: linearizable keys, mutual exclusion, rising tokens, exact guards, gapless
+ * repeated, stalled and crashed. In all runs: linearizable keys, mutual exclusion, rising tokens, exact guards and counts, gapless
  * watches, and jobs that are never lost. A call fails, and a watch ends, only for an injected fault. After healing every call ends, each kind of call
  * succeeds, and no key or lease of a living client is left over.
  */
@@ -80,6 +81,7 @@ export const kvSystem: System = {
     ...['joined in one command', 'left in one command'],
     ...['held', 'shared', 'released', 'busy', 'lost', 'guarded', 'fenced', 'ran', 'skipped'],
     ...['mirrored', 'observed'],
+    ...['incremented', 'updated', 'count unknown'],
     ...['job done', 'job left to others', 'job failed', 'job handed on', 'job retried'],
     ...['tick queued', 'tick dropped'],
   ],
@@ -96,7 +98,8 @@ export const kvSystem: System = {
       // Nothing may begin once the healing has.
       const lastAt = Math.max(...operations.map(({ at }) => at));
       const schedules = drawScheduleOperations(seededRandom(seed, 'schedules'), Math.max(0, lastAt));
-      return [...operations, ...jobs.filter(({ at }) => at <= lastAt), ...schedules];
+      const counts = drawCounts(seededRandom(seed, 'counts'), draw.scaled, operations);
+      return [...operations, ...jobs.filter(({ at }) => at <= lastAt), ...schedules, ...counts];
     });
     // Its commands and snapshots are larger than those of the replica's own system.
     const snapshotEvery = limits['snapshotEvery']! * 4;
@@ -245,6 +248,7 @@ class Run implements RunningSystem<Operation> {
     abandoned.forEach(() => workload.excuse('a lease that its client could not revoke'));
     await this.#until('all states are equal', () => areAlike(machines));
     workload.checkLinearizable();
+    workload.counters.checkCounts();
     workload.jobs.checkRecords();
     this.#jobs.checkRecords();
     this.#schedules.checkTicks();

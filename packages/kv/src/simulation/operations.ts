@@ -6,7 +6,7 @@ export const remoteClients = 4;
 const lockNames = ['lock/a', 'lock/b', 'lock/c'];
 /** A lease with this TTL does not expire within a run, so only its client can end it. */
 export const longTtl = 3_600;
-/** The `keep` of a job, by which the lease of its record is recognised. */
+/** The `keep` of a job and the `ttl` of a counter, by which their leases are recognised. */
 export const recordTtl = 7_200;
 
 /** The `waitMs` of a call without a time limit. Schedules are saved as JSON, which has no `Infinity`. */
@@ -30,7 +30,15 @@ interface OnLock {
   readonly holdMs: number;
 }
 
+/** One call that raises a counter. `throw` is an update whose function throws. */
+export interface CountCall {
+  readonly method: 'increment' | 'update' | 'throw';
+  readonly isImpatient: boolean;
+  readonly hasTtl: boolean;
+}
+
 type Action =
+  | { readonly type: 'count'; readonly key: string; readonly calls: readonly CountCall[] }
   | (OnKey & { readonly type: 'get' | 'put' | 'swap' })
   | (OnKey & { readonly type: 'put-ttl'; readonly ttl: number })
   | (OnKey & { readonly type: 'register'; readonly ttl: number })
@@ -79,7 +87,7 @@ const troubles = ['cut', 'cut', 'delay', 'delay', 'repeat', 'repeat', 'stall', '
 const intrusions = ['rewrite', 'rewrite', 'delete', 'revoke'] as const;
 export const operationTypes: readonly KvOperation['type'][] = [
   ...(['get', 'put', 'swap', 'put-ttl', 'move-ttl', 'register', 'watch', 'lock', 'elect'] as const),
-  ...(['run-once', 'register-update', 'lock-often', 'mirror', 'observe'] as const),
+  ...(['run-once', 'register-update', 'lock-often', 'mirror', 'observe', 'count'] as const),
   ...new Set([...intrusions, ...troubles]),
 ];
 
@@ -176,6 +184,28 @@ export function drawCopies(
   ]).flat();
 }
 
+/** Clients that raise one counter at about the same time. A counter has room for 26 calls. */
+export function drawCounts(
+  random: Random,
+  scaled: OperationDraw['scaled'],
+  others: readonly Timed<KvOperation>[],
+): Timed<KvOperation>[] {
+  const dice = new Dice(random, others.length);
+  const drawCall = (): CountCall => ({
+    method: dice.oneOf(['increment', 'increment', 'increment', 'increment', 'update', 'update', 'throw']),
+    isImpatient: random() < 0.15,
+    hasTtl: random() < 0.3,
+  });
+  return Array.from({ length: scaled(4) }, (_, counter) => {
+    const lastAt = dice.momentOf(others);
+    return Array.from({ length: 6 }, (): Timed<KvOperation> => {
+      const at = Math.max(0, lastAt - dice.upTo([0, 20, 500]));
+      const calls = Array.from({ length: dice.oneOf([1, 1, 2, 4]) }, drawCall);
+      return { at, client: dice.client(), type: 'count', key: `count/${counter}`, calls };
+    });
+  }).flat();
+}
+
 /** One call of each kind, for a client after healing. Each such client has its own `round`. */
 export function eachKindOfCall(round: number): KvOperation[] {
   // No schedule has so many operations, so these ids are new.
@@ -196,6 +226,8 @@ export function eachKindOfCall(round: number): KvOperation[] {
     { type: 'lock', id: id(7), name: lockNames[1]!, permits: 1, ...waiting, holdMs: 250 },
     { type: 'elect', id: id(8), name: lockNames[2]!, permits: 1, ...waiting },
     { type: 'run-once', id: id(9), name: 'healed', keep: forEver, throws: false, ...waiting },
+    { type: 'count', key: 'count/healed-1', calls: [{ method: 'increment', isImpatient: false, hasTtl: true }] },
+    { type: 'count', key: 'count/healed-2', calls: [{ method: 'update', isImpatient: false, hasTtl: false }] },
     { type: 'other-calls', name: `lock/other-${round}` },
   ];
   return actions.map((action) => ({ ...action, client: round }));

@@ -13,6 +13,7 @@ import { emptiedLimits } from '../store/emptied-leases.js';
 import type { Change } from '../store/revisions.js';
 import type { ClientProcess } from '../testing/client-process.js';
 import { HolderCopy, KeysCopy } from './copies.js';
+import { Counters } from './counters.js';
 import { Disturbances } from './disturbances.js';
 import { excuseFor, type Excuse } from './failures.js';
 import { OnceJobs } from './once-jobs.js';
@@ -68,6 +69,7 @@ export class Workload {
   readonly answers: Record<string, number> = {};
   readonly truth = new Truth((previous) => queueMicrotask(() => this.check(() => this.#deleted(previous))));
   readonly jobs = new OnceJobs(this.truth);
+  readonly counters = new Counters(this.truth, (answer) => this.count(answer));
   /** The calls that have not ended, and for each watch and registration whether it is up to date. */
   readonly open = new Set<OpenCall>();
   readonly disturbances: Disturbances;
@@ -107,6 +109,7 @@ export class Workload {
       if ('ttl' in operation && 'id' in operation)
         this.#owners.set(operation.id, { client, ttl: operation.ttl, askedAt: this.#simulation.now });
       if (type === 'get' || type === 'put' || type === 'swap') await this.#access(client, operation);
+      else if (type === 'count') await this.#raiseCounter(client, operation);
       else if (type === 'put-ttl') await this.#putWithTtl(client, operation);
       else if (type === 'move-ttl') await this.#move(client, operation);
       else if (type === 'lock' || type === 'elect') await this.#lock(client, operation);
@@ -240,6 +243,12 @@ export class Workload {
       if (error instanceof SynodError && error.definite) end({ outcome: 'fail' });
       throw error;
     }
+  }
+
+  async #raiseCounter(client: Client, operation: Of<'count'>): Promise<void> {
+    const attempt = this.#attemptOf(client, operation);
+    const calls = this.counters.raise(client.kv, operation.key, operation.calls);
+    await Promise.all(calls.map((call) => this.#judged(attempt, () => call)));
   }
 
   async #putWithTtl({ kv }: Client, { key, id, ttl }: Of<'put-ttl'>): Promise<void> {

@@ -94,6 +94,10 @@ export class OwnValues {
     };
   }
 
+  has(key: Buffer): boolean {
+    return this.#byKey.size > 0 && this.#byKey.has(key.toString('latin1'));
+  }
+
   /** The application has begun a put or a delete. */
   noteWrite(step: Step, response: Promise<Pick<pb.PutResponse, 'header'>>): void {
     this.#note([step], response, () => [step]);

@@ -1,9 +1,9 @@
 import type { Random } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
-import type { PutOptions } from '../../api.js';
+import type { PutOptions, Transaction } from '../../api.js';
 import { every } from '../../clock.js';
 import { ignoring } from '../../errors.js';
-import { isTtlLease, newLeaseId, type KeyValue } from '../../protocol.js';
+import { isTtlLease, newLeaseId, type KeyValue, type pb } from '../../protocol.js';
 import { emptiedLimits } from '../../store/emptied-leases.js';
 import type { ClientContext } from '../context.js';
 import { checkTtl } from './lease.js';
@@ -16,12 +16,44 @@ const maxSweptKeys = 10_000n;
 const maxLeftLeases = 1_024;
 const checkEveryMs = 5_000;
 
+type Context = Pick<ClientContext, 'backend' | 'clock' | 'cleanups' | 'closing'>;
+
+export interface WantedLease<T> {
+  readonly seconds: number;
+  /** Whether the write with this result has put a key under the lease. */
+  readonly hasWritten: (result: T, lease: bigint) => boolean;
+}
+
+/** The TTL of a write that has one. Throws `SynodError` `invalid_argument`. */
+export function secondsOf({ ttl, lease }: Pick<PutOptions, 'ttl' | 'lease'>): number {
+  if (lease !== undefined) throw invalid('ttl', 'not be combined with lease', ttl);
+  return checkTtl(ttl!);
+}
+
+/** The lease that each put with a `ttl` needs, and that put in the transaction's request. */
+export function leasesWantedBy(
+  transaction: Transaction,
+  request: pb.TxnRequest,
+): (WantedLease<pb.TxnResponse> & { readonly put: pb.PutRequest })[] {
+  const branches = [
+    { operations: transaction.then, steps: request.success, isThen: true },
+    { operations: transaction.else, steps: request.failure, isThen: false },
+  ];
+  return branches.flatMap(({ operations, steps, isThen }) =>
+    (operations ?? []).flatMap((operation, i) => {
+      if (!('put' in operation) || operation.ttl === undefined) return [];
+      const hasWritten = ({ succeeded }: pb.TxnResponse): boolean => succeeded === isThen;
+      return [{ seconds: secondsOf(operation), hasWritten, put: steps[i]!.request!.value as pb.PutRequest }];
+    }),
+  );
+}
+
 /**
  * The leases behind the option `ttl`, one for each write. Synod ends such a lease some time after its last key. On etcd and
  * on release 0.2.0, the client that replaces or deletes the key revokes it as late, or when it closes.
  */
 export class TtlLeases {
-  readonly #context: ClientContext;
+  readonly #context: Context;
   readonly #random: Random | undefined;
   /** A client that has never used `ttl` does not pay for the search. */
   #isUsed = false;
@@ -29,7 +61,7 @@ export class TtlLeases {
   readonly #left = new Map<bigint, number>();
   #stopChecks: (() => void) | undefined;
 
-  constructor(context: ClientContext, random: Random | undefined) {
+  constructor(context: Context, random: Random | undefined) {
     this.#context = context;
     this.#random = random;
   }
@@ -40,18 +72,36 @@ export class TtlLeases {
     write: (lease: bigint) => Promise<T>,
     hasWritten: (result: T, lease: bigint) => boolean,
   ): Promise<T> {
-    const { ttl, lease } = options;
-    if (lease !== undefined) throw invalid('ttl', 'not be combined with lease', ttl);
-    const { cleanups } = this.#context;
-    const seconds = checkTtl(ttl!);
+    const wanted = { seconds: secondsOf(options), hasWritten };
+    return this.withEach([wanted], options, ([lease]) => write(lease!));
+  }
+
+  /** The same for a write that needs several leases, and may use only some of them. */
+  async withEach<T>(
+    wanted: readonly WantedLease<T>[],
+    limits: CallOptions,
+    write: (leases: readonly bigint[]) => Promise<T>,
+  ): Promise<T> {
     this.#isUsed = true;
-    const ID = await this.#grantInTime(seconds, options);
-    const result = await write(ID).catch(async (error: { readonly definite?: boolean }) => {
-      if (error.definite) await cleanups.briefly(cleanups.revoke(ID));
+    const grants = await Promise.allSettled(wanted.map(({ seconds }) => this.#grantInTime(seconds, limits)));
+    const leases = grants.flatMap((grant) => (grant.status === 'fulfilled' ? [grant.value] : []));
+    const failed = grants.find((grant) => grant.status === 'rejected');
+    if (failed) {
+      // The revocations are behind the place that the caller keeps in the order of writes, so it must not wait for them.
+      void this.#revoke(leases);
+      throw failed.reason;
+    }
+    const result = await write(leases).catch(async (error: { readonly definite?: boolean }) => {
+      if (error.definite) await this.#revoke(leases);
       throw error;
     });
-    if (!hasWritten(result, ID)) await cleanups.briefly(cleanups.revoke(ID));
+    await this.#revoke(leases.filter((lease, i) => !wanted[i]!.hasWritten(result, lease)));
     return result;
+  }
+
+  async #revoke(leases: readonly bigint[]): Promise<void> {
+    const { cleanups } = this.#context;
+    if (leases.length > 0) await cleanups.briefly(Promise.all(leases.map((lease) => cleanups.revoke(lease))));
   }
 
   async #grantInTime(seconds: number, limits: CallOptions): Promise<bigint> {

@@ -1,7 +1,7 @@
 // How a contender joins and leaves the queue of a lock. On Synod each is one command. On etcd, and in a cluster that has
 // a server of 0.4.0 or earlier, each is a few of etcd's requests, which are sent at once so that they share a commit.
-import { EtcdError, hasCode, ignoring } from '../../errors.js';
-import { contenderKeyOf, lockCallsNotOffered, type JoinRequest, type JoinResponse } from '../../lock-calls.js';
+import { EtcdError, hasCode, ignoring, notOffered } from '../../errors.js';
+import { contenderKeyOf, type JoinRequest, type JoinResponse } from '../../lock-calls.js';
 import type { LeaveRequest, LeaveResponse } from '../../lock-calls.js';
 import type { Backend, BackendOptions, pb } from '../../protocol.js';
 import type { ClientContext } from '../context.js';
@@ -17,7 +17,7 @@ export async function join(backend: Backend, request: JoinRequest, signal: Abort
     try {
       return await backend.call('lockJoin', request, limits);
     } catch (error) {
-      if (error !== lockCallsNotOffered) throw error;
+      if (error !== notOffered) throw error;
     }
   }
   return joinByEtcd(backend, request, limits);
@@ -35,7 +35,7 @@ export async function leave(context: ClientContext, request: LeaveRequest, limit
       return;
     } catch (error) {
       // A client that may not write the key may still revoke its lease.
-      const mayWorkInParts = error === lockCallsNotOffered || hasCode(error, 'permission_denied');
+      const mayWorkInParts = error === notOffered || hasCode(error, 'permission_denied');
       if (!mayWorkInParts) throw error;
     }
   }

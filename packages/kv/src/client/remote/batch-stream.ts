@@ -22,11 +22,14 @@ const maxRangeKeys = 512;
 /** When a server is asked again. One that has refused may be upgraded, and one that has failed may be back soon. */
 const askAgainMs = { afterRefusal: 60_000, afterFailure: 5_000 };
 
+/** The calls that a server takes beyond etcd's. */
+export type OfferedCalls = Omit<pb.BatchResponse, 'answers'>;
+
 /** What one connection knows about its server's batches. */
 export class BatchOffer {
   readonly #clock: KvClock;
   #isConfirmed = false;
-  #hasLockCalls = false;
+  #calls: OfferedCalls = {};
   #absentUntil = -Infinity;
   #smallOnlyUntil = -Infinity;
 
@@ -39,9 +42,9 @@ export class BatchOffer {
     return this.#isConfirmed;
   }
 
-  /** Whether its last answer has offered them. */
-  get hasLockCalls(): boolean {
-    return this.#hasLockCalls;
+  /** What its last answer has offered. */
+  get calls(): OfferedCalls {
+    return this.#calls;
   }
 
   /** Whether the server has batches, or is to be asked. */
@@ -58,14 +61,14 @@ export class BatchOffer {
     return !readOnly && wireBytesOf(call) <= streamLimits.bytes && this.#clock.now() >= this.#smallOnlyUntil;
   }
 
-  confirm(hasLockCalls: boolean): void {
+  confirm(calls: OfferedCalls): void {
     this.#isConfirmed = true;
-    this.#hasLockCalls = hasLockCalls;
+    this.#calls = calls;
   }
 
   withdraw(forMs: number): void {
     this.#isConfirmed = false;
-    this.#hasLockCalls = false;
+    this.#calls = {};
     this.#absentUntil = this.#clock.now() + forMs;
   }
 
@@ -166,9 +169,9 @@ export class BatchStream extends ClientStream {
   }
 
   protected received(message: Buffer): void {
-    const { answers, lockCalls = false } = pb.BatchService.batch.responseDeserialize(message);
+    const { answers, lockCalls, increment } = pb.BatchService.batch.responseDeserialize(message);
     this.#isAsking = false;
-    this.#offer.confirm(lockCalls);
+    this.#offer.confirm({ lockCalls, increment });
     for (const answer of answers) this.#answered(answer);
     this.#listener.wake();
   }

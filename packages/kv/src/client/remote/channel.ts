@@ -1,7 +1,7 @@
 import type { KvClock } from '../../clock.js';
 import { EtcdError } from '../../errors.js';
 import type { Method, pb, Request, Response } from '../../protocol.js';
-import { BatchOffer } from './batch-stream.js';
+import { BatchOffer, type OfferedCalls } from './batch-stream.js';
 import { CallQueue, type CallKind } from './call-queue.js';
 import type { StreamContext } from './client-stream.js';
 import { PendingCall, type Attempt } from './pending-call.js';
@@ -32,8 +32,8 @@ export class Channel {
     return this.#offer.isConfirmed;
   }
 
-  get hasLockCalls(): boolean {
-    return this.#offer.hasLockCalls;
+  get offeredCalls(): OfferedCalls {
+    return this.#offer.calls;
   }
 
   call<M extends Method>(method: M, request: Request<M>, attempt: Attempt): Promise<Response<M>> {

@@ -4,6 +4,7 @@ import { jsonOf } from '@synod/kernel/internal/arguments';
 import { sleep, type KvClock } from '../../clock.js';
 import { EtcdError, hasCode, isTransient } from '../../errors.js';
 import type { RemoteOptions } from '../../options.js';
+import type { OfferedCalls } from './batch-stream.js';
 import type { Channel } from './channel.js';
 
 const timing = {
@@ -79,8 +80,8 @@ export class Endpoints {
     return this.#current.channel.hasBatches;
   }
 
-  get hasLockCalls(): boolean {
-    return this.#current.channel.hasLockCalls;
+  get offeredCalls(): OfferedCalls {
+    return this.#current.channel.offeredCalls;
   }
 
   /** Ends a use that began with `link.users++`. */

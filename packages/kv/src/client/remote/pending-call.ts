@@ -2,8 +2,7 @@
 import { SynodError } from '@synod/kernel';
 import { restate } from '@synod/kernel/internal/error-fields';
 import type { KvClock } from '../../clock.js';
-import { EtcdError } from '../../errors.js';
-import { isLockCall, lockCallsNotOffered } from '../../lock-calls.js';
+import { EtcdError, notOffered } from '../../errors.js';
 import { isRead, type Method, type Request, type Response } from '../../protocol.js';
 import { wireOf } from '../../wire.js';
 import type { Transport } from './transport.js';
@@ -66,9 +65,9 @@ export class PendingCall {
     else this.#outcome.reject(definite === error.definite ? error : restate(error, error.code, { cause: error }));
   }
 
-  /** Sends the request by etcd's own method. A lock call has none, and goes back to its caller. */
+  /** Sends the request by etcd's own method. A call that has none goes back to its caller. */
   sendAsUnary(transport: Transport, clock: KvClock): void {
-    if (isLockCall(this.method)) return this.#reject(lockCallsNotOffered);
+    if (!wireOf(this.method).path) return this.#reject(notOffered);
     const { attempt } = this;
     const controller = new AbortController();
     this.state = 'unary';

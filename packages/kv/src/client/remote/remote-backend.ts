@@ -30,6 +30,7 @@ const checkOptions = optionCheck(
 
 /** Speaks etcd's protocol to one server at a time, and moves on to the next one when that fails or falls silent. */
 export class RemoteBackend implements Backend {
+  readonly defaultTimeoutMs: number = defaultTimeoutMs;
   readonly #clock: KvClock;
   readonly #endpoints: Endpoints;
   readonly #watchContext: WatchContext;
@@ -76,7 +77,11 @@ export class RemoteBackend implements Backend {
   }
 
   hasLockCalls(): boolean {
-    return this.#endpoints.hasLockCalls;
+    return this.#endpoints.offeredCalls.lockCalls === true;
+  }
+
+  hasIncrement(): boolean {
+    return this.#endpoints.offeredCalls.increment === true;
   }
 
   mayOmitLeases(): boolean {

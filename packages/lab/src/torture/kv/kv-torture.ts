@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
 import { SynodError, type NodeId } from '@synod/kernel';
-import { openKv, type Entry, type Kv, type WatchEvent } from '@synod/kv';
+import { openKv, type Entry, type FullKv, type Kv, type WatchEvent } from '@synod/kv';
 import { drawFrom, seededRandom } from '@synod/simulator';
 import { settleAll } from '../../settle-all.js';
 import { shuffled } from '../../nemesis/draw-fault.js';
@@ -14,6 +14,7 @@ import type { TortureSystem } from '../driver.js';
 import { onReplicas, type Clients } from '../replica/cluster-torture.js';
 import type { KvCounts, TortureOptions } from '../report.js';
 import { runFor } from '../time-limit.js';
+import { CounterAudit } from './counter-audit.js';
 import { KvServers } from './kv-servers.js';
 import { auditLock, type Hold } from './lock-audit.js';
 import type { HolderOptions } from './lock-holder.js';
@@ -26,10 +27,11 @@ const keySeconds = 60;
 const locks = ['a', 'b'];
 const holders = [0, 1, 2];
 const watchers = [0, 1, 2];
+const tally = { key: 'tally', clients: [0, 1, 2], callsAtOnce: 3, everyMs: 200 };
 /** A snapshot is due after 4 MiB of log, so about every four seconds. The stored bytes make it several chunks long. */
 const ballast = { everyMs: 250, loggedBytes: 256 << 10, storedBytes: 32 << 10 };
 
-/** `synod-kv-server`, whose reads, writes, locks and watches are verified. */
+/** `synod-kv-server`, whose reads, writes, counter, locks and watches are verified. */
 export const kvTorture: TortureSystem = onReplicas({
   system: 'kv',
   // A few seconds of history, so that compaction runs all the time, and soon in a short run.
@@ -46,6 +48,7 @@ class KvClients implements Clients {
   readonly #holds: Hold[] = [];
   readonly #deletions = new Map<string, bigint>();
   readonly #audit = new WatchAudit();
+  readonly #tally = new CounterAudit();
   readonly #compared = { swaps: 0, mismatches: 0 };
   #isCompacted = false;
   #isClosed = false;
@@ -65,6 +68,7 @@ class KvClients implements Clients {
       'a compare-and-set': swaps + mismatches > 0,
       'two increments under a lock': increments > 1,
       'a write that the guard refused': fenced > 0,
+      'an increment or update': this.#tally.acknowledged > 0,
       'a watch event': revisionsWatched > 0,
       'a compaction': this.#isCompacted,
       'an installed snapshot': !needsSnapshot || this.#local.snapshotsInstalled > 0,
@@ -82,6 +86,7 @@ class KvClients implements Clients {
     return [
       this.#readAndWrite(signal),
       this.#growLog(signal),
+      ...tally.clients.map((index) => this.#raiseTally(index, signal)),
       ...holders.map((index) => this.#holdLocks(index, signal)),
       ...watchers.map(async (watcher) => {
         const client = this.#client(`watcher ${watcher}`);
@@ -121,15 +126,17 @@ class KvClients implements Clients {
 
   async judge(): Promise<{ problems: string[]; kv: KvCounts }> {
     const [entries] = this.#final?.keys.values() ?? [];
+    const countOf = (key: string) => entries && Number(entries.find((entry) => entry.key === key)?.value ?? 0);
     const ofLocks = locks.flatMap((lock) => {
-      const counter = entries && Number(entries.find(({ key }) => key === `counter/${lock}`)?.value ?? 0);
+      const counter = countOf(`counter/${lock}`);
       return auditLock(
         this.#holds.filter((hold) => hold.lock === lock),
         counter,
         this.#deletions,
       );
     });
-    return { problems: [...ofLocks, ...this.#audit.problems(this.#final)], kv: this.#counts };
+    const ofTally = this.#tally.problems(countOf(tally.key));
+    return { problems: [...ofLocks, ...ofTally, ...this.#audit.problems(this.#final)], kv: this.#counts };
   }
 
   get #counts(): KvCounts {
@@ -146,9 +153,9 @@ class KvClients implements Clients {
   }
 
   /** A client for one call at a time. Every few seconds it is replaced by one with the current servers, in a new order. */
-  #client(name: string): () => Promise<Kv> {
+  #client(name: string): () => Promise<FullKv> {
     const [local, random] = [this.#local, seededRandom(this.#options.seed, `endpoints of ${name}`)];
-    let kv: Kv | undefined;
+    let kv: FullKv | undefined;
     let expires = 0;
     return async () => {
       if (kv && performance.now() < expires) return kv;
@@ -202,6 +209,22 @@ class KvClients implements Clients {
     } catch (error) {
       if (error instanceof SynodError && error.definite) ended('refused');
       throw error;
+    }
+  }
+
+  /** Some of its calls have a time limit so short that their outcome is unknown. */
+  async #raiseTally(index: number, signal: AbortSignal): Promise<void> {
+    const client = this.#client(`tally ${index}`);
+    const random = seededRandom(this.#options.seed, `calls of tally ${index}`);
+    while (!signal.aborted) {
+      const kv = await client();
+      const addOne = (): Promise<number> => {
+        const limit = { timeoutMs: random() < 0.05 ? 3 : undefined };
+        if (random() < 0.8) return kv.increment(tally.key, 1, limit);
+        return kv.update(tally.key, (entry) => Number(entry?.value ?? 0) + 1, limit);
+      };
+      const calls = Array.from({ length: tally.callsAtOnce }, () => this.#tally.raise(addOne));
+      await Promise.all([...calls, pause(tally.everyMs, signal)]);
     }
   }
 

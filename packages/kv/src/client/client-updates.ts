@@ -1,0 +1,69 @@
+// A client's side of `update` and `increment`: their arguments, and the way of their requests.
+import { checkSignal } from '@synod/kernel/internal/arguments';
+import type { Entry, UpdateOptions, Value } from '../api.js';
+import { noBytes, type Backend } from '../protocol.js';
+import { incremented } from '../updates/increment.js';
+import type { Update } from '../updates/update-call.js';
+import { Updates } from '../updates/updates.js';
+import type { ClientContext } from './context.js';
+import { checkTtl } from './leases/lease.js';
+import type { TtlLeases } from './leases/ttl-leases.js';
+import { bytesOf, invalid, rangeOf, StoredEntry } from './requests.js';
+
+/** `store` must not keep the client's order of writes, because later writes wait for these requests. */
+export function clientUpdates(store: Backend, { clock, ownValues }: ClientContext, ttls: TtlLeases): Updates {
+  return new Updates({
+    clock,
+    ttls,
+    async read(key, limits) {
+      const { kvs } = await store.call('range', rangeOf({ key, rangeEnd: noBytes }), limits);
+      return kvs[0];
+    },
+    transact(request, limits) {
+      const response = store.call('txn', request, limits);
+      ownValues.noteTransaction(request, response);
+      return response;
+    },
+    server: {
+      // A registration must see the value that its own client writes.
+      takesIncrements: (key) => store.hasIncrement?.() === true && !ownValues.has(key),
+      increment: (request, limits) => store.call('increment', request, limits),
+    },
+  });
+}
+
+export function updateOf<T extends Value | undefined>(
+  compute: (entry: Entry | undefined) => T,
+  options: UpdateOptions,
+  defaultTimeoutMs: number,
+): Update<T> {
+  if (typeof compute !== 'function') throw invalid('change', 'be a function', compute);
+  const change: Update<T>['change'] = (current) => {
+    // The bytes are a copy, because a function that changes them and then throws must not change what is written.
+    const result = compute(current && new StoredEntry({ ...current, value: Buffer.from(current.value) }));
+    if (isThenable(result)) {
+      // The call fails already, and a rejection must not end the process too.
+      result.then(undefined, () => {});
+      throw invalid('change', 'be synchronous, and return no promise', compute);
+    }
+    return { value: result === undefined ? undefined : bytesOf(result, 'the result of change'), result };
+  };
+  return { change, ...checked(options, defaultTimeoutMs) };
+}
+
+export function incrementOf(by: number, options: UpdateOptions, defaultTimeoutMs: number): Update<number> {
+  if (!Number.isSafeInteger(by)) throw invalid('by', 'be a safe integer', by);
+  return { change: (current) => incremented(current, by), by, ...checked(options, defaultTimeoutMs) };
+}
+
+function checked(options: UpdateOptions, defaultTimeoutMs: number): Pick<Update, 'ttl' | 'signal' | 'timeoutMs'> {
+  const { ttl, signal } = options;
+  const timeoutMs = options.timeoutMs ?? defaultTimeoutMs;
+  if (!(typeof timeoutMs === 'number' && timeoutMs > 0)) throw invalid('timeoutMs', 'be a positive number', timeoutMs);
+  checkSignal(signal);
+  return { ttl: ttl === undefined ? undefined : checkTtl(ttl), signal, timeoutMs };
+}
+
+function isThenable(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as Partial<PromiseLike<unknown>> | undefined)?.then === 'function';
+}

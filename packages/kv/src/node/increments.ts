@@ -1,0 +1,92 @@
+// A server's side of `increment`. It computes from its applied state, without asking the leader, and logs ordinary
+// transactions, whose condition catches an outdated state. So every release can apply its log.
+//
+// The leader learns of each write first. On a busy key it would win every race, and the clients of the other servers would
+// starve. But all servers see each conflict in the log. So a first attempt gives way while the key has conflicts, and only
+// those who have lost try at once.
+import type { Random } from '@synod/kernel';
+import type { CallOptions } from '@synod/replica';
+import { Cleanups } from '../client/cleanups.js';
+import { TtlLeases } from '../client/leases/ttl-leases.js';
+import { sleep, type KvClock } from '../clock.js';
+import { embeddedTimeoutMs, type Backend, type KeyValue, type pb } from '../protocol.js';
+import type { KvMachine } from '../store/kv-machine.js';
+import { toKeyValue } from '../store/revisions.js';
+import { incremented, type IncrementRequest } from '../updates/increment.js';
+import { keyOfSharedWrite } from '../updates/shared-write.js';
+import { Updates } from '../updates/updates.js';
+
+const givingWay = {
+  /** A key is calm once it has had no conflict for as long as so many writes take, or for `maxCalmMs`. */
+  calmWrites: 2,
+  maxCalmMs: 200,
+  /** Clients that race with `update` may never let it become calm. */
+  maxPauses: 4,
+};
+
+export class Increments {
+  readonly #backend: Backend;
+  readonly #machine: KvMachine;
+  readonly #clock: KvClock;
+  readonly #cleanups: Cleanups;
+  readonly #updates: Updates;
+  /** When each key with a recent conflict becomes calm, in the order of those conflicts. */
+  readonly #calmAt = new Map<string, number>();
+  #lastWriteMs = 0;
+
+  constructor(backend: Backend, machine: KvMachine, clock: KvClock, random: Random | undefined) {
+    const cleanups = new Cleanups(backend, clock);
+    this.#backend = backend;
+    this.#machine = machine;
+    this.#clock = clock;
+    this.#cleanups = cleanups;
+    this.#updates = new Updates({
+      clock,
+      ttls: new TtlLeases({ backend, clock, cleanups, closing: cleanups.stopped }, random),
+      read: (key) => this.#readWhenCalm(key.toString('latin1')),
+      transact: (request, limits) => this.#transact(request, limits),
+    });
+  }
+
+  run({ key, by, ttl }: IncrementRequest, { signal, timeoutMs = embeddedTimeoutMs }: CallOptions): Promise<number> {
+    return this.#updates.run(key, { change: (current) => incremented(current, by), ttl, signal, timeoutMs });
+  }
+
+  /** The server has applied a transaction whose condition did not hold. */
+  noteConflict(request: pb.TxnRequest): void {
+    const key = keyOfSharedWrite(request)?.toString('latin1');
+    if (key === undefined) return;
+    const now = this.#clock.now();
+    this.#calmAt.delete(key); // moves it to the end
+    this.#calmAt.set(key, now + Math.min(givingWay.calmWrites * this.#lastWriteMs, givingWay.maxCalmMs));
+    for (const [oldest, calmAt] of this.#calmAt) {
+      if (calmAt > now) break;
+      this.#calmAt.delete(oldest);
+    }
+  }
+
+  /** The server has ended. */
+  stop(): void {
+    this.#cleanups.stop();
+  }
+
+  async #readWhenCalm(key: string): Promise<KeyValue | undefined> {
+    for (let pauses = 0; pauses < givingWay.maxPauses && this.#msUntilCalm(key) > 0; pauses++) {
+      await sleep(this.#clock, this.#msUntilCalm(key));
+    }
+    const applied = this.#machine.state.store.get(key);
+    return applied && toKeyValue(applied);
+  }
+
+  #msUntilCalm(key: string): number {
+    const calmAt = this.#calmAt.get(key);
+    return calmAt === undefined ? 0 : calmAt - this.#clock.now();
+  }
+
+  async #transact(request: pb.TxnRequest, limits: CallOptions): Promise<pb.TxnResponse> {
+    const sentAt = this.#clock.now();
+    const response = await this.#backend.call('txn', request, limits);
+    this.#lastWriteMs = this.#clock.now() - sentAt;
+    return response;
+  }
+}

@@ -1,0 +1,160 @@
+// The calls that wait to change one key. They take one step at a time, all together: read the key, write it on the condition
+// that it is unchanged, and after a conflict write again. Calls that arrive meanwhile join the next step.
+import { SynodError } from '@synod/kernel';
+import type { CallOptions } from '@synod/replica';
+import type { TtlLeases } from '../client/leases/ttl-leases.js';
+import { keyValuesOf } from '../client/requests.js';
+import type { KvClock } from '../clock.js';
+import { hasCode, notOffered } from '../errors.js';
+import type { KeyValue, pb } from '../protocol.js';
+import type { IncrementRequest, IncrementResponse } from './increment.js';
+import { SharedWrite } from './shared-write.js';
+import { UpdateCall, type Update } from './update-call.js';
+
+/** The store, as a client or a server reaches it. */
+export interface UpdatedStore {
+  readonly clock: KvClock;
+  readonly ttls: TtlLeases;
+  /** The entry for a first attempt. An outdated one only costs another attempt. */
+  read(key: Buffer, limits: CallOptions): Promise<KeyValue | undefined>;
+  transact(request: pb.TxnRequest, limits: CallOptions): Promise<pb.TxnResponse>;
+  /** Only a client has a server to which it can forward increments. */
+  readonly server?: {
+    takesIncrements(key: Buffer): boolean;
+    increment(request: IncrementRequest, limits: CallOptions): Promise<IncrementResponse>;
+  };
+}
+
+/** It lives from its first call until no call is left. */
+export class KeyQueue {
+  /** Called when no call is left. */
+  readonly onEmpty: (() => void)[] = [];
+  readonly #store: UpdatedStore;
+  readonly #key: Buffer;
+  readonly #calls = new Set<UpdateCall>();
+  /** What the last step has learned about the key. */
+  #seen: { readonly entry: KeyValue | undefined } | undefined;
+  /** Ends the running request once nobody waits for it. It is costly, so only calls with signals get one. */
+  #abandon: AbortController | undefined;
+
+  constructor(store: UpdatedStore, key: Buffer) {
+    this.#store = store;
+    this.#key = key;
+    // The calls that are made together take their first step together.
+    void Promise.resolve().then(() => this.#run());
+  }
+
+  add(update: Update): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const { clock } = this.#store;
+      const call = new UpdateCall(update, clock.now(), { resolve, reject, ended: this.#ended });
+      this.#calls.add(call);
+      call.watchLimits(clock);
+    });
+  }
+
+  readonly #ended = (call: UpdateCall): void => {
+    this.#calls.delete(call);
+    if (this.#calls.size > 0) return;
+    this.#abandon?.abort();
+    for (const listener of this.onEmpty) listener();
+  };
+
+  async #run(): Promise<void> {
+    while (this.#calls.size > 0) {
+      const calls = [...this.#calls];
+      const seen = this.#seen;
+      // After its own write, the queue reads again. Those who have lost against that write so get ahead of it.
+      this.#seen = undefined;
+      if (this.#mayForward(calls)) await Promise.all(calls.map((call) => this.#forward(call)));
+      else if (seen) await this.#write(calls, seen.entry);
+      else await this.#read(calls);
+      for (const call of calls) call.leaveRequest();
+    }
+  }
+
+  #mayForward(calls: readonly UpdateCall[]): boolean {
+    return this.#store.server?.takesIncrements(this.#key) === true && calls.every((call) => call.mayBeForwarded);
+  }
+
+  async #forward(call: UpdateCall): Promise<void> {
+    const { by, ttl, signal } = call.update;
+    call.enter('forwarded');
+    try {
+      const limits = { signal, timeoutMs: this.#msUntil(call.deadline) };
+      const { count } = await this.#store.server!.increment({ key: this.#key, by: by!, ttl }, limits);
+      call.resolve(count);
+    } catch (error) {
+      if (error !== notOffered) return call.reject(error);
+      // The client has moved on to a server without this call.
+      call.mayBeForwarded = false;
+      call.leaveRequest();
+    }
+  }
+
+  async #read(calls: readonly UpdateCall[]): Promise<void> {
+    try {
+      this.#seen = { entry: await this.#store.read(this.#key, this.#beginRequest(calls)) };
+    } catch (error) {
+      for (const call of calls) call.reject(error);
+    }
+  }
+
+  async #write(waiting: readonly UpdateCall[], entry: KeyValue | undefined): Promise<void> {
+    const write = new SharedWrite(this.#key, entry, waiting);
+    try {
+      const { succeeded, responses } = await this.#send(write);
+      if (succeeded) {
+        if (write.deletes && entry) this.#store.ttls.sweep([entry]);
+        write.answerCalls();
+        return;
+      }
+      this.#seen = { entry: keyValuesOf(responses[0]!)[0] };
+      for (const call of write.calls) call.conflicts++;
+    } catch (error) {
+      this.#writeFailed(write, error);
+    }
+  }
+
+  #send(write: SharedWrite): Promise<pb.TxnResponse> {
+    const { ttl, calls } = write;
+    const transact = (lease?: bigint): Promise<pb.TxnResponse> =>
+      this.#store.transact(write.request(lease), this.#beginRequest(calls));
+    if (ttl === undefined) return transact();
+    // It does not wait until an unused lease is revoked. That would be behind the client's later writes, which wait for it.
+    return new Promise((resolve, reject) => {
+      const withLease = (lease: bigint): Promise<pb.TxnResponse> => {
+        const response = transact(lease);
+        resolve(response);
+        return response;
+      };
+      const options = { ...this.#beginRequest(calls), ttl };
+      this.#store.ttls.with(options, withLease, ({ succeeded }) => succeeded).catch(reject);
+    });
+  }
+
+  /** A write is repeated only if it has certainly had no effect. */
+  #writeFailed({ calls }: SharedWrite, error: unknown): void {
+    const hadNoEffect = error instanceof SynodError && error.definite;
+    // An outage has outlasted the new lease. The next attempt gets another.
+    if (hadNoEffect && hasCode(error, 'unknown_lease')) return;
+    // One call's value or TTL is too large, which must not fail the others.
+    const mayBeOfOneCall = hadNoEffect && hasCode(error, 'invalid_argument') && calls.length > 1;
+    for (const call of calls) {
+      if (mayBeOfOneCall) call.mayShareWrite = false;
+      else call.reject(error);
+    }
+  }
+
+  /** Returns the limits of a request for these calls. It lasts as long as the most patient one waits. */
+  #beginRequest(calls: readonly UpdateCall[]): CallOptions {
+    const mostPatient = calls.reduce((a, b) => (b.deadline > a.deadline ? b : a));
+    mostPatient.leaveDeadlineToRequest();
+    if (mostPatient.update.signal) this.#abandon ??= new AbortController();
+    return { signal: this.#abandon?.signal, timeoutMs: this.#msUntil(mostPatient.deadline) };
+  }
+
+  #msUntil(deadline: number): number {
+    return Math.max(1, Math.ceil(deadline - this.#store.clock.now()));
+  }
+}
