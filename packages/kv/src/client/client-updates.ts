@@ -8,7 +8,7 @@ import { Updates } from '../updates/updates.js';
 import type { ClientContext } from './context.js';
 import { checkTtl } from './leases/lease.js';
 import type { TtlLeases } from './leases/ttl-leases.js';
-import { bytesOf, invalid, rangeOf, StoredEntry } from './requests.js';
+import { bytesOf, invalid, keyValuesOf, rangeOf, StoredEntry } from './requests.js';
 
 /** `store` must not keep the client's order of writes, because later writes wait for these requests. */
 export function clientUpdates(store: Backend, { clock, ownValues }: ClientContext, ttls: TtlLeases): Updates {
@@ -19,10 +19,13 @@ export function clientUpdates(store: Backend, { clock, ownValues }: ClientContex
       const { kvs } = await store.call('range', rangeOf({ key, rangeEnd: noBytes }), limits);
       return kvs[0];
     },
-    transact(request, limits) {
+    async transact(key, write, limits) {
+      const read = { $case: 'requestRange', value: rangeOf({ key, rangeEnd: noBytes }) } as const;
+      const request = { ...write, failure: [{ request: read }] };
       const response = store.call('txn', request, limits);
       ownValues.noteTransaction(request, response);
-      return response;
+      const { succeeded, responses } = await response;
+      return succeeded ? 'written' : { entry: keyValuesOf(responses[0]!)[0] };
     },
     server: {
       // A registration must see the value that its own client writes.

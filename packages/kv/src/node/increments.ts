@@ -9,10 +9,13 @@ import type { CallOptions } from '@synod/replica';
 import { Cleanups } from '../client/cleanups.js';
 import { TtlLeases } from '../client/leases/ttl-leases.js';
 import { sleep, type KvClock } from '../clock.js';
+import { EtcdError } from '../errors.js';
 import { embeddedTimeoutMs, type Backend, type KeyValue, type pb } from '../protocol.js';
 import type { KvMachine } from '../store/kv-machine.js';
 import { toKeyValue } from '../store/revisions.js';
+import { maxWriteBytes, validateKey } from '../store/validate.js';
 import { incremented, type IncrementRequest } from '../updates/increment.js';
+import type { WriteResult } from '../updates/key-queue.js';
 import { keyOfSharedWrite } from '../updates/shared-write.js';
 import { Updates } from '../updates/updates.js';
 
@@ -24,8 +27,20 @@ const givingWay = {
   maxPauses: 4,
 };
 
+/** A transaction has the key twice, and must fit into the log. */
+const maxKeyBytes = maxWriteBytes / 2 - 1_024;
+
+interface Server {
+  readonly backend: Backend;
+  readonly machine: KvMachine;
+  readonly clock: KvClock;
+  readonly random: Random | undefined;
+  /** Logs a transaction without the checks that a client's needs. */
+  readonly submit: (request: pb.TxnRequest, limits: CallOptions) => Promise<pb.TxnResponse>;
+}
+
 export class Increments {
-  readonly #backend: Backend;
+  readonly #submit: Server['submit'];
   readonly #machine: KvMachine;
   readonly #clock: KvClock;
   readonly #cleanups: Cleanups;
@@ -34,9 +49,9 @@ export class Increments {
   readonly #calmAt = new Map<string, number>();
   #lastWriteMs = 0;
 
-  constructor(backend: Backend, machine: KvMachine, clock: KvClock, random: Random | undefined) {
+  constructor({ backend, machine, clock, random, submit }: Server) {
     const cleanups = new Cleanups(backend, clock);
-    this.#backend = backend;
+    this.#submit = submit;
     this.#machine = machine;
     this.#clock = clock;
     this.#cleanups = cleanups;
@@ -44,11 +59,13 @@ export class Increments {
       clock,
       ttls: new TtlLeases({ backend, clock, cleanups, closing: cleanups.stopped }, random),
       read: (key) => this.#readWhenCalm(key.toString('latin1')),
-      transact: (request, limits) => this.#transact(request, limits),
+      transact: (key, request, limits) => this.#transact(key, request, limits),
     });
   }
 
   run({ key, by, ttl }: IncrementRequest, { signal, timeoutMs = embeddedTimeoutMs }: CallOptions): Promise<number> {
+    validateKey(key);
+    if (key.length > maxKeyBytes) throw new EtcdError('tooLarge');
     return this.#updates.run(key, { change: (current) => incremented(current, by), ttl, signal, timeoutMs });
   }
 
@@ -74,6 +91,10 @@ export class Increments {
     for (let pauses = 0; pauses < givingWay.maxPauses && this.#msUntilCalm(key) > 0; pauses++) {
       await sleep(this.#clock, this.#msUntilCalm(key));
     }
+    return this.#applied(key);
+  }
+
+  #applied(key: string): KeyValue | undefined {
     const applied = this.#machine.state.store.get(key);
     return applied && toKeyValue(applied);
   }
@@ -83,10 +104,10 @@ export class Increments {
     return calmAt === undefined ? 0 : calmAt - this.#clock.now();
   }
 
-  async #transact(request: pb.TxnRequest, limits: CallOptions): Promise<pb.TxnResponse> {
+  async #transact(key: Buffer, request: pb.TxnRequest, limits: CallOptions): Promise<WriteResult> {
     const sentAt = this.#clock.now();
-    const response = await this.#backend.call('txn', request, limits);
+    const { succeeded } = await this.#submit(request, limits);
     this.#lastWriteMs = this.#clock.now() - sentAt;
-    return response;
+    return succeeded ? 'written' : { entry: this.#applied(key.toString('latin1')) };
   }
 }

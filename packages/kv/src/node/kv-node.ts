@@ -81,8 +81,13 @@ export class KvNode implements Omit<Backend, 'close'> {
     this.heapBytes = Math.min(this.quota.heapBytes, this.quota.memoryBytes);
     this.#upkeep = new Upkeep(this, options);
     this.#offHeap = new OffHeap(comfortableStoreBytes(this.heapBytes));
-    const ownBackend = this.backend(async () => {});
-    this.#increments = new Increments(ownBackend, this.machine, this.clock, options.random);
+    this.#increments = new Increments({
+      backend: this.backend(async () => {}),
+      machine: this.machine,
+      clock: this.clock,
+      random: options.random,
+      submit: (request, limits) => this.#submit('txn', request, limits),
+    });
     this.#ids = { clusterId: this.#idOf(''), memberId: this.#idOf(options.id) };
     this.#sweepInSlices();
   }
@@ -317,10 +322,7 @@ export class KvNode implements Omit<Backend, 'close'> {
       this.#refuseDuringImport();
       return accepted(this.machine.txn(request));
     },
-    increment: async (request, options) => {
-      validateKey(request.key);
-      return { header: undefined, count: await this.#increments.run(request, options) };
-    },
+    increment: async (request, options) => ({ header: undefined, count: await this.#increments.run(request, options) }),
     compact: (request, options) => this.#submit('compact', request, options),
     leaseGrant: async ({ ID: given, TTL }, options) => {
       const ID = given || newLeaseId(this.#options.random);

@@ -246,9 +246,12 @@ export class Workload {
   }
 
   async #raiseCounter(client: Client, operation: Of<'count'>): Promise<void> {
-    const attempt = this.#attemptOf(client, operation);
-    const calls = this.counters.raise(client.kv, operation.key, operation.calls);
-    await Promise.all(calls.map((call) => this.#judged(attempt, () => call)));
+    const calls = await Promise.allSettled(this.counters.raise(client.kv, operation.key, operation.calls));
+    const errors = calls.flatMap((call) => (call.status === 'rejected' ? [call.reason as Error] : []));
+    // One outage fails several calls, and needs one excuse. It must not hide an error of another kind.
+    const broken = errors.find((error) => error instanceof InvariantError);
+    const worst = broken ?? errors.find((error) => !isTransient(error)) ?? errors[0];
+    if (worst) throw worst;
   }
 
   async #putWithTtl({ kv }: Client, { key, id, ttl }: Of<'put-ttl'>): Promise<void> {

@@ -17,6 +17,7 @@ interface Branch {
  */
 export function hasDuplicateKey(operations: readonly pb.RequestOp[]): boolean {
   if (operations.length === 0) return false;
+  if (operations.length === 1 && operations[0]!.request?.$case !== 'requestTxn') return false;
   const keys: string[] = [];
   const root = branchOf(operations, keys);
   if (root.size < 2 || keys.length === 0) return false;

@@ -153,14 +153,17 @@ export class KvMachine {
     const plan = this.#plan(request, scanLimit);
     if (store.scanned > scanLimit) return 'tooManyKeys';
     const steps = stepsOf(plan);
-    const puts = steps.flatMap((step) => (step.$case === 'requestPut' ? [step.value] : []));
+    const puts = steps.filter((step) => step.$case === 'requestPut').map((step) => step.value);
     const cost = puts.reduce((sum, put) => sum + this.#costOf(put), 0);
     let refusal: Refusal | undefined = this.#exceeds(quotaBytes, cost) ? 'noSpace' : undefined;
     for (const put of puts) refusal ??= this.#refusePut(put);
-    const ranges = steps.flatMap((step) => (step.$case === 'requestRange' ? [step.value] : []));
+    const ranges = steps.filter((step) => step.$case === 'requestRange').map((step) => step.value);
     for (const each of ranges) refusal ??= refuseRange(store, each, true);
     refusal ??= refuseRanges(store, ranges, cost, scanLimit);
-    return refusal ?? { ...this.#run(plan, store.revision + 1), header: headerAt(store.revision) };
+    if (refusal) return refusal;
+    const response = this.#run(plan, store.revision + 1);
+    response.header = headerAt(store.revision);
+    return response;
   }
 
   /** What servers compare. Its cost does not depend on the size of the store. */

@@ -3,7 +3,6 @@
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { TtlLeases } from '../client/leases/ttl-leases.js';
-import { keyValuesOf } from '../client/requests.js';
 import type { KvClock } from '../clock.js';
 import { hasCode, notOffered } from '../errors.js';
 import type { KeyValue, pb } from '../protocol.js';
@@ -11,13 +10,21 @@ import type { IncrementRequest, IncrementResponse } from './increment.js';
 import { SharedWrite } from './shared-write.js';
 import { UpdateCall, type Update } from './update-call.js';
 
+/** What a step has learned about the key. */
+interface Seen {
+  readonly entry: KeyValue | undefined;
+}
+
+/** After a conflict, it is the entry for the next attempt. */
+export type WriteResult = 'written' | Seen;
+
 /** The store, as a client or a server reaches it. */
 export interface UpdatedStore {
   readonly clock: KvClock;
   readonly ttls: TtlLeases;
   /** The entry for a first attempt. An outdated one only costs another attempt. */
   read(key: Buffer, limits: CallOptions): Promise<KeyValue | undefined>;
-  transact(request: pb.TxnRequest, limits: CallOptions): Promise<pb.TxnResponse>;
+  transact(key: Buffer, request: pb.TxnRequest, limits: CallOptions): Promise<WriteResult>;
   /** Only a client has a server to which it can forward increments. */
   readonly server?: {
     takesIncrements(key: Buffer): boolean;
@@ -27,19 +34,18 @@ export interface UpdatedStore {
 
 /** It lives from its first call until no call is left. */
 export class KeyQueue {
+  readonly key: Buffer;
   /** Called when no call is left. */
   readonly onEmpty: (() => void)[] = [];
   readonly #store: UpdatedStore;
-  readonly #key: Buffer;
   readonly #calls = new Set<UpdateCall>();
-  /** What the last step has learned about the key. */
-  #seen: { readonly entry: KeyValue | undefined } | undefined;
+  #seen: Seen | undefined;
   /** Ends the running request once nobody waits for it. It is costly, so only calls with signals get one. */
   #abandon: AbortController | undefined;
 
   constructor(store: UpdatedStore, key: Buffer) {
     this.#store = store;
-    this.#key = key;
+    this.key = key;
     // The calls that are made together take their first step together.
     void Promise.resolve().then(() => this.#run());
   }
@@ -74,7 +80,7 @@ export class KeyQueue {
   }
 
   #mayForward(calls: readonly UpdateCall[]): boolean {
-    return this.#store.server?.takesIncrements(this.#key) === true && calls.every((call) => call.mayBeForwarded);
+    return this.#store.server?.takesIncrements(this.key) === true && calls.every((call) => call.mayBeForwarded);
   }
 
   async #forward(call: UpdateCall): Promise<void> {
@@ -82,7 +88,7 @@ export class KeyQueue {
     call.enter('forwarded');
     try {
       const limits = { signal, timeoutMs: this.#msUntil(call.deadline) };
-      const { count } = await this.#store.server!.increment({ key: this.#key, by: by!, ttl }, limits);
+      const { count } = await this.#store.server!.increment({ key: this.key, by: by!, ttl }, limits);
       call.resolve(count);
     } catch (error) {
       if (error !== notOffered) return call.reject(error);
@@ -94,42 +100,42 @@ export class KeyQueue {
 
   async #read(calls: readonly UpdateCall[]): Promise<void> {
     try {
-      this.#seen = { entry: await this.#store.read(this.#key, this.#beginRequest(calls)) };
+      this.#seen = { entry: await this.#store.read(this.key, this.#beginRequest(calls)) };
     } catch (error) {
       for (const call of calls) call.reject(error);
     }
   }
 
   async #write(waiting: readonly UpdateCall[], entry: KeyValue | undefined): Promise<void> {
-    const write = new SharedWrite(this.#key, entry, waiting);
+    const write = new SharedWrite(this.key, entry, waiting);
     try {
-      const { succeeded, responses } = await this.#send(write);
-      if (succeeded) {
+      const result = await this.#send(write);
+      if (result === 'written') {
         if (write.deletes && entry) this.#store.ttls.sweep([entry]);
         write.answerCalls();
         return;
       }
-      this.#seen = { entry: keyValuesOf(responses[0]!)[0] };
+      this.#seen = result;
       for (const call of write.calls) call.conflicts++;
     } catch (error) {
       this.#writeFailed(write, error);
     }
   }
 
-  #send(write: SharedWrite): Promise<pb.TxnResponse> {
+  #send(write: SharedWrite): Promise<WriteResult> {
     const { ttl, calls } = write;
-    const transact = (lease?: bigint): Promise<pb.TxnResponse> =>
-      this.#store.transact(write.request(lease), this.#beginRequest(calls));
+    const transact = (lease?: bigint): Promise<WriteResult> =>
+      this.#store.transact(this.key, write.request(lease), this.#beginRequest(calls));
     if (ttl === undefined) return transact();
     // It does not wait until an unused lease is revoked. That would be behind the client's later writes, which wait for it.
     return new Promise((resolve, reject) => {
-      const withLease = (lease: bigint): Promise<pb.TxnResponse> => {
+      const withLease = (lease: bigint): Promise<WriteResult> => {
         const response = transact(lease);
         resolve(response);
         return response;
       };
       const options = { ...this.#beginRequest(calls), ttl };
-      this.#store.ttls.with(options, withLease, ({ succeeded }) => succeeded).catch(reject);
+      this.#store.ttls.with(options, withLease, (result) => result === 'written').catch(reject);
     });
   }
 

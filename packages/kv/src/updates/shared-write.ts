@@ -3,7 +3,6 @@
 // The entry from which it is computed may be out of date. So no result counts, and no error of a function either, until the
 // store has confirmed the condition. All calls then take effect at that moment, in their order. Each was made before the
 // transaction was sent, and is answered after it, so they are linearizable.
-import { rangeOf } from '../client/requests.js';
 import { noBytes, pb, type KeyValue } from '../protocol.js';
 import type { UpdateCall } from './update-call.js';
 
@@ -44,14 +43,13 @@ export class SharedWrite {
     return this.#effect.type === 'put' ? this.#ttlOfCreator : undefined;
   }
 
-  /** If the key has changed, the transaction reads it for the next attempt. */
   request(lease = 0n): pb.TxnRequest {
     const key = this.#key;
     const targetUnion = { $case: 'modRevision', value: this.#stored?.modRevision ?? 0n } as const;
     return {
       compare: [{ key, rangeEnd: noBytes, result: Result.EQUAL, target: Target.MOD, targetUnion }],
       success: [this.#operation(lease)],
-      failure: [{ request: { $case: 'requestRange', value: rangeOf({ key, rangeEnd: noBytes }) } }],
+      failure: [],
     };
   }
 
@@ -99,7 +97,7 @@ export class SharedWrite {
 }
 
 /** The key of a transaction that has the form of a shared write. */
-export function keyOfSharedWrite({ compare, success, failure }: pb.TxnRequest): Buffer | undefined {
-  const hasOneOfEach = compare.length === 1 && success.length === 1 && failure.length === 1;
+export function keyOfSharedWrite({ compare, success }: pb.TxnRequest): Buffer | undefined {
+  const hasOneOfEach = compare.length === 1 && success.length === 1;
   return hasOneOfEach && compare[0]!.target === Target.MOD ? compare[0]!.key : undefined;
 }

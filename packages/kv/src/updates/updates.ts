@@ -1,5 +1,6 @@
 // Changes values that others change too. A client runs this for its own calls of `update` and `increment`, and a server for
 // the increments of all its clients. Conflicts therefore grow with the number of those, and not with the number of calls.
+import { ChurnMap } from '@synod/kernel';
 import { includes, spanOf, type Method, type pb } from '../protocol.js';
 import { KeyQueue, type UpdatedStore } from './key-queue.js';
 import type { Update } from './update-call.js';
@@ -10,7 +11,7 @@ type WithKeys = pb.PutRequest | pb.DeleteRangeRequest | pb.TxnRequest | pb.Range
 export class Updates {
   readonly #store: UpdatedStore;
   /** By the key in Latin-1. Only keys with open calls have one. */
-  readonly #queues = new Map<string, KeyQueue>();
+  readonly #queues = new ChurnMap<string, KeyQueue>();
 
   constructor(store: UpdatedStore) {
     this.#store = store;
@@ -50,7 +51,7 @@ export class Updates {
     }
     if ('rangeEnd' in request && request.rangeEnd.length > 0) {
       const span = spanOf(request);
-      return [...this.#queues].filter(([name]) => includes(span, name)).map(([, queue]) => queue);
+      return [...this.#queues.values()].filter(({ key }) => includes(span, key.toString('latin1')));
     }
     const queue = this.#queues.get(request.key.toString('latin1'));
     return queue ? [queue] : [];
