@@ -1,47 +1,49 @@
-// Copies an etcd into an empty store, for `synod kv import`. The store's part is in store/import-steps.ts.
+// Copies a store into an empty one, for `synod kv import`. Synod's part is in store/import-steps.ts, and a target without
+// that gets ordinary writes (import-into-etcd.ts).
 import { SynodError } from '@synod/kernel';
-import { fieldsOf, withoutOutcome } from '@synod/kernel/internal/error-fields';
 import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { RemoteBackend } from './client/remote/remote-backend.js';
 import { rangeOf } from './client/requests.js';
 import { realClock, sleep } from './clock.js';
 import { EtcdError } from './errors.js';
+import { ImportIntoEtcd } from './import-into-etcd.js';
+import { bytesOf, reasonOf, stepBytes, type Imported, type ImportListener, type OnProgress } from './import-parts.js';
 import type { RemoteOptions } from './options.js';
 import { newLeaseId, pb, type Backend, type Method, type Request, type Response } from './protocol.js';
 import type { AttachOptions } from './shared/attach.js';
 import { checksumOf, toChange } from './store/import-steps.js';
-import { overheadBytes } from './store/revisions.js';
 
 /** etcd limits a page by keys and not by bytes, so each limit follows from the size of the previous page. */
 const page = { firstKeys: 16, mostKeys: 8_192, bytes: 8 << 20, leases: 128 };
-const stepBytes = 512 << 10;
 /** A cluster that has just started takes some seconds to learn that all its members support imports. */
 const levelWait = { attempts: 32, pauseMs: 250 };
 const allKeys = { key: Buffer.of(0), rangeEnd: Buffer.of(0) };
 
-export interface Imported {
-  readonly keys: number;
-  readonly leases: number;
-  readonly sourceRevision: number;
-  readonly revision: number;
-}
+export type { Imported, OnProgress };
 
-export type OnProgress = (what: 'leases copied' | 'keys copied' | 'keys verified', done: number, total: number) => void;
+/** A source that the caller has opened. The import closes it. */
+export type OpenSource = Pick<Backend, 'call' | 'close'>;
+
+/** The target lacks Synod's call for imports, and nothing was written. */
+class TakesNoImports extends SynodError {}
 
 /** Rejects with `SynodError`, which is not definite if it is unknown whether the store serves. */
 export async function importStore(
-  from: RemoteOptions,
+  from: RemoteOptions | OpenSource,
   to: RemoteOptions | AttachOptions,
-  onProgress: OnProgress,
+  progress: OnProgress,
+  advice: ImportListener['advice'] = () => {},
 ): Promise<Imported> {
-  const source = new RemoteBackend(from);
+  const source = 'endpoints' in from ? new RemoteBackend(from) : from;
   let target: Backend | undefined;
   try {
     target = await backendOf(to);
     for (let attempt = 1; ; attempt++) {
       try {
-        return await new Importer(source, target, onProgress, to.timeoutMs).run();
+        return await new Importer(source, target, progress, to.timeoutMs).run();
       } catch (error) {
+        if (error instanceof TakesNoImports)
+          return await new ImportIntoEtcd(source, target, { progress, advice }, to.timeoutMs).run();
         const mayPass = error instanceof EtcdError && error.refusal === 'oldMember';
         if (!mayPass || attempt === levelWait.attempts) throw error;
         await sleep(realClock, levelWait.pauseMs);
@@ -159,7 +161,8 @@ export class Importer {
         throw this.#failure(`the value of ${JSON.stringify(request.kvs[0]?.key.toString())} is too large`, cause);
       }
       if (connectionErrors.of(cause).unservedService === 'kv') {
-        throw this.#failure('the target takes no imports: name client ports of Synod, and upgrade all servers', cause);
+        const reason = 'the target takes no imports: name client ports of Synod, and upgrade all servers';
+        throw request.step === 0 ? new TakesNoImports(cause.code, reason, { cause }) : this.#failure(reason, cause);
       }
       const reason = `cannot write to the store: ${reasonOf(cause)}`;
       // A repeat of the last step can be refused although an earlier attempt has opened the store.
@@ -175,15 +178,6 @@ export class Importer {
     const message = this.#step === 0 ? reason : `${reason}. The store serves nothing until you run the import again`;
     return new SynodError(cause?.code ?? 'refused', message, { definite: true, cause });
   }
-}
-
-/** Leaves out what the error says about the outcome of its one call. */
-function reasonOf(error: Error): string {
-  return fieldsOf(error).problem ?? withoutOutcome(error);
-}
-
-function bytesOf({ key, value }: pb.KeyValue): number {
-  return key.length + value.length + overheadBytes;
 }
 
 /** A key that is larger than a step gets one of its own. */

@@ -1,7 +1,7 @@
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import { SynodError } from '@synod/kernel';
 import type { RemoteOptions } from '@synod/kv';
-import { importStore, type Imported, type OnProgress } from '@synod/kv/internal/import';
+import { importStore, type Imported, type OnProgress, type OpenSource } from '@synod/kv/internal/import';
 import { tlsOptionsOf, useTls } from '@synod/transport/internal/client-tls';
 import { counted } from '@synod/kernel/internal/narrator';
 import type { ExitCode } from '../exit-codes.js';
@@ -14,7 +14,8 @@ import { request } from './request.js';
 import { writeErr, writeFound } from './write-out.js';
 
 interface ImportChoices extends StoreChoices, Partial<Record<'fromCa' | 'fromCert' | 'fromKey' | 'fromUser', string>> {
-  readonly from: string;
+  readonly from?: string;
+  readonly fromData?: string;
 }
 
 const progressEveryMs = 1_000;
@@ -25,10 +26,15 @@ export function addKv(program: Command, end: (code: ExitCode) => void): void {
   addKeyCommands(kv, end);
   addLockCommands(kv, end);
   addJobCommands(kv, end);
+  const fromData = new Option(
+    '--from-data <dir>',
+    'data directory of the source: a stopped single-node store, or a running shared one',
+  );
   const importing = kv
     .command('import')
-    .description('copy an etcd whose writers are stopped into an empty store, with its revisions and leases')
-    .requiredOption('--from <host:port,…>', 'client addresses or URLs of the source')
+    .description('copy a store whose writers are stopped into an empty one; each may be Synod or etcd')
+    .option('--from <host:port,…>', 'client addresses or URLs of the source')
+    .addOption(fromData.conflicts(['from', 'fromCa', 'fromCert', 'fromKey', 'fromUser']))
     .option('--from-ca <file>', 'connect to the source with TLS and trust this CA (PEM)')
     .option('--from-cert <file>', 'client certificate for the source (PEM)')
     .option('--from-key <file>', 'private key of that certificate (PEM)')
@@ -39,17 +45,25 @@ export function addKv(program: Command, end: (code: ExitCode) => void): void {
       `imported ${counted(keys, 'key')} and ${counted(leases, 'lease')} of revision ${sourceRevision}; the store serves at revision ${revision}`,
     ];
     const run = async (): Promise<void> => {
-      const [source, store] = [sourceIn(choices), storeIn(choices)];
+      const store = storeIn(choices);
       useTls({}, false); // otherwise a source without TLS would get the store's certificates as its default
-      const imported = await importStore(source, store, json ? () => {} : progressPrinter());
+      const progress = json ? (): void => {} : progressPrinter();
+      const advice = (text: string): void => writeErr(`${text}\n`);
+      const imported = await importStore(await sourceIn(choices), store, progress, advice);
       await writeFound(imported, { json, render });
     };
     return request(run, { json, end });
   });
 }
 
-function sourceIn({ from, fromCa: ca, fromCert: cert, fromKey: key, fromUser: user }: ImportChoices): RemoteOptions {
+async function sourceIn(choices: ImportChoices): Promise<RemoteOptions | OpenSource> {
+  const { from, fromData, fromCa: ca, fromCert: cert, fromKey: key, fromUser: user } = choices;
+  if (fromData !== undefined) {
+    const { sourceInDirectory } = await import('./kv-import-source.js'); // slow to load
+    return sourceInDirectory(fromData, choices.timeout);
+  }
   const wrong = (message: string): SynodError => new SynodError('invalid_argument', message);
+  if (from === undefined) throw wrong('name the source with --from or --from-data');
   if ((cert === undefined) !== (key === undefined)) throw wrong('give both --from-cert and --from-key');
   if (ca === undefined && (cert !== undefined || from.includes('https://'))) throw wrong('TLS needs --from-ca');
   const credentials = credentialsOf(user, sourceUser);

@@ -10,6 +10,8 @@ import { rangeOf, revisionOf, StoredEntry, type Keys } from './requests.js';
 const page = { bytes: 4 << 20, firstKeys: 32, growth: 16, overheadBytes: 64 };
 const maxAttempts = 3;
 
+type Reader = Pick<Backend, 'call' | 'mayOmitLeases'>;
+
 export interface Listing<T = KeyValue> {
   readonly kvs: T[];
   readonly revision: number;
@@ -20,7 +22,7 @@ export interface Listing<T = KeyValue> {
  * by page, so that a long list does not end with one long turn.
  */
 export async function scan<T = KeyValue>(
-  backend: Backend,
+  backend: Reader,
   request: pb.RangeRequest,
   options: CallOptions,
   convert = (kv: KeyValue): T => kv as T,
@@ -36,7 +38,7 @@ export async function scan<T = KeyValue>(
 }
 
 async function readPages<T>(
-  backend: Backend,
+  backend: Reader,
   request: pb.RangeRequest,
   options: CallOptions,
   convert: (kv: KeyValue) => T,

@@ -8,7 +8,7 @@ import { rangeOf } from '../requests.js';
  * them. It reads the same keys sorted by value, for which etcd must look past its index, and still sends no value.
  */
 export async function addLeases(
-  backend: Backend,
+  backend: Pick<Backend, 'call'>,
   kvs: readonly KeyValue[],
   { revision, serializable }: pb.RangeRequest,
   options: CallOptions,

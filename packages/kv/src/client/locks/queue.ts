@@ -58,6 +58,13 @@ export function isQueued(name: string, { key, lease }: { key: Buffer | string; l
   return Boolean(lease) && key.toString() === contenderKeyOf(name, lease!);
 }
 
+/** The name of the lock for which this key contends, if it does. */
+export function lockOfKey(kv: KeyValue): string | undefined {
+  const key = kv.key.toString();
+  const name = key.slice(0, key.lastIndexOf('/'));
+  return isQueued(name, kv) ? name : undefined;
+}
+
 /** Whether a key is named as a contender's is, and shows no lease. */
 export function lacksItsLease(name: string, { key, lease }: KeyValue): boolean {
   return lease === 0n && /^-?[\da-f]{1,16}$/.test(key.toString().slice(name.length + 1));
