@@ -180,3 +180,16 @@ test('what another writer has finished stands as it was written there', () => {
   expect([reader.number(), reader.text(), reader.number(), reader.boolean()]).toEqual([1, 'grüße', 300, true]);
   reader.done();
 });
+
+test('a 64-bit number is plain LEB128 at every width, and can be read as a signed one', () => {
+  for (let width = 1n; width <= 64n; width++) {
+    for (const value of [1n << (width - 1n), (1n << width) - 1n, 0xd3a5_96c7_1e2b_f048n >> (64n - width)]) {
+      const expected: number[] = [];
+      for (let rest = value; rest > 0n; rest >>= 7n) expected.push(Number(rest & 0x7fn) | (rest > 0x7fn ? 0x80 : 0));
+      const bytes = new ByteWriter().uint64(value).finish();
+      expect([...bytes]).toEqual(expected);
+      expect(new ByteReader(bytes).uint64()).toBe(value);
+      expect(new ByteReader(bytes).int64()).toBe(BigInt.asIntN(64, value));
+    }
+  }
+});

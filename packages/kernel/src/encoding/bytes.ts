@@ -10,6 +10,8 @@ const usual = 256;
 const slab = 1 << 16;
 
 const UINT64_MAX = 0xffff_ffff_ffff_ffffn;
+/** Converts between a bigint and its halves. Arithmetic on a bigint would allocate a new one at each step. */
+const halves = new DataView(new ArrayBuffer(8));
 
 /**
  * The one binary form of records and hashed content: varints (LEB128, base 128 little-endian) and length-prefixed
@@ -41,12 +43,11 @@ export class ByteWriter {
     if (small <= Number.MAX_SAFE_INTEGER) return this.number(small);
     invariant(value <= UINT64_MAX, 'a number to write is at most 2^64-1');
     this.#reserve(10);
-    let rest = value;
-    while (rest > 0x7fn) {
-      this.#bytes[this.#length++] = Number(rest & 0x7fn) | 0x80;
-      rest >>= 7n;
-    }
-    this.#bytes[this.#length++] = Number(rest);
+    halves.setBigUint64(0, value);
+    const low = halves.getUint32(4);
+    // Four bytes take the lowest 28 bits, and the other 36 fit into a number.
+    for (let shift = 0; shift < 28; shift += 7) this.#bytes[this.#length++] = ((low >>> shift) & 0x7f) | 0x80;
+    this.#length = writeVarint(this.#bytes, this.#length, halves.getUint32(0) * 16 + (low >>> 28));
     return this;
   }
 
@@ -158,14 +159,14 @@ export class ByteReader {
   }
 
   uint64(): bigint {
-    if (this.#endsWithin(7)) return BigInt(this.number());
-    let value = 0n;
-    for (let length = 1; ; length++) {
-      const byte = this.#next();
-      value |= BigInt(byte & 0x7f) << BigInt(7 * (length - 1));
-      if (byte < 0x80) return checked(value, value <= UINT64_MAX, byte, length);
-      if (length === 10) throw corrupt('a number is above 2^64-1');
-    }
+    this.#readHalves();
+    return halves.getBigUint64(0);
+  }
+
+  /** @internal What `uint64` reads, as a signed number. All zeros are the same bigint, which saves their memory. */
+  int64(): bigint {
+    this.#readHalves();
+    return halves.getBigInt64(0) || 0n;
   }
 
   boolean(): boolean {
@@ -195,6 +196,19 @@ export class ByteReader {
     return value;
   }
 
+  /** @internal What `bytes` reads, without a copy. */
+  bytesInPlace(): Uint8Array {
+    const end = this.#end();
+    const value = this.#bytes.subarray(this.#at, end);
+    this.#at = end;
+    return value;
+  }
+
+  /** @internal What `bytes` reads, as a string with one character for each byte. */
+  latin1(): string {
+    return this.#latin1(this.#end());
+  }
+
   /** Asserts that everything was read. */
   done(): void {
     if (this.#at !== this.#bytes.length) throw corrupt(`${this.#bytes.length - this.#at} bytes too many`);
@@ -207,10 +221,25 @@ export class ByteReader {
     return true;
   }
 
-  /** Whether the number that comes next has so many bytes at most. */
-  #endsWithin(length: number): boolean {
-    for (let i = 0; i < length; i++) if (this.#bytes[this.#at + i]! < 0x80) return true;
-    return false;
+  /** Reads a number of up to 64 bits into `halves`. */
+  #readHalves(): void {
+    let low = 0;
+    let high = 0;
+    for (let length = 1; length <= 10; length++) {
+      const byte = this.#next();
+      const bits = byte & 0x7f;
+      const shift = 7 * (length - 1);
+      if (shift < 32) low |= bits << shift;
+      else high |= bits << (shift - 32);
+      // The fifth byte has bits of both halves.
+      if (length === 5) high = bits >>> 4;
+      if (byte >= 0x80) continue;
+      const isInRange = length < 10 || bits <= 1;
+      halves.setInt32(0, checked(high, isInRange, byte, length));
+      halves.setInt32(4, low);
+      return;
+    }
+    throw corrupt('a number is above 2^64-1');
   }
 
   #utf8(end: number): string {
@@ -240,7 +269,7 @@ export class ByteReader {
 }
 
 /** Values have one form only, so that equal bytes and equal values are the same thing. */
-function checked<N>(value: N, inRange: boolean, lastByte: number, length: number): N {
+function checked(value: number, inRange: boolean, lastByte: number, length: number): number {
   if (!inRange) throw corrupt('a number is too large');
   if (lastByte === 0 && length > 1) throw corrupt('a number is not in its shortest form');
   return value;
