@@ -11,6 +11,7 @@ const OF_A_STORE = /^(\d+\.(ldb|log)|MANIFEST-(?!000001$)\d+)$/;
 /** Files that come only after the first open has ended. */
 const OF_A_USED_STORE = /^(\d+\.ldb|journal-\d)$/;
 const FIRST_MANIFEST = 'MANIFEST-000001';
+const TABLES_AT_ONCE = 4;
 
 /**
  * Checks every file of a LevelDB before LevelDB opens it. LevelDB silently drops the rest of a damaged log block, the
@@ -65,13 +66,25 @@ async function check(directory: string, files: readonly string[]): Promise<boole
   if (await isUnfinished(directory, files)) return false;
   const manifest = await manifestOf(directory);
   await checkLogs(directory, files, manifest);
-  for (const [number, { size }] of manifest.tables) {
-    const file = tableName(number);
-    const bytes = await read(directory, file);
-    if (bytes.length !== size) throw new Damage(`${file}: has ${bytes.length} bytes instead of ${size}`);
-    inFile(file, () => checkTable(bytes));
-  }
+  await checkTables(directory, manifest);
   return true;
+}
+
+/** Reads several tables at a time, so that one is checked while the others are on their way. */
+async function checkTables(directory: string, manifest: Manifest): Promise<void> {
+  const tables = [...manifest.tables];
+  for (let start = 0; start < tables.length; start += TABLES_AT_ONCE) {
+    const checks = tables.slice(start, start + TABLES_AT_ONCE).map(async ([number, { size }]) => {
+      const file = tableName(number);
+      const bytes = await read(directory, file);
+      if (bytes.length !== size) throw new Damage(`${file}: has ${bytes.length} bytes instead of ${size}`);
+      inFile(file, () => checkTable(bytes));
+    });
+    // The error must not depend on which read ends first.
+    for (const result of await Promise.allSettled(checks)) {
+      if (result.status === 'rejected') throw result.reason;
+    }
+  }
 }
 
 /**

@@ -1,31 +1,52 @@
 /**
- * CRC-32C (Castagnoli), of which `node:zlib` has another polynomial only. Four bytes a step with four tables (Kounavis
+ * CRC-32C (Castagnoli), of which `node:zlib` has another polynomial only. Sixteen bytes a step with sixteen tables (Kounavis
  * and Berry, *Novel Table Lookup-Based Algorithms for High-Performance CRC Generation*, 2008): all tables of a store
  * go through here when it is opened.
  */
-const byOne = Int32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte;
-  for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
-  return crc;
-});
-const byTwo = behind(byOne);
-const byThree = behind(byTwo);
-const byFour = behind(byThree);
+const stepBytes = 16;
 
-/** The table for a byte that stands one place earlier. */
-function behind(table: Int32Array): Int32Array {
-  return table.map((crc) => (crc >>> 8) ^ byOne[crc & 0xff]!);
+/** At `256 * n + byte`: what a byte adds to the checksum if `n` more bytes follow it. */
+let sharedTables: Int32Array | undefined;
+
+function makeTables(): Int32Array {
+  const tables = new Int32Array(256 * stepBytes);
+  for (let byte = 0; byte < 256; byte++) {
+    let crc = byte;
+    for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
+    tables[byte] = crc;
+  }
+  for (let at = 256; at < tables.length; at++) {
+    const crc = tables[at - 256]!;
+    tables[at] = (crc >>> 8) ^ tables[crc & 0xff]!;
+  }
+  return tables;
+}
+
+/** What four bytes add to the checksum if so many more follow them. */
+function shareOf(tables: Int32Array, word: number, following: number): number {
+  const start = 256 * following;
+  return (
+    tables[start + 768 + (word & 0xff)]! ^
+    tables[start + 512 + ((word >>> 8) & 0xff)]! ^
+    tables[start + 256 + ((word >>> 16) & 0xff)]! ^
+    tables[start + (word >>> 24)]!
+  );
 }
 
 /** The checksum of `bytes[from, to)` as LevelDB stores it: rotated and shifted, so that it may stand in what it covers. */
 export function storedCrc32c(bytes: Uint8Array, from: number, to: number): number {
+  sharedTables ??= makeTables();
+  const tables = sharedTables;
+  const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let crc = -1;
   let at = from;
-  for (; at + 4 <= to; at += 4) {
-    crc ^= bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
-    crc = byFour[crc & 0xff]! ^ byThree[(crc >>> 8) & 0xff]! ^ byTwo[(crc >>> 16) & 0xff]! ^ byOne[crc >>> 24]!;
+  for (; at + stepBytes <= to; at += stepBytes) {
+    crc = shareOf(tables, crc ^ words.getInt32(at, true), 12);
+    crc ^= shareOf(tables, words.getInt32(at + 4, true), 8);
+    crc ^= shareOf(tables, words.getInt32(at + 8, true), 4);
+    crc ^= shareOf(tables, words.getInt32(at + 12, true), 0);
   }
-  for (; at < to; at++) crc = byOne[(crc ^ bytes[at]!) & 0xff]! ^ (crc >>> 8);
+  for (; at < to; at++) crc = tables[(crc ^ bytes[at]!) & 0xff]! ^ (crc >>> 8);
   crc = ~crc >>> 0;
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
 }
