@@ -32,6 +32,8 @@ export interface FullPosition extends Position {
 export interface Codec<Command> {
   encode(command: Command): Uint8Array;
   decode(bytes: Uint8Array): Command;
+  /** @internal Neither `decode` nor `apply` changes or keeps the bytes, so they need not be copied out of their block. */
+  readonly decodesInPlace?: boolean;
 }
 
 /** Options of a call that waits for the cluster. */

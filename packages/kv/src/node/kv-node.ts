@@ -145,6 +145,7 @@ export class KvNode implements Omit<Backend, 'close'> {
   readonly restore = async (data: AsyncIterable<Uint8Array>): Promise<void> => {
     if (!this.#hasRoomForSecondStore) this.#dropStore();
     const state = emptyState();
+    if (this.#options.isAlone) Revisions.deferChecksum(state.store);
     this.machine.state = await readSnapshot(this.#offHeap.whileReading(data, state.store), state);
     this.#isDropped = false;
     this.#storeReplaced();

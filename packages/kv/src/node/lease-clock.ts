@@ -61,7 +61,7 @@ export class LeaseClock {
     this.#next = 0;
   }
 
-  /** A snapshot has replaced the leases. */
+  /** A snapshot or a replay has brought the leases. */
   restored(): void {
     this.#restoredAt = this.#now;
     this.aged();

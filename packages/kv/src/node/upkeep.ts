@@ -5,6 +5,7 @@ import { isTtlLease } from '../protocol.js';
 import { knownLevel, type Command } from '../store/commands.js';
 import type { KvMachine } from '../store/kv-machine.js';
 import { currentBytesOf, dueCompaction, isHistoryTooLarge } from './compaction.js';
+import { EarlySnapshots } from './early-snapshots.js';
 import { LeaseClock } from './lease-clock.js';
 import { LevelPoll } from './level-poll.js';
 import { MemoryWarnings, type MemoryWarningKind } from './memory-warnings.js';
@@ -17,6 +18,8 @@ export type WarningKind = MemoryWarningKind | 'level-enabled';
 export interface UpkeepOptions {
   readonly id: string;
   readonly keepRevisions: number;
+  /** A single-node store on a disk. No peer compares digests with it, or answers while it starts. */
+  readonly isAlone?: boolean;
   /** Gets the warnings that the user must not miss. They are also logged. */
   readonly onWarning?: ((kind: WarningKind, message: string) => void) | undefined;
   /** The highest level of commands that this server admits to. A simulation lowers it to play an earlier release. */
@@ -48,6 +51,7 @@ export class Upkeep {
   /** Both are undefined while the log is replayed at the start. */
   #replica: Replica<Command, unknown> | undefined;
   #memoryWarnings: MemoryWarnings | undefined;
+  #earlySnapshots: EarlySnapshots | undefined;
   /** When the timer last ran, or a request stood in for it. */
   #awakeAt = Infinity;
   #expiring: Promise<void> | undefined;
@@ -57,16 +61,22 @@ export class Upkeep {
     this.#options = options;
     this.leaseClock = new LeaseClock(server.clock);
     this.#poll = new LevelPoll(server.clock, options.level ?? knownLevel);
+    server.machine.beginReplay();
   }
 
   /** Runs until the replica ends. */
   start(replica: Replica<Command, unknown>): void {
     this.#replica = replica;
+    this.#server.machine.endReplay();
+    this.leaseClock.restored();
     this.leaseClock.setRunning(replica.status().hasMajority);
     replica.on('majority', ({ hasMajority }) => this.leaseClock.setRunning(hasMajority));
     this.#hadCommands = replica.status().index > 0;
     this.#isVoter = isVoter(replica.status());
     this.#watchMemory(replica);
+    if (this.#options.isAlone) {
+      this.#earlySnapshots = new EarlySnapshots(this.#server.clock, () => replica.takeSnapshot());
+    }
     this.#level = this.#server.machine.state.level ?? 1;
     this.#awakeAt = this.#server.clock.now();
     const stop = poll(this.#server.clock, everyMs, () => this.#submitDue(replica));
@@ -76,7 +86,8 @@ export class Upkeep {
   /** The state machine has applied a command. */
   applied(command: Command, index: number): void {
     const { leases, agedAt } = this.#server.machine.state;
-    const renewed = leaseRenewedBy(command);
+    // The leases of a replay need no times of their own, because they all count from its end.
+    const renewed = this.#replica ? leaseRenewedBy(command) : undefined;
     if (renewed !== undefined) {
       const lease = leases.get(renewed);
       if (lease?.renewal === index) this.leaseClock.renewed(lease);
@@ -148,6 +159,7 @@ export class Upkeep {
     this.#leadsSince = leader === self ? (this.#leadsSince ?? clock.now()) : undefined;
     if (!hasMajority) return;
     this.#compact(replica);
+    this.#earlySnapshots?.takeIfDue(status, machine.bytes);
     const own = { type: 'advertise', server: self, url } as const;
     const commands = [
       (machine.state.clientUrls.get(self) ?? '') !== url && own,

@@ -56,7 +56,14 @@ export async function startNode(options: NodeOptions, socket?: string): Promise<
   const id = namesItself ? (options.id ?? (await instanceIdIn(dataDirectory))) : options.id;
   const place = replicaOptionsOf(options, id);
   const { cluster, onDivergence } = place;
-  const node = new KvNode({ ...sizesOf(options), cluster, id, onDivergence, dataDirectory: resolve(dataDirectory) });
+  const node = new KvNode({
+    ...sizesOf(options),
+    cluster,
+    id,
+    onDivergence,
+    dataDirectory: resolve(dataDirectory),
+    isAlone: isAlone(options),
+  });
   const { apply, snapshot, restore, digest } = node;
   const replica = await startReplica({ ...place, apply, snapshot, restore, digest }).catch(async (error: unknown) => {
     throw await withSharingAdvice(error, dataDirectory);

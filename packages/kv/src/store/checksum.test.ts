@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals';
+import { deletionOf } from './history.js';
 import { Revisions } from './revisions.js';
 
 const valueOf = (byte: number) => String.fromCharCode(byte).repeat(10_000);
@@ -18,4 +19,18 @@ test('the checksum of a large value is the released one, and is the same after t
   replaced.append(change(0x41, 2));
   replaced.append(change(0xe9, 3));
   expect([direct, replaced].map((store) => Revisions.checksumOf(store))).toEqual([-788702592, -788702592]);
+});
+
+test('a deferred checksum equals one that was kept, and is kept from then on', () => {
+  const kept = new Revisions();
+  const deferred = new Revisions();
+  Revisions.deferChecksum(deferred);
+  const other = { ...change(3, 4), key: 'other' };
+  for (const changes of [[change(1, 2), change(2, 3), other, deletionOf(other, 5)], [change(4, 6)]]) {
+    for (const each of changes) {
+      kept.append(each);
+      deferred.append(each);
+    }
+    expect(Revisions.checksumOf(deferred)).toBe(Revisions.checksumOf(kept));
+  }
 });

@@ -68,6 +68,7 @@ type Advertise = Extract<Command, { type: 'advertise' }>;
 
 /** The stored form of commands. */
 export const commandCodec: Codec<Command> = {
+  decodesInPlace: true,
   encode(command) {
     const writer = new ByteWriter();
     if (command.type === 'put') {
@@ -104,11 +105,10 @@ export const commandCodec: Codec<Command> = {
     if (type === putType) return readPut(reader, bytes);
     if (type === lockTypes.lockJoin) return readLockCall('lockJoin', reader, bytes);
     if (type === lockTypes.lockLeave) return readLockCall('lockLeave', reader, bytes);
-    if (type === expireType)
-      return { type: 'expire', id: BigInt.asIntN(64, reader.uint64()), renewal: reader.number() };
+    if (type === expireType) return { type: 'expire', id: reader.int64(), renewal: reader.number() };
     if (type === advertiseType) return readAdvertise(reader);
     if (type === enableType) return { type: 'enable', level: reader.number() };
-    if (type === bindType) return { type: 'bind', id: BigInt.asIntN(64, reader.uint64()) };
+    if (type === bindType) return { type: 'bind', id: reader.int64() };
     if (type === ageType) return { type: 'age', since: reader.number(), ms: reader.number() };
     const [name, message] = type === importType ? (['import', pb.ImportRequest] as const) : (requests[type] ?? []);
     if (!message) throw new SynodError('corrupt', `${type} is not a type of command in ${format}`);
@@ -132,8 +132,7 @@ function readAdvertise(reader: ByteReader): Advertise {
 
 function readPut(reader: ByteReader, bytes: Uint8Array): Command {
   const quotaBytes = reader.number();
-  const id = reader.uint64();
-  const lease = id ? BigInt.asIntN(64, id) : 0n; // all keys without a lease share one zero
+  const lease = reader.int64();
   const [prevKv, ignoreValue, ignoreLease] = [reader.boolean(), reader.boolean(), reader.boolean()];
   const keyEnd = reader.number() + reader.at;
   const buffer = bufferOf(bytes);

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { Refusal } from '../errors.js';
 import { isTtlLease, type KeyValue, type pb } from '../protocol.js';
+import { CompactLease } from './lease.js';
 import { overheadBytes, Revisions, sizeOf, type Change } from './revisions.js';
 import { record, type Contents, type Import, type State } from './state.js';
 
@@ -66,7 +67,9 @@ function add(copy: Contents, request: pb.ImportRequest, quotaBytes: number, inde
   if (request.leases.some(({ ID, TTL }) => ID === 0n || leases.has(ID) || !isInRange(TTL))) return 'badCopy';
   if (bytes > quotaBytes) return 'noSpace';
   for (const { ID: id, TTL } of request.leases) {
-    leases.set(id, { id, ttl: Number(TTL), renewal: index, keys: new Set(), ageMs: 0, isBound: isTtlLease(id) });
+    const lease = new CompactLease(id, Number(TTL), index);
+    lease.isBound = isTtlLease(id);
+    leases.set(id, lease);
   }
   for (const change of changes) record(copy, change, undefined);
   return undefined;

@@ -50,6 +50,11 @@ export class IndexNode {
     return place < this.keys.length && this.keys[place] === key ? place : place - 1;
   }
 
+  /** What `placeOf` gives for a key that is above all others. */
+  get placeAboveAll(): number {
+    return this.children ? this.keys.length - 1 : this.keys.length;
+  }
+
   /** The first place of a span. */
   startOf(from: Bound): number {
     return from === undefined ? 0 : this.placeOf(from);

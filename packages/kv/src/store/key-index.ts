@@ -40,6 +40,8 @@ export class KeyIndex {
   #sought: string | undefined;
   readonly #path: IndexNode[] = [];
   #place = 0;
+  /** No key in any node is above this one. A snapshot brings most keys in ascending order, and they need no search. */
+  #highest = '';
 
   /** How many keys take memory. */
   get size(): number {
@@ -54,10 +56,11 @@ export class KeyIndex {
   get(key: string): KeyHistory | undefined {
     const path = this.#path;
     if (key !== this.#sought) {
+      const isAboveAll = key > this.#highest;
       let depth = 0;
       for (let node: IndexNode | undefined = this.#root; node; node = node.children?.[this.#place]) {
         path[depth++] = node;
-        this.#place = node.placeOf(key);
+        this.#place = isAboveAll ? node.placeAboveAll : node.placeOf(key);
       }
       this.#sought = key;
     }
@@ -74,6 +77,7 @@ export class KeyIndex {
     if (history) {
       leaf.writableHistories()[this.#place] = extended(history, change);
     } else {
+      if (this.#place === leaf.keys.length && change.key > this.#highest) this.#highest = change.key;
       insert(leaf.keys, this.#place, change.key);
       insert(leaf.writableHistories(), this.#place, change);
       if (leaf.keys.length > this.width) this.#splitPath();

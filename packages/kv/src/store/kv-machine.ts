@@ -8,6 +8,8 @@ import type { Command, LoggedMethod } from './commands.js';
 import { ageEmptied, markEmptied } from './emptied-leases.js';
 import { deletionOf } from './history.js';
 import { importStep } from './import-steps.js';
+import { addAges } from './lease-ages.js';
+import { CompactLease } from './lease.js';
 import { holds, maxScannedKeys, range, refuseRange, refuseRanges } from './reads.js';
 import { overheadBytes, Revisions, toKeyValue, type Change } from './revisions.js';
 import { emptyState, readSnapshot, record, writeSnapshot, type Lease, type State } from './state.js';
@@ -36,6 +38,7 @@ export class KvMachine {
   lastQuotaRefusal: QuotaRefusal | undefined;
   /** The bound leases that have lost a key in the current command. A later step of it may give them another. */
   readonly #left = new Set<Lease>();
+  #isReplaying = false;
 
   /** The size that the quota limits. Emptied leases have a bound of their own, and never cause a refusal. */
   get bytes(): number {
@@ -54,6 +57,24 @@ export class KvMachine {
     return result;
   }
 
+  /** @internal Until `endReplay`, nobody reads the ages of the leases, so they may lag behind. See `lease-ages.ts`. */
+  beginReplay(): void {
+    this.#isReplaying = true;
+  }
+
+  /** @internal */
+  endReplay(): void {
+    this.#isReplaying = false;
+    this.#settleAges();
+  }
+
+  #settleAges(): void {
+    const { leases, deferredAges } = this.state;
+    if (!deferredAges) return;
+    addAges(leases.values(), deferredAges);
+    this.state.deferredAges = undefined;
+  }
+
   /** Watches resume by revision, and revisions are the fencing tokens of locks. */
   #checkRevisions({ type }: Command, revisionBefore: number, compactedBefore: number): void {
     const { revision, compacted } = this.state.store;
@@ -69,6 +90,8 @@ export class KvMachine {
     if (this.state.import?.copy && 'request' in command && command.type !== 'import') return 'importing';
     switch (command.type) {
       case 'import': {
+        // The leases of a copy do not age before it becomes the store.
+        this.#settleAges();
         const state = importStep(this.state, command.request, command.quotaBytes, index);
         if (typeof state === 'string') return state;
         this.state = state;
@@ -132,8 +155,9 @@ export class KvMachine {
       }
       case 'age':
         if (command.since !== this.state.agedAt) return undefined;
-        // A lease that was renewed in this interval is skipped, because the time of its renewal is unknown.
-        for (const lease of leases.values()) if (lease.renewal < command.since) lease.ageMs! += command.ms;
+        this.state.deferredAges ??= [];
+        this.state.deferredAges.push(command);
+        if (!this.#isReplaying) this.#settleAges();
         ageEmptied(this.state, command.since, command.ms);
         this.state.agedAt = index;
         return undefined;
@@ -173,6 +197,7 @@ export class KvMachine {
   }
 
   snapshot(): AsyncIterable<Uint8Array> {
+    this.#settleAges();
     return writeSnapshot(this.state);
   }
 
@@ -250,7 +275,7 @@ export class KvMachine {
     if (askedTtl > maxTtl) return 'ttlTooLarge';
     if (leases.has(id)) return 'leaseExists';
     const ttl = Math.max(minTtl, askedTtl);
-    const lease = { id, ttl, renewal: index, keys: new Set<string>(), ageMs: 0, isBound: false };
+    const lease = new CompactLease(id, ttl, index);
     leases.set(id, lease);
     return lease;
   }

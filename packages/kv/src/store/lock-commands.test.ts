@@ -67,6 +67,7 @@ test.each([1, 2, 3, 4])('they leave the state, and give the results, of those re
     expect([packed.digest(), packed.bytes]).toEqual([plain.digest(), plain.bytes]);
   }
   expect(packed.state.leases).toEqual(plain.state.leases);
+  for (const [id, { keys }] of plain.state.leases) expect(packed.state.leases.get(id)!.keys).toEqual(keys);
   expect(packed.state.store.capture()).toEqual(plain.state.store.capture());
   const spares = ['spare of 0 s', 'spare of 2 s', 'spare of 9000000000 s'];
   expect(outcomes).toEqual(new Set(['noSpace', 'leaseNotFound', 'alone: true', 'alone: false', ...spares]));

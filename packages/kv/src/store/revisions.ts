@@ -45,7 +45,8 @@ export class Revisions {
   /** For each place in `log`, what `#freedBytes` is after a compaction that includes it. */
   #freedUpTo: number[] = [];
   #freedBytes = 0;
-  #checksum = 0;
+  /** Undefined while it is not kept up to date. */
+  #checksum: number | undefined = 0;
 
   static indexOf(store: Revisions): KeyIndex {
     return store.#index;
@@ -53,7 +54,13 @@ export class Revisions {
 
   /** The sum of the checksums of the current keys. It does not depend on how the store came to hold them. */
   static checksumOf(store: Revisions): number {
+    store.#checksum ??= store.#sumChecksums();
     return store.#checksum;
+  }
+
+  /** Saves the work for the checksum until `checksumOf` is called, which then has to read all keys once. */
+  static deferChecksum(store: Revisions): void {
+    store.#checksum = undefined;
   }
 
   /** Deletes the keys of a span, and passes each to `visit`, which must not use the store. Returns their number. */
@@ -147,11 +154,21 @@ export class Revisions {
   #log(change: Change, last: Change | undefined): void {
     this.liveBytes += (change.version ? sizeOf(change) : 0) - (last?.version ? sizeOf(last) : 0);
     this.bytes += sizeOf(change);
-    if (change.version) this.#checksum = (this.#checksum + checksumOf(change)) | 0;
-    if (last?.version) this.#checksum = (this.#checksum - checksumOf(last)) | 0;
+    if (this.#checksum !== undefined) {
+      if (change.version) this.#checksum = (this.#checksum + checksumOf(change)) | 0;
+      if (last?.version) this.#checksum = (this.#checksum - checksumOf(last)) | 0;
+    }
     this.log.push(change);
     this.#freedUpTo.push(this.#freedBytes + this.bytes - this.liveBytes);
     this.revision = Math.max(this.revision, change.mod);
+  }
+
+  #sumChecksums(): number {
+    let sum = 0;
+    this.forEach(everyKey, this.revision, (change) => {
+      sum = (sum + checksumOf(change)) | 0;
+    });
+    return sum;
   }
 
   /** It hides the changes that are compacted but not freed yet. */

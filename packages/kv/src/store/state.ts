@@ -1,20 +1,11 @@
 // The replicated state, and its snapshots.
 import { ByteReader, ByteWriter, SynodError } from '@synod/kernel';
 import { format, knownLevel } from './commands.js';
+import type { Interval } from './lease-ages.js';
+import { CompactLease, type Lease } from './lease.js';
 import { Revisions, type Change } from './revisions.js';
 
-export interface Lease {
-  readonly id: bigint;
-  /** In seconds. */
-  readonly ttl: number;
-  /** The index of the command that granted or last renewed it. */
-  renewal: number;
-  readonly keys: Set<string>;
-  /** At least so many milliseconds had passed since that command when the last `age` command was submitted. */
-  ageMs?: number;
-  /** It ends with its last key, or some time after that. */
-  isBound?: boolean;
-}
+export type { Lease };
 
 /** A bound lease that has lost its last key. */
 export interface Emptied {
@@ -33,6 +24,8 @@ export interface State {
   level?: number;
   /** The index of the last `age` command, or of the `enable` before the first. */
   agedAt?: number;
+  /** @internal During a replay: the `age` commands that the leases' `ageMs` does not include yet. */
+  deferredAges?: Interval[] | undefined;
   /** From level 4 on: the bound leases without a key, by id, in the order in which they lost it. */
   emptied?: Map<bigint, Emptied>;
   /** The last import. It is kept after its end, because its last step may be repeated. */
@@ -52,6 +45,7 @@ export interface Import {
   readonly copy: Contents | undefined;
 }
 
+const lengthBytes = 4;
 const frameBytes = 256 << 10;
 /** A request needs several turns of the event loop, so a snapshot takes only a few milliseconds of each. */
 const changesPerTurn = 2_000;
@@ -66,7 +60,8 @@ export function emptyState(): State {
 /** Appends a change, and moves its key from the lease that it had to the one that it gets. */
 export function record({ store, leases }: Contents, change: Change, previous: Change | undefined): void {
   if (previous?.lease) leases.get(previous.lease)?.keys.delete(change.key);
-  if (change.lease) leases.get(change.lease)?.keys.add(change.key);
+  const lease = change.lease ? leases.get(change.lease) : undefined;
+  if (lease) CompactLease.attach(lease, change.key);
   store.append(change);
 }
 
@@ -94,7 +89,7 @@ export function writeSnapshot(state: State): AsyncIterable<Uint8Array> {
   }
   for (const [server, url] of clientUrls) writer.number(records.clientUrl).text(server).text(url);
   function* frame(): Generator<Uint8Array> {
-    const [length, content] = [Buffer.alloc(4), writer.finish()];
+    const [length, content] = [Buffer.alloc(lengthBytes), writer.finish()];
     length.writeUInt32BE(content.length);
     writer = new ByteWriter();
     yield* [length, content];
@@ -129,72 +124,70 @@ function writeLatin1(writer: ByteWriter, bytes: string): void {
 
 /** Throws `SynodError` `config` if the data is not a whole snapshot in this format. `state`: an empty one to fill. */
 export async function readSnapshot(data: AsyncIterable<Uint8Array>, state: State = emptyState()): Promise<State> {
-  let rest = Buffer.alloc(0);
   let last: number | undefined;
-  for await (const chunk of data) {
-    rest = Buffer.concat([rest, chunk]);
-    while (rest.length >= 4 && rest.length >= 4 + rest.readUInt32BE()) {
-      const end = 4 + rest.readUInt32BE();
-      last = readFrame(rest.subarray(4, end), state) ?? last;
-      rest = rest.subarray(end);
-    }
+  for await (const frame of framesOf(data)) {
+    const reader = new ByteReader(frame);
+    while (reader.hasMore) last = readRecord(reader, state);
   }
-  if (last !== records.end || rest.length > 0) throw foreign();
+  if (last !== records.end) throw foreign();
   return state.import?.copy ? { ...state, store: new Revisions(), leases: new Map() } : state;
 }
 
-/** Returns the type of the last record. Changes are read in place, because a `ByteReader` would copy each key and value. */
-function readFrame(frame: Buffer, state: State): number | undefined {
-  let at = 0;
-  const withReader = <T>(read: (reader: ByteReader, state: State) => T): T => {
-    const reader = new ByteReader(frame.subarray(at));
-    const value = read(reader, state);
-    at += reader.at;
-    return value;
-  };
-  const number = (): number => {
-    for (let value = 0, scale = 1; at < frame.length && scale < 2 ** 53; scale *= 128) {
-      const byte = frame[at++]!;
-      value += (byte & 0x7f) * scale;
-      if (byte < 0x80) return value;
+/** The content of each frame. Its parts are joined only once, because the first frame has all leases, and may be very long. */
+async function* framesOf(data: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let expected: 'length' | 'content' = 'length';
+  let missingBytes = lengthBytes;
+  let parts: Uint8Array[] = [];
+  for await (const chunk of data) {
+    let rest = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
+    while (rest.length >= missingBytes) {
+      const lastPart = rest.subarray(0, missingBytes);
+      const whole = parts.length === 0 ? lastPart : Buffer.concat([...parts, lastPart]);
+      rest = rest.subarray(missingBytes);
+      parts = [];
+      if (expected === 'length') {
+        expected = 'content';
+        missingBytes = whole.readUInt32BE();
+      } else {
+        yield whole;
+        expected = 'length';
+        missingBytes = lengthBytes;
+      }
     }
-    throw new SynodError('corrupt', 'stored record is damaged: a change in the snapshot is incomplete');
-  };
-  const latin1 = (): string => {
-    const length = number();
-    return frame.toString('latin1', at, (at += length));
-  };
-  let type: number | undefined;
-  while (at < frame.length) {
-    if (frame[at] !== records.change) {
-      type = withReader(readRecord);
-      continue;
-    }
-    type = number();
-    const key = latin1();
-    const previous = state.store.get(key);
-    const [value, create, mod, version] = [latin1(), number(), number(), number()];
-    let lease = 0n;
-    if (frame[at] === 0) at++;
-    else lease = withReader((reader) => BigInt.asIntN(64, reader.uint64()));
-    record(state, { key: previous?.key ?? key, value, create, mod, version, lease }, previous);
+    // Copied, because the source may use its buffer again.
+    if (rest.length > 0) parts.push(Buffer.from(rest));
+    missingBytes -= rest.length;
   }
-  return type;
+  if (expected === 'content' || parts.length > 0) throw foreign();
 }
 
-/** Reads any record but a change. Returns its type. */
+function readChange(reader: ByteReader, state: State): void {
+  const key = reader.latin1();
+  const value = reader.latin1();
+  const create = reader.number();
+  const mod = reader.number();
+  const version = reader.number();
+  const lease = reader.int64();
+  const previous = state.store.get(key);
+  record(state, { key: previous?.key ?? key, value, create, mod, version, lease }, previous);
+}
+
+/** Returns the type of the record. */
 function readRecord(reader: ByteReader, state: State): number {
   const { store, leases, clientUrls } = state;
   const type = reader.number();
-  if (type === records.lease || type === records.agedLease) {
-    const id = BigInt.asIntN(64, reader.uint64());
-    const lease = { id, ttl: reader.number(), renewal: reader.number(), keys: new Set<string>() };
-    const [ageMs, isBound] = type === records.agedLease ? [reader.number(), reader.boolean()] : [0, false];
-    // A spread would give each lease a shape of its own, which takes more memory than the quota counts for it.
-    leases.set(id, Object.assign(lease, { ageMs, isBound }));
+  if (type === records.change) {
+    readChange(reader, state);
+  } else if (type === records.lease || type === records.agedLease) {
+    const lease = new CompactLease(reader.int64(), reader.number(), reader.number());
+    if (type === records.agedLease) {
+      lease.ageMs = reader.number();
+      lease.isBound = reader.boolean();
+    }
+    leases.set(lease.id, lease);
   } else if (type === records.emptied) {
     state.emptied ??= new Map();
-    state.emptied.set(BigInt.asIntN(64, reader.uint64()), { index: reader.number(), ms: reader.number() });
+    state.emptied.set(reader.int64(), { index: reader.number(), ms: reader.number() });
   } else if (type === records.level) {
     [state.level, state.agedAt] = [reader.number(), reader.number()];
     if (state.level > knownLevel) throw new SynodError('config', 'it is a snapshot of a later release of Synod');

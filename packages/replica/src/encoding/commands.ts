@@ -125,7 +125,8 @@ export function unpackBatch<Command>({ count, data }: Batch): Decoded<Command> {
   const ids: (string | undefined)[] = [];
   for (let left = reader.number(); left > 0; left--) ids[reader.number()] = reader.text();
   const commands = reader.boolean() ? (JSON.parse(reader.text()) as Command[]) : undefined;
-  const encoded = Array.from({ length: commands ? 0 : count }, () => reader.bytes());
+  const encoded: Uint8Array[] = [];
+  if (!commands) while (encoded.length < count) encoded.push(reader.bytesInPlace());
   const version = reader.hasMore ? readVersion(reader) : undefined;
   const notice = count === 0 && reader.hasMore ? (JSON.parse(reader.text()) as Notice) : undefined;
   const command: Decoded<Command>['command'] = (place, codec) =>
@@ -135,7 +136,8 @@ export function unpackBatch<Command>({ count, data }: Batch): Decoded<Command> {
 
 function decodeWith<Command>(codec: Codec<Command>, bytes: Uint8Array): Command {
   try {
-    return codec.decode(bytes);
+    // An application's codec may keep or change its bytes, or read them through their `buffer`.
+    return codec.decode(codec.decodesInPlace ? bytes : Uint8Array.prototype.slice.call(bytes));
   } catch (error) {
     throw haltForRefusedHeader(bytes, error) ?? error;
   }

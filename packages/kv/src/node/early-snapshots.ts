@@ -1,0 +1,42 @@
+// Keeps the log of a single-node store short, because no other server answers while it is replayed.
+//
+// The replica takes a snapshot when the log is as large as the last one. That suits a fast writer. But such a log takes several
+// times as long to replay as the snapshot takes to read, and a store that fills over days has the time for more snapshots.
+import type { Clock } from '@synod/kernel';
+import type { ReplicaStatus } from '@synod/replica';
+
+/** A shorter log adds little to a start. */
+const longLog = { leastCommands: 10_000, commandsPerMiB: 250 };
+/** The time between two snapshots. It grows with the store, so that they take about a hundredth of it. */
+const rest = { leastMs: 60_000, msPerMiB: 2_000 };
+
+/** Takes a snapshot when the log is long and the last snapshot is old. */
+export class EarlySnapshots {
+  readonly #clock: Clock;
+  readonly #takeSnapshot: () => Promise<unknown>;
+  /** The last command in the newest snapshot. */
+  #snapshotIndex = 0;
+  /** The time of the start, or of the last snapshot or attempt. */
+  #restsSince: number;
+
+  constructor(clock: Clock, takeSnapshot: () => Promise<unknown>) {
+    this.#clock = clock;
+    this.#takeSnapshot = takeSnapshot;
+    this.#restsSince = clock.now();
+  }
+
+  takeIfDue({ index, snapshot }: ReplicaStatus, storeBytes: number): void {
+    const now = this.#clock.now();
+    if (snapshot && snapshot.index !== this.#snapshotIndex) {
+      this.#snapshotIndex = snapshot.index;
+      this.#restsSince = now;
+    }
+    const storeMiB = storeBytes / 2 ** 20;
+    const isLogLong = index - this.#snapshotIndex >= Math.max(longLog.leastCommands, storeMiB * longLog.commandsPerMiB);
+    const hasRested = now - this.#restsSince >= Math.max(rest.leastMs, storeMiB * rest.msPerMiB);
+    if (!isLogLong || !hasRested) return;
+    this.#restsSince = now;
+    // The replica logs a failure, and the snapshot is due again after the next rest.
+    this.#takeSnapshot().catch(() => {});
+  }
+}

@@ -1,0 +1,43 @@
+// A lease in the replicated state. Each write with a `ttl` has its own, so a store may have as many leases as keys.
+
+export interface Lease {
+  readonly id: bigint;
+  /** In seconds. */
+  readonly ttl: number;
+  /** The index of the command that granted or last renewed it. */
+  renewal: number;
+  readonly keys: Set<string>;
+  /** At least so many milliseconds had passed since that command when the last `age` command was submitted. */
+  ageMs?: number;
+  /** It ends with its last key, or some time after that. */
+  isBound?: boolean;
+}
+
+/** Makes its set of keys only when that is needed. Most leases have one key, and a set is larger than the rest of a lease. */
+export class CompactLease implements Lease {
+  readonly id: bigint;
+  readonly ttl: number;
+  renewal: number;
+  ageMs = 0;
+  isBound = false;
+  /** The set, or until there is one, the only key. */
+  #keys: Set<string> | string | undefined;
+
+  constructor(id: bigint, ttl: number, renewal: number) {
+    this.id = id;
+    this.ttl = ttl;
+    this.renewal = renewal;
+  }
+
+  /** Has the effect of `lease.keys.add`, but makes no set for a first key. */
+  static attach(lease: Lease, key: string): void {
+    if (#keys in lease && lease.#keys === undefined) lease.#keys = key;
+    else lease.keys.add(key);
+  }
+
+  get keys(): Set<string> {
+    if (typeof this.#keys === 'string') this.#keys = new Set<string>().add(this.#keys);
+    this.#keys ??= new Set();
+    return this.#keys;
+  }
+}
