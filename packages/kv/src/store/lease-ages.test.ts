@@ -6,7 +6,7 @@ import { knownLevel, type Command } from './commands.js';
 import { KvMachine } from './kv-machine.js';
 
 function leaseCommand(type: 'leaseGrant' | 'leaseKeepAlive' | 'leaseRevoke', ID: bigint): Command {
-  return { type, request: { ID, TTL: 9n }, quotaBytes: 1e6 };
+  return { type, request: { ID, TTL: 9n }, quotaBytes: 1e6 } as Command;
 }
 
 test('a replay gives the leases the ages that they first had, also in a snapshot that is taken during it', async () => {
