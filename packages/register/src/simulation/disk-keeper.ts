@@ -64,6 +64,16 @@ export class DiskKeeper {
     return latest?.isClaim === true && this.#isMember(place) && latest.disk !== this.#identityAt(place);
   }
 
+  /** Whether these peers know that a replacement or recovery of the node has begun, and none knows that it has ended. */
+  isUnfinished(node: NodeId, peers: readonly NodeId[]): boolean {
+    const known = new Configuration();
+    for (const peer of peers) {
+      const record = this.#record(this.#cluster.placeOf(peer), registerKeys.replacement(node));
+      if (record?.kind === 'replacement') known.merge([{ ...record, node }]);
+    }
+    return known.of(node)?.done === false;
+  }
+
   /** What an operator does with a disk that peers refuse. */
   giveUp(node: NodeId): boolean {
     const { simulation } = this.#cluster;

@@ -82,14 +82,15 @@ export class Healing {
         goal: 'that every node is ready',
       });
       const lost = this.#withoutDisk;
-      const [first, ...others] = lost;
       const canCopy = (replicas: readonly NodeId[]): boolean =>
         replicas.filter((node) => !lost.includes(node)).length >= copiesNeeded(replicas.length);
-      if (first === undefined || !this.#cluster.replicaSets.every(canCopy)) return lost;
+      if (lost.length === 0 || !this.#cluster.replicaSets.every(canCopy)) return lost;
       invariant(!this.#cluster.isReplacing, 'a replacement ends if it has a majority to copy from');
       this.#cluster.excuse('two disks wait for each other until the operator replaces one');
-      const by = this.#cluster.nodes.filter((node) => !others.includes(node));
-      this.#replaceLost(first, by);
+      const intact = this.#cluster.nodes.filter((node) => !lost.includes(node));
+      // While a node has not finished copying, its peers refuse to replace another, and advise replacing that one again.
+      const unfinished = lost.find((node) => this.#disks.isUnfinished(node, intact));
+      this.#replaceLost(unfinished ?? lost[0]!, intact);
     }
   }
 

@@ -1,6 +1,7 @@
 // Rare situations in which the simulated operator or transport must not report a fault that the registers do not have.
 import { describe, expect, test } from '@jest/globals';
 import { nodesUpTo } from '@synod/simulator';
+import { registerKeys } from '../replica/records.js';
 import { RegisterCluster } from './register-cluster.js';
 
 /** Applies random layouts until one leaves out a founder. S1 stays. */
@@ -61,5 +62,24 @@ describe('a superseded disk', () => {
 
     expect(cluster.ask('S3', 'any', 'read')).toMatchObject({ type: 'value', tag: [1, 'S1'] });
     expect(simulation.disk('S3').image().name).not.toBe(superseded.name);
+  });
+});
+
+describe('of two lost disks', () => {
+  test('the operator first replaces the one whose recovery is unfinished', () => {
+    const cluster = new RegisterCluster({ seed: 1, nodes: nodesUpTo(5) });
+    const { simulation } = cluster;
+    cluster.ask('S1', 'any', 'write');
+    cluster.loseDisk('S5');
+    simulation.restart('S5');
+    simulation.runUntil(() => simulation.durable('S1').has(registerKeys.replacement('S5')), { within: 5000 });
+    for (const node of ['S3', 'S5']) {
+      cluster.loseDisk(node);
+      simulation.restart(node);
+    }
+
+    cluster.settle();
+    expect(cluster.nodes.filter((node) => cluster.wasReplaced(node))).toEqual(['S5']);
+    expect(cluster.nodes.filter((node) => cluster.isRecovering(node))).toEqual([]);
   });
 });
