@@ -18,6 +18,7 @@ const scenarios = 'src/scenarios.test.ts';
 const simulation = 'src/simulation.slow.test.ts';
 const slowLinks = 'src/slow-links.test.ts';
 const timestamp = 'src/timestamp.test.ts';
+const unfinishedReplacement = 'src/unfinished-replacement.test.ts';
 
 /** The same mistake again, to show that another test finds it by itself. */
 function alsoKilledBy(name, suffix, killedBy) {
@@ -435,6 +436,14 @@ const directed = [
     find: 'if (!other.done && standing.isInGroup(other.node)) {',
     replace: 'if (other.version === 0 && standing.isInGroup(other.node)) {',
     killedBy: { file: scenarios, test: '15-who-is-replaced' },
+  },
+  {
+    name: 'two unfinished replacements that block each other',
+    rule: 'a node that has not finished copying can always be replaced again',
+    file: 'src/checks.ts',
+    find: 'if (isUnfinished) continue;',
+    replace: 'if (isUnfinished && other.done) continue;',
+    killedBy: { file: unfinishedReplacement, test: 'two unfinished replacements' },
   },
   {
     name: 'a voter that its peers do not know yet',

@@ -92,10 +92,13 @@ export function validateReplacement(
   const isItsOwn = owner === node && configuration.of(node)?.disk === disk;
   if (owner !== undefined && !isItsOwn)
     return new SynodError('invalid_argument', `disk: ${disk} already belongs to ${owner}`);
+  const isUnfinished = configuration.of(node)?.done === false;
   for (const other of configuration.replacements) {
     if (other.node === node) continue;
     const hasAddress = other.address === address && !other.isClaim;
     if (hasAddress) return new SynodError('invalid_argument', `address: ${other.node} is at ${address}`);
+    // Replacing it again takes no further node out of service. Two unfinished nodes would otherwise block each other forever.
+    if (isUnfinished) continue;
     // A node that has lost its keys while it copied does not finish, and another group may never say that it has.
     if (!other.done && standing.isInGroup(other.node)) {
       const message = `${other.node} at ${other.address} has not finished copying its registers: wait for it, or replace it again`;
