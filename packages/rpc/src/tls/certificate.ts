@@ -1,4 +1,6 @@
+import type { X509Certificate } from 'node:crypto';
 import type { PeerCertificate } from 'node:tls';
+import { fieldsOf } from './certificate-fields.js';
 
 const serverAuth = '1.3.6.1.5.5.7.3.1';
 
@@ -65,13 +67,26 @@ export function whyOutOfDate(validFrom: string, validTo: string): string | undef
   return undefined;
 }
 
-/** Puts OpenSSL's verdict on the other end's certificate into words. `verifier` is the side that refuses it. */
-export function whyUntrusted(verdict: unknown, certificate: PeerCertificate, verifier: string): string {
+/**
+ * Puts OpenSSL's verdict on the other end's certificate into words. `verifier` is the side that refuses it, and `authorities` are
+ * the CAs that it knows. The verdict does not say which of them is out of date, so the first few that are get named.
+ */
+export function whyUntrusted(
+  verdict: unknown,
+  certificate: PeerCertificate,
+  verifier: string,
+  authorities: readonly X509Certificate[],
+): string {
   const code = String(verdict);
   const subject = describe(holderOf(certificate));
   if (code === 'CERT_HAS_EXPIRED' || code === 'CERT_NOT_YET_VALID') {
     const own = whyOutOfDate(certificate.valid_from, certificate.valid_to);
-    return `${subject} ${own ?? 'has an issuer whose certificate is expired or not valid yet'}`;
+    if (own !== undefined) return `${subject} ${own}`;
+    const dates = authorities.map(fieldsOf).flatMap((issuer) => {
+      const problem = whyOutOfDate(issuer.valid_from, issuer.valid_to);
+      return problem === undefined ? [] : [`${describe(holderOf(issuer))} ${problem}`];
+    });
+    return [`${subject} has an issuer whose certificate is expired or not valid yet`, ...dates.slice(0, 3)].join('; ');
   }
   if (code === 'INVALID_PURPOSE') {
     return `${subject} lacks a key usage: servers need serverAuth and clientAuth, clients need clientAuth`;

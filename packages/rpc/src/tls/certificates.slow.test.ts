@@ -17,6 +17,7 @@ import type { TlsOptions } from './tls-source.js';
 
 const keep = cleanup(afterEach);
 const day = 86_400_000;
+const future = { notBefore: Date.UTC(2049, 0, 1), notAfter: Date.UTC(2049, 6, 1) };
 const expired = { notBefore: Date.now() - 2 * day, notAfter: Date.now() - day };
 const ec = (namedCurve = 'P-256') => generateKeyPairSync('ec', { namedCurve });
 
@@ -203,12 +204,19 @@ describe('files that OpenSSL refuses', () => {
     ['an issuer that is no CA', issue(S1, authority({ isCa: false }, ec(), root)), 'tls.cert: the certificate of "S1"'],
     ['an expired intermediate', issue(S1, authority(expired, ec(), root)), 'an issuer whose certificate is expired'],
     ['an expired root', issue(S1, authority(expired)), 'an issuer whose certificate is expired'],
+    ['a root of the future', issue(S1, authority(future)), 'is not valid before 2049-01-01'],
     ['a curve that TLS 1.3 lacks', issue(S1, root, ec('secp224r1')), 'a TLS handshake with it fails'],
   ])('stop a start, and leave the previous ones in use: %s', async (_, files, reason) => {
     await expect(serve(files)).rejects.toMatchObject({ code: 'config', message: expect.stringContaining(reason) });
     const server = await serve(issue(S1));
     expect(await server.reload(files)).toEqual([expect.stringMatching(`^tls-reload-failed: .*${reason}`)]);
     expect(await server.call(issue(ops))).toBe('ops');
+  });
+
+  test('the refusal of a client gives the date from which its CA is valid', async () => {
+    const early = authority(future);
+    const server = await serve({ ...issue(S1), ca: early.ca + root.ca });
+    expect(await server.call({ ...issue(ops, early), ca: root.ca })).toContain('is not valid before 2049-01-01');
   });
 
   test('a root whose first line is commented out is not trusted', async () => {

@@ -175,9 +175,10 @@ export class ServerTls implements TlsSource {
 
 const unsigned = 'tls.cert: does not lead to a root certificate in tls.ca';
 
-function refusal(verdict: string, { chain }: LoadedTls): SynodError {
+function refusal(verdict: string, loaded: LoadedTls): SynodError {
   if (isUnknownIssuer(verdict)) return new SynodError('config', unsigned);
-  return new SynodError('config', `tls.cert: ${whyUntrusted(verdict, fieldsOf(chain[0]!), 'this server')}`);
+  const [own, ...issuers] = pathOf(loaded);
+  return new SynodError('config', `tls.cert: ${whyUntrusted(verdict, fieldsOf(own!), 'this server', issuers)}`);
 }
 
 /** A handshake yields a single verdict, and one about the issuer could hide that the certificate has expired. */
@@ -196,7 +197,7 @@ function isOptional({ clientCertificate = 'required' }: ServerCertificates): boo
 
 const paths = new WeakMap<LoadedTls, X509Certificate[]>();
 
-/** The certificates from a server's own towards its root, for the warning of their expiry. */
+/** The certificates from a server's own towards its root. */
 function pathOf(loaded: LoadedTls): X509Certificate[] {
   const known = paths.get(loaded);
   if (known) return known;

@@ -131,7 +131,8 @@ export class TlsAcceptor {
   #problemWith(socket: TLSSocket): string | undefined {
     const certificate = socket.getPeerCertificate();
     if ('raw' in certificate) {
-      return socket.authorized ? undefined : whyUntrusted(socket.authorizationError, certificate, 'the server');
+      if (socket.authorized) return undefined;
+      return whyUntrusted(socket.authorizationError, certificate, 'the server', this.#tls.current().roots);
     }
     return this.#tls.requiresClientCertificate ? 'the server requires a client certificate, but got none' : undefined;
   }

@@ -76,7 +76,8 @@ export class TlsCredentials extends ChannelCredentials {
   #handshake(plain: Socket): Promise<TLSSocket> {
     const host = this.#host;
     return new Promise((resolve, reject) => {
-      const socket = tlsClient(this.#source.current(), { socket: plain, servername: isIP(host) ? undefined : host });
+      const loaded = this.#source.current();
+      const socket = tlsClient(loaded, { socket: plain, servername: isIP(host) ? undefined : host });
       let isSettled = false;
       const settle = (error?: Error, failure?: string): void => {
         if (isSettled) return;
@@ -99,7 +100,7 @@ export class TlsCredentials extends ChannelCredentials {
         const certificate = socket.getPeerCertificate();
         const problem = socket.authorized
           ? this.#check(certificate, host)
-          : whyUntrusted(socket.authorizationError, certificate, 'this side');
+          : whyUntrusted(socket.authorizationError, certificate, 'this side', loaded.roots);
         if (problem !== undefined) return refuse(problem);
         this.#source.hasWorked = true;
         settle();
