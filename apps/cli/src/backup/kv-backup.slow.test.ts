@@ -383,3 +383,14 @@ test('after a bump, the digests of the old state make no server take itself for 
   for (const kv of restored) await kv.put('key', 'other');
   expect(restored.map((kv) => kv.replica.status().divergence)).toEqual([undefined, undefined, undefined]);
 }, 30_000);
+
+test('backup takes the file of its cluster, and refuses that of another', async () => {
+  const servers = await serversOf('one', 1);
+  await (await openServer('one', servers, 'S1')).put('a', '');
+  writeFileSync(at('other.yaml'), JSON.stringify({ cluster: 'other', servers }));
+  expect((await runMain('backup', '--config', at('other.yaml'), '--out', file)).stderr).toContain('not of other');
+  expect(existsSync(file)).toBe(false);
+  expect(await synod('backup', '--config', at('one.yaml'), '--out', file)).toContain('of cluster one');
+  await restoreAlone();
+  expect(await synod('backup', '--data', at('restored'), '--out', file)).toContain(': single-node store, ');
+});

@@ -23,7 +23,12 @@ export interface TakenBackup extends BackupReport {
  *
  * @param timeoutMs - How long a server may be silent.
  */
-export function takeBackup(addresses: readonly string[], path: string, timeoutMs: number): Promise<TakenBackup> {
+export function takeBackup(
+  addresses: readonly string[],
+  path: string,
+  timeoutMs: number,
+  expectedCluster?: string,
+): Promise<TakenBackup> {
   const copier = new Copier(timeoutMs);
   const write = async (file: string): Promise<void> => {
     await writeFrames(file, (add) => copier.copyCluster(addresses, add));
@@ -31,7 +36,13 @@ export function takeBackup(addresses: readonly string[], path: string, timeoutMs
     const { downloadBackup } = await import('@synod/kv/internal/download'); // slow to load
     await downloadBackup(file, { addresses: copier.clientPorts, timeoutMs });
   };
-  return writeBackup(path, write, async (backup) => ({ ...(await checkBackup(backup)), skipped: copier.skipped }));
+  return writeBackup(path, write, async (backup) => {
+    const report = await checkBackup(backup);
+    if (expectedCluster !== undefined && report.cluster !== expectedCluster) {
+      throw new SynodError('config', `these are servers of cluster ${report.cluster}, not of ${expectedCluster}`);
+    }
+    return { ...report, skipped: copier.skipped };
+  });
 }
 
 class Copier {

@@ -15,13 +15,14 @@ import { exitCodeHelp, exitCodes, type ExitCode } from '../exit-codes.js';
 import { followLinks, isStandardOutput } from '../files/output-file.js';
 import { milliseconds, wholeNumber } from './arguments.js';
 import { request } from './request.js';
-import { addressesIn, dataOption } from './target-options.js';
+import { addressesIn, dataOption, namedIn } from './target-options.js';
 import { writeErr, writeFound } from './write-out.js';
 
 type Choices<Names extends string> = Readonly<Record<Names, string> & { json: boolean }>;
 
 interface BackupChoices extends Choices<'out'> {
   readonly connect: string | undefined;
+  readonly config: string | undefined;
   readonly data: string | undefined;
   readonly timeout: number;
 }
@@ -36,6 +37,7 @@ export function addBackup(program: Command, end: (code: ExitCode) => void): void
     .command('backup')
     .description('write a backup of a running cluster, or of a data directory, to a file')
     .option('--connect <host:port,…>', 'addresses of one or more servers, or client ports of a key-value store')
+    .addOption(new Option('--config <file>', 'cluster.yaml or token scheme').conflicts('connect'))
     .addOption(dataOption('data directory of a key-value store or a replica, which may be running'))
     .requiredOption('--out <file>', 'file, pipe or device to write to, once the backup is complete')
     .addOption(
@@ -132,11 +134,18 @@ function describeDoubts({ doubts = [] }: Pick<Report, 'doubts'>): string[] {
   return doubts.map((doubt) => `warning: ${doubt}`);
 }
 
-function backUp({ connect, data, out, timeout }: BackupChoices): Promise<TakenBackup> {
+async function backUp({ connect, config, data, out, timeout }: BackupChoices): Promise<TakenBackup> {
   refusePlaceInStore(existsSync(out) ? followLinks(out) : out);
   if (data !== undefined) return backUpDirectory(data, out);
   if (connect !== undefined) return takeBackup(addressesOrUrlsIn(connect), out, timeout);
-  throw new SynodError('invalid_argument', 'synod backup: no store given; use --connect host:port,… or --data DIR');
+  if (config !== undefined) {
+    const { addresses, cluster } = await namedIn({ connect, config }, 'backup');
+    return takeBackup(addresses, out, timeout, cluster);
+  }
+  throw new SynodError(
+    'invalid_argument',
+    'synod backup: no store given; use --connect host:port,… or --data DIR, or --config FILE',
+  );
 }
 
 /** Client ports are often written as URLs. */
@@ -180,6 +189,7 @@ function withJson(command: Command): Command {
 }
 
 function describe({ system, cluster, summary, servers }: Report): string {
+  if (cluster === alone.cluster) return `single-node store, ${summary}`;
   return `${system} of cluster ${cluster}, ${summary}, from ${servers.join(', ')}`;
 }
 
