@@ -18,7 +18,8 @@ export function main(argv: readonly string[]): Promise<number> {
     });
     let fail!: (error: Error) => void;
     const failed = new Promise<Error>((resolve) => (fail = resolve));
-    return { ended: Promise.race([kv.replica.ended, failed]), stop: () => kv.close(), fail };
+    const warn = (kind: string, message: string): void => kv.replica.log('warn', kind, message);
+    return { ended: Promise.race([kv.replica.ended, failed]), stop: () => kv.close(), fail, warn };
   });
 }
 

@@ -35,6 +35,13 @@ test.each(['SIGTERM', 'SIGINT'] as const)('%s ends the server gracefully', async
   expect(server.log.slice(-2).map(({ kind }) => kind)).toEqual(['server-stopping', 'server-stopped']);
 });
 
+test('SIGHUP ends the server gracefully, and the log names it', async () => {
+  const server = workspace.spawn('S1');
+  await server.logged('server-started');
+  expect(await server.kill('SIGHUP')).toEqual({ code: 0, signal: null });
+  expect(server.log.slice(-3).map(({ kind }) => kind)).toEqual(['server-hung-up', 'server-stopping', 'server-stopped']);
+});
+
 const fullPipe = (name: string): string =>
   `mkfifo ${name} && exec 3<>${name} 1>&3 && { dd if=/dev/zero of=${name} bs=4096 oflag=nonblock 2>/dev/null || true; }`;
 

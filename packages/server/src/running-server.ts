@@ -63,6 +63,11 @@ export class RunningServer {
     return this.#parts.backups!.pages('');
   }
 
+  /** @internal Adds a warning of its process to its log. */
+  warn(kind: string, message: string): void {
+    this.#parts.events.add('warn', kind, message);
+  }
+
   /** Refuses new calls, gives those in flight a few seconds to finish, and closes the links and the store. */
   stop(): Promise<void> {
     this.#end ??= this.#stop();

@@ -5,7 +5,12 @@ import { enableProcessMetrics } from '../observation/process-metrics.js';
 import type { RunningServer } from '../running-server.js';
 import { exitCodeOf, exitCodes } from './exit-codes.js';
 
-type ServerProcess = Pick<RunningServer, 'ended' | 'stop' | 'fail'>;
+interface ServerProcess extends Pick<RunningServer, 'ended' | 'stop' | 'fail'> {
+  /** @internal */
+  warn?(kind: string, message: string): void;
+}
+
+const hangUpMessage = 'SIGHUP stops this server. It needs no signal to reload its certificates or to rotate its log';
 
 /** How long a failed server may take to finish its writes and close, in milliseconds. */
 const lastWordsMs = 1000;
@@ -50,6 +55,15 @@ function endWithProcess(program: string, started: Promise<ServerProcess | undefi
       void whenStarted.then((server) => server?.stop());
     });
   }
+  process.on('SIGHUP', () => {
+    // Both the shell and the system send it when a terminal closes, so a repeat does not cut the stop short.
+    if (isStopping) return;
+    isStopping = true;
+    void whenStarted.then((server) => {
+      server?.warn?.('server-hung-up', hangUpMessage);
+      return server?.stop();
+    });
+  });
   process.on('uncaughtException', (error) => {
     if (running) return running.fail(error);
     say(program, error);
