@@ -60,6 +60,36 @@ const trials = {
     return { refusals, halted, afterRestart, afterRestore, verdicts };
   },
 
+  async schema() {
+    const { openStock } = await import(`${import.meta.dirname}/stock.mjs`);
+    const { openPricedStock } = await import(`${import.meta.dirname}/priced-stock.mjs`);
+    async function open(id, openWith) {
+      const { db, options } = openWith(`schema-${id}.db`);
+      return Object.assign(await start(id, options), { db });
+    }
+    const order = (replica, amount) =>
+      replica.submit({ item: 'nails', amount }, { id: `${amount}`, sufficientVersion: 1 }).then(
+        () => 'taken',
+        (error) => error.message,
+      );
+    const replicas = await Promise.all(ids.map((id) => open(id, openStock)));
+    const orders = async (replica) => [await order(replica, 5), await order(replica, -9)];
+    const answers = [await orders(replicas[0])];
+    for (const [i, id] of ids.entries()) {
+      await replicas[i].stop();
+      replicas[i] = await open(id, openPricedStock);
+      answers.push(await orders(replicas[i]));
+    }
+    await replicas[2].submit({ item: 'nails', price: 2 });
+    await replicas[2].stop();
+    await moveOn(replicas, { item: 'nails', price: 3 });
+    replicas[2] = await open('S3', openPricedStock);
+    await order(replicas[2], 1);
+    await Promise.all(replicas.map((replica) => replica.sync()));
+    const rows = replicas.map(({ db }) => db.prepare('SELECT * FROM stock').get());
+    return { answers, rows, hasDiverged: replicas.some((replica) => replica.status().divergence) };
+  },
+
   async outbox() {
     const { sendAsLeader } = await import(`${import.meta.dirname}/outbox.mjs`);
     const received = new Map();

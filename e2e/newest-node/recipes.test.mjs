@@ -49,6 +49,18 @@ function trial(name) {
   );
 
   test(
+    'for a change of the schema rolls through the servers, and retries keep their first answers',
+    () => {
+      expect(trial('schema')).toEqual({
+        answers: Array(4).fill(['taken', 'the stock of nails does not allow that']),
+        rows: Array(3).fill({ item: 'nails', count: 6, price: 3 }),
+        hasDiverged: false,
+      });
+    },
+    timeoutMs,
+  );
+
+  test(
     'for effects sends each mail, although the receiver and the leader fail, and only from leaders',
     () => expect(trial('outbox')).toEqual({ mails: ['first', 'second'], areLeaders: true, senders: 2 }),
     timeoutMs,

@@ -97,6 +97,8 @@ export class SynodError extends Error {
    * it is idempotent.
    */
   readonly definite: boolean;
+  /** True if a replica has applied the command, but no longer has its result. A retry would only fail again. */
+  declare readonly wasApplied?: boolean;
 
   constructor(code: ErrorCode, message: string, options: SynodErrorOptions = {}) {
     super(message, options);

@@ -94,6 +94,11 @@ export class Replica<Command, Result> {
     return this.#node.hasCaughtUp;
   }
 
+  /** @internal Whether it was started with `discover`. */
+  get isInstance(): boolean {
+    return this.#node.isInstance;
+  }
+
   /** The round of the newest leader that this server knows of. After a restart, it begins at that of the last block. */
   get term(): number {
     return this.#node.term;

@@ -33,7 +33,10 @@ export interface ReplicaStatus {
   readonly leader: NodeId | undefined;
   /** Whether this replica reaches a leader with a majority. It stays true during a quick change of leader. */
   readonly hasMajority: boolean;
-  /** With `discover`: it has a majority, and since its start it has caught up and taken any vacant vote. */
+  /**
+   * Whether it can serve calls, for a readiness probe. It is always set, and follows `/readyz`. With `discover`: it has a
+   * majority, and since its start it has caught up and taken any vacant vote.
+   */
   readonly ready?: boolean;
   /** With `discover`: why it is not ready, and what to do if that lasts. */
   readonly problem?: string | undefined;

@@ -48,8 +48,9 @@ export async function openEtcdPort(node: KvNode, scheme: string, place: Place): 
   });
   let wasHealthy: boolean | undefined;
   const reportHealth = (): void => {
-    const { hasMajority, ready = hasMajority } = replica.status();
-    const isHealthy = ready && !whyClosed(node);
+    const { hasMajority, ready } = replica.status();
+    const isServing = replica.isInstance ? ready === true : hasMajority;
+    const isHealthy = isServing && !whyClosed(node);
     if (isHealthy !== wasHealthy) port.setServing(isHealthy);
     wasHealthy = isHealthy;
   };

@@ -52,6 +52,8 @@ export class ApplicationState<Command> {
   /** The state included the blocks up to this height when the server started. */
   readonly after: number;
   readonly results: Results = new Results();
+  /** The last block from which this run has added to them. */
+  lastResultAt = 0;
   readonly #ports: Ports;
   readonly #parts: ApplicationStateParts<Command>;
   readonly #check: ReplayCheck;
@@ -161,10 +163,15 @@ export class ApplicationState<Command> {
         const position = { height, last: place === last, index: block.index + place + 1, origin: batch.origin, time };
         const outcome = this.#applyCommand(readers[i]!, decode, at, position);
         this.#check.check(place, outcome);
-        if (id !== undefined) this.results.set(id, outcome);
+        if (id !== undefined) this.#remember(id, outcome, height);
         if (call) answers.add(call, outcome);
       }
     }
+  }
+
+  #remember(id: string, outcome: Outcome, height: number): void {
+    this.results.set(id, outcome);
+    this.lastResultAt = height;
   }
 
   /**

@@ -82,6 +82,8 @@ export class Applier<Command> implements Progress {
   readonly #hasWholeLog: boolean;
   /** The last block whose step the loop has released. The log's own head may be ahead of it, but is not on disk yet. */
   #head: Head;
+  /** The server is stopping, and leaves all later blocks to its next start. */
+  #isHeadFinal = false;
   #activity: Activity = 'notStarted';
 
   constructor(ports: Ports, machine: StateMachine<Command>, parts: ApplierParts<Command>) {
@@ -165,6 +167,7 @@ export class Applier<Command> implements Progress {
   /** The loop has released a step with this head. */
   advance(head: Head): void {
     invariant(head.height >= this.#head.height, 'the head never falls');
+    if (this.#isHeadFinal) return;
     this.#head = head;
     this.#run();
   }
@@ -195,6 +198,23 @@ export class Applier<Command> implements Progress {
     this.#ports.clock.soon(() => {
       this.#snapshots.request(this.included ?? this.#head.height, done);
       this.#run();
+    });
+  }
+
+  /**
+   * For the stop of a server whose next start will skip the blocks that the state includes, and so cannot compute their results.
+   * Only a snapshot keeps those. No block may be applied after it, or its results would be lost all the same.
+   */
+  saveResults(done: () => void): void {
+    const { isLive, comparer } = this.#parts.library;
+    // A state that may be wrong must not be stored, where a peer could copy it.
+    const isDisputed = comparer.whyDiverged !== undefined || comparer.hasOpenDifference;
+    if (!isLive || !this.#isStateWhole || isDisputed) return done();
+    this.#isHeadFinal = true;
+    this.when(this.#head.height, () => {
+      const savedUpTo = this.#ports.context.snapshots.current?.head.height ?? 0;
+      if (this.#state.lastResultAt > savedUpTo) this.takeSnapshot(() => done());
+      else done();
     });
   }
 

@@ -10,7 +10,6 @@ import { HaltError } from '../halt-error.js';
 import type { ExactOptions, FullPosition } from '../options.js';
 import type { Outcome } from '../ports/state-machine.js';
 import { isPromise } from '../snapshots/snapshot-writer.js';
-import { commandErrors } from './error-fields.js';
 
 /** How many ids are remembered. Every server must forget the same ones, so this is not an option. */
 const window = 100_000;
@@ -96,7 +95,7 @@ export class Results {
 function unknownOutcome(): Outcome {
   const message = 'the command was applied, but its result is not known on this server';
   const error = new SynodError('unavailable', message, { definite: false });
-  return { threw: true, value: commandErrors.with(error, { wasApplied: true }) };
+  return { threw: true, value: Object.assign(error, { wasApplied: true }) };
 }
 
 /** Node cannot read what Bun has serialized, so such an outcome enters a snapshot as not known. */

@@ -25,8 +25,10 @@ import type { StatusOwner } from './status-tracker.js';
 
 /** How long an instance tries to hand over its vote. */
 const resignMs = 20_000;
-/** A longer wait for that causes a warning. */
-const quietResignMs = 5_000;
+/** How long a stop waits for the snapshot that keeps the results of commands. */
+const saveResultsMs = 20_000;
+/** A longer wait for either causes a warning. */
+const quietWaitMs = 5_000;
 /** How long a stop waits for another server to take the leadership. */
 const handOverMs = 500;
 
@@ -111,14 +113,19 @@ export class ReplicaDriver<Command, Result> {
 
   /**
    * Gives the open calls some time, while an instance hands over its vote. Only then does it hand over the leadership, because the
-   * change of voters needs a leader. The host may stop its loop after `done`.
+   * change of voters needs a leader. Last, it saves the results. The host may stop its loop after `done`.
    */
   finishWork(callsMs: number, done: () => void): void {
     const { node } = this;
     let stepsLeft = 2;
     const stepDone = (): void => {
       stepsLeft--;
-      if (stepsLeft === 0) this.#waitAtMost(handOverMs, (end) => node.retire(end), done);
+      if (stepsLeft === 0)
+        this.#waitAtMost(
+          handOverMs,
+          (end) => node.retire(end),
+          () => this.#saveResults(done),
+        );
     };
     this.#waitAtMost(callsMs, (end) => node.whenIdle(end), stepDone);
     this.#resign(resignMs, undefined, stepDone);
@@ -208,13 +215,23 @@ export class ReplicaDriver<Command, Result> {
   #resign(limitMs: number, signal: AbortSignal | undefined, done: () => void): void {
     const { node } = this;
     const message = `${node.id} waits up to ${Math.round(limitMs / 1000)} s for another instance to take its vote`;
-    const warnAt = node.clock.now() + quietResignMs;
-    const cancelWarning = node.clock.at(warnAt, () => node.report('warn', 'stop-waiting', message));
-    const resigned = (): void => {
+    this.#waitAtMost(limitMs, (end) => node.resign(end), this.#warnUntil(done, message), signal);
+  }
+
+  #saveResults(done: () => void): void {
+    const { node } = this;
+    const message = `${node.id} waits up to ${saveResultsMs / 1000} s for a snapshot, which keeps results for retries`;
+    this.#waitAtMost(saveResultsMs, (end) => node.saveResults(end), this.#warnUntil(done, message));
+  }
+
+  /** Logs the message unless the returned function is called soon. That calls `done`. */
+  #warnUntil(done: () => void, message: string): () => void {
+    const { clock, report } = this.node;
+    const cancelWarning = clock.at(clock.now() + quietWaitMs, () => report('warn', 'stop-waiting', message));
+    return () => {
       cancelWarning();
       done();
     };
-    this.#waitAtMost(limitMs, (end) => node.resign(end), resigned, signal);
   }
 
   /** Calls `done` once: when what `begin` has begun is done, the time is up, the signal fires, or the loop has ended. */

@@ -110,7 +110,6 @@ export class ReplicaNode<Command, Result> {
   constructor(log: MultiPaxos, options: ReplicaNodeOptions<Command>, owner: NodeOwner<Command, Result>) {
     const { clock, report, machine } = options;
     const { context } = log;
-    const isInstance = options.log.instance !== undefined;
     const ports: Ports = {
       clock,
       context,
@@ -121,6 +120,7 @@ export class ReplicaNode<Command, Result> {
     this.#options = options;
     this.#owner = owner;
     this.#log = log;
+    const { isInstance } = this;
     this.#mayServe = !isInstance;
     this.#calls = new Calls(clock, {
       quorumTimeoutMs: options.quorumTimeoutMs,
@@ -153,6 +153,7 @@ export class ReplicaNode<Command, Result> {
       report,
       isStopping: () => this.isStopping || this.hasEnded,
       hasEnded: () => this.hasEnded,
+      isStateRefused: () => this.mismatch !== undefined,
       onRoute: () => this.#submissions.wake(),
       onChange: owner.onChange,
       onMembership: options.onMembership,
@@ -163,6 +164,10 @@ export class ReplicaNode<Command, Result> {
 
   get id(): NodeId {
     return this.#options.log.self;
+  }
+
+  get isInstance(): boolean {
+    return this.#options.log.instance !== undefined;
   }
 
   get phase(): Phase {
@@ -412,6 +417,13 @@ export class ReplicaNode<Command, Result> {
     const warning = context.identity.end ? undefined : neededVoteWarning(context);
     if (warning) this.report('warn', 'stopped-with-vote', warning);
     this.#invoke({ type: 'retire' }, () => done());
+  }
+
+  /** Keeps the results of commands for a next start with `after`. `done` may never be called if `snapshot` hangs. */
+  saveResults(done: () => void): void {
+    const { after, snapshot } = this.#options.machine;
+    if (after === undefined || !snapshot || this.#log.context.identity.end) return done();
+    this.#applier.saveResults(done);
   }
 
   /** The loop has ended with the removal of this instance, and another server will follow. */

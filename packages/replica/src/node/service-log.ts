@@ -63,7 +63,7 @@ export class ServiceLog {
     this.#owner.report(isFault ? 'warn' : 'info', 'leader-lost', message, { leader, cause });
   }
 
-  #followMajority({ hasMajority, ready }: ReplicaStatus): void {
+  #followMajority({ hasMajority }: ReplicaStatus): void {
     const { clock, report } = this.#owner;
     const since = this.#withoutMajoritySince;
     if (hasMajority) {
@@ -74,7 +74,7 @@ export class ServiceLog {
     }
     if (since !== undefined) return;
     // An instance that starts logs `instance-not-ready`.
-    const isInstance = ready !== undefined;
+    const isInstance = this.#log.context.options.instance !== undefined;
     if (this.#hadMajority) {
       this.#withoutMajoritySince = clock.now();
       report('warn', 'majority-lost', whyNoMajority(this.#log.context));

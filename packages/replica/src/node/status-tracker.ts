@@ -6,7 +6,7 @@ import type { LibraryState } from '../apply/library-state.js';
 import type { Ports } from '../ports/ports.js';
 import type { ReplicaEventName, ReplicaStatus } from '../status.js';
 import { soleVoterWarning, whyNotReady } from './problems.js';
-import { ServiceLog } from './service-log.js';
+import { maxReadyLag, ServiceLog } from './service-log.js';
 
 /** An instance's problem is logged when it has lasted this long. */
 const problemMs = 3_000;
@@ -17,6 +17,8 @@ type Applied = Pick<ReplicaStatus, 'height' | 'index'>;
 export interface StatusOwner extends Pick<Ports, 'clock' | 'report'> {
   readonly isStopping: () => boolean;
   readonly hasEnded: () => boolean;
+  /** Whether the state that the application has brought belongs to another log. */
+  readonly isStateRefused: () => boolean;
   /** Called when the leader or the way to it changes. */
   readonly onRoute: () => void;
   /** Receives the events of each change of status. */
@@ -93,18 +95,19 @@ export class StatusTracker {
     const { finding: divergence, whyDiverged } = this.#library.comparer;
     const hasMajority = leader !== undefined || (isElecting && isMajority(this.#config.members, isConnected));
     const ready = hasMajority && this.#log.isReady && whyDiverged === undefined;
+    const lag = Math.max(height, ...[...peers.values()].map((peer) => peer.height)) - this.#applier.height;
     return {
       id: self,
       leader,
       hasMajority,
+      ready: context.options.instance ? ready : ready && this.#passesProbe(lag),
       ...(context.options.instance && {
-        ready,
         problem: ready ? undefined : (whyDiverged ?? whyNotReady(this.#log, hasMajority, this.discoveryProblem)),
       }),
       members,
       height,
       index: this.#applier.index,
-      lag: Math.max(height, ...[...peers.values()].map((peer) => peer.height)) - this.#applier.height,
+      lag,
       firstHeight: snapshots.first,
       snapshot: current && { height: current.head.height, index: current.head.index, bytes: current.bytes },
       ...(version !== undefined && { version }),
@@ -154,10 +157,16 @@ export class StatusTracker {
       report('info', 'snapshot-stored', `stored the snapshot of block ${fields.height}, ${fields.bytes} bytes`, fields);
     }
     const linksChanged = status.members.some(({ connected }, i) => connected !== before.members[i]?.connected);
-    if (status.ready !== undefined) this.#followReadiness(before, status);
+    if (this.#log.context.options.instance) this.#followReadiness(before, status);
     this.#followSoleVoter(status);
     if (events.length > 0 || linksChanged || status.ready !== before.ready)
       this.#owner.onChange([...events, 'status'], status);
+  }
+
+  /** What `/readyz` demands beyond a majority and a state that has not diverged. */
+  #passesProbe(lag: number): boolean {
+    const refusesCalls = this.#owner.isStopping() || this.#owner.isStateRefused();
+    return this.#log.context.identity.isAdmitted && !refusesCalls && lag <= maxReadyLag;
   }
 
   /** Warns once each time that the instance is left as the only voter. */

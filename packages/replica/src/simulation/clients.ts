@@ -1,7 +1,6 @@
 import { invariant, quorumSize, type NodeId, type SynodError, type Time } from '@synod/kernel';
 import type { Member } from '@synod/paxos/multi';
 import { countExcuse } from '@synod/simulator/internal/excuses';
-import { commandErrors } from '../apply/error-fields.js';
 import type { History } from './history.js';
 import type { Wait } from './neighbours.js';
 import type { Programs } from './programs.js';
@@ -53,8 +52,7 @@ export class Clients {
     const call = this.#begin(`the command ${word}`, node, awaitsVersion);
     const end = (isAnswered: boolean, error?: SynodError): void => {
       // A server that started with `after` knows of a repeat only that it was applied.
-      const isKnownRepeat =
-        id !== undefined && commandErrors.of(error).wasApplied === true && this.#programs.skipsBlocks;
+      const isKnownRepeat = id !== undefined && error?.wasApplied === true && this.#programs.skipsBlocks;
       this.#end(call, isKnownRepeat ? undefined : error);
       done(isAnswered || isKnownRepeat);
     };

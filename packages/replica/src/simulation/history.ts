@@ -1,5 +1,4 @@
 import { invariant, SynodError, type Clock, type NodeId, type Random } from '@synod/kernel';
-import { commandErrors } from '../apply/error-fields.js';
 import type { ReplicaNode } from '../node/replica-node.js';
 import type { Position } from '../options.js';
 import type { StateMachine } from '../ports/state-machine.js';
@@ -116,7 +115,7 @@ export class History {
       if (!(error instanceof SynodError) || error.code === 'config') throw error;
       if (error.definite && id === undefined) this.#refused.add(word);
       invariant(!(this.#refused.has(word) && this.#applied.has(word)), `${word} was refused, and is not applied`);
-      invariant(!commandErrors.of(error).wasApplied || this.#applied.has(word), `${word} was applied, as is said`);
+      invariant(!(error as SynodError).wasApplied || this.#applied.has(word), `${word} was applied, as is said`);
       this.count(error.definite ? 'refused' : 'unknown');
       done(false, error);
     };

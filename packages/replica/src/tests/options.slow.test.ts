@@ -46,7 +46,11 @@ describe('submit', () => {
     await expect(again.submit('e', { id: 'y' })).rejects.toThrow('not that word');
     await again.stop();
     const saved = await cluster.start('S1', { after: again.status().height });
-    await expect(saved.submit('f', { id: 'x' })).rejects.toThrow('was applied, but its result is not known');
+    await expect(saved.submit('f', { id: 'x' })).rejects.toMatchObject({
+      code: 'unavailable',
+      wasApplied: true,
+      message: expect.stringContaining('was applied, but its result is not known'),
+    });
     expect([again.words, saved.words]).toEqual([['a'], []]);
   });
 
