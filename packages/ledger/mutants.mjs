@@ -122,7 +122,7 @@ export const mutants = [
     name: 'a round for a read that proposes the logs',
     rule: 'a read gathers no transfers',
     file: '../paxos/src/proposer/attempt.ts',
-    find: " || (this.onlyFinishes && chosen.kind === 'fresh')",
+    find: " || (this.onlyFinishes && value.kind === 'fresh')",
     replace: '',
     killedBy: { file: majorityReads, test: 'their logs stay where they are' },
   },

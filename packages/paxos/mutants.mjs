@@ -159,8 +159,8 @@ export const mutants = [
     name: 'a block whose ballot is rewritten when it is proposed again',
     rule: 'ballot and proposer of its first proposal … never rewritten: 92 forks',
     file: 'src/proposer/attempt.ts',
-    find: 'this.proposal = { block: chosen.block, fresh: false };',
-    replace: 'this.proposal = { block: makeBlock({ ...chosen.block, ballot }, codec), fresh: false };',
+    find: 'this.proposal = { block: value.block, fresh: false };',
+    replace: 'this.proposal = { block: makeBlock({ ...value.block, ballot }, codec), fresh: false };',
     killedBy: { file: scenarios, test: '03-value-rule' },
   },
   {

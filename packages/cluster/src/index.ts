@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-// The stable front.
+// What applications use.
 export { checkCluster } from './check-cluster.js';
 export type { AccessConfig, ClientAccess, Cluster, ClusterServer } from './cluster.js';
 export { loadCluster, readCluster } from './read-cluster.js';

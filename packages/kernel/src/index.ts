@@ -5,7 +5,7 @@
  * @packageDocumentation
  */
 
-// The stable front.
+// What applications use.
 export { ByteReader, ByteWriter } from './encoding/bytes.js';
 export { SynodError, type ErrorCode, type SynodErrorOptions } from './errors.js';
 export { invariant } from './invariant.js';

@@ -5,7 +5,7 @@
  * @packageDocumentation
  */
 
-// The stable front.
+// What applications use.
 export type { Account } from './state/accounts.js';
 export { ledgerMachine } from './machine.js';
 export type { LedgerOptions } from './options.js';

@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-// The stable front.
+// What applications use.
 export { checkHistory, type CheckOptions, type HistoryResult, type KeyResult } from './check-history.js';
 export { checkTags, type TagsResult, type TagViolation } from './check-tags.js';
 export type { Counterexample } from './counterexample.js';

@@ -5,7 +5,7 @@
 //
 // - Phase 1a (section 2.2): `Proposer.#sendPrepare`.
 // - Phase 1b: `Acceptor.prepare` promises, and `Voter.prepare` answers with the block that was last accepted.
-// - Phase 2a: `Proposer.#propose`. `Attempt.chooseValue` maintains P2c, from which P2b, P2a and P2 follow.
+// - Phase 2a: `Proposer.#propose`. `Attempt.valueToPropose` maintains P2c, from which P2b, P2a and P2 follow.
 // - Phase 2b: `Acceptor.accept` is P1a, which subsumes P1.
 // - An acceptor may tell a proposer of a higher ballot, so that it gives up (end of section 2.2): `Proposer.refused`.
 // - A distinguished learner informs the others (section 2.3): the proposer is that learner, in `Proposer.#sendCommit`.

@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-// The stable front.
+// What applications use.
 export type { Ballot } from './ballot.js';
 export type { Block, Change, Entry, ValueCodec } from './block.js';
 export { Consensus } from './consensus.js';

@@ -12,7 +12,7 @@ export interface Timing {
   readonly gatherMs: number;
   /** How long to wait for the outcome of somebody else's higher ballot, once for each. */
   readonly roundTimeoutMs: number;
-  /** After a block, how long to wait for the ballot of the server whose turn it is. */
+  /** After a block, how long to wait for the ballot of the server that is to lead next. */
   readonly turnMs: number;
   /**
    * Without answers by a quorum for this long, a round ends: no majority. Above `roundTimeoutMs` and `backoffMaxMs`

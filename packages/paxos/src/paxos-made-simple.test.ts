@@ -69,7 +69,7 @@ class Instance {
     attempt.promises.set(from, message);
     if (!attempt.heard.reached) return;
     const { ballot } = attempt;
-    const value = attempt.chooseValue(() => 0)!;
+    const value = attempt.valueToPropose(() => 0)!;
     const block: Block<string> =
       value.kind === 'accepted'
         ? value.block

@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-// The stable front.
+// What applications use.
 export type { Cell } from './replica/cell.js';
 export { replicationByPattern, type KeyPattern } from './key-patterns.js';
 export { registerMachine } from './machine.js';

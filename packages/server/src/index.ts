@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-// The stable front.
+// What applications use.
 export { exitCodes } from './process/exit-codes.js';
 export { runServer } from './process/run-server.js';
 export {

@@ -5,7 +5,7 @@
  * @packageDocumentation
  */
 
-// The stable front.
+// What applications use.
 export { addCoverage, missing, noCoverage, type Coverage, type Least } from './coverage.js';
 export type { DiskConditions, DiskFaults } from './disk.js';
 export { drawSchedule, nodesUpTo, withEnoughFaults, type OperationDraw } from './draw-schedule.js';

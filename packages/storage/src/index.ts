@@ -8,7 +8,7 @@
  * @packageDocumentation
  */
 
-// The stable front.
+// What applications use.
 export type { StoreIdentity } from './identity.js';
 export { LevelStorage, type DiskIo, type LevelStorageOptions } from './level-storage.js';
 

@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-// The stable front.
+// What applications use.
 export { loadScheme, readScheme } from './read-scheme.js';
 export { SearchPool } from './search-pool.js';
 export { TokenManager, type TokenManagerOptions } from './token-manager.js';

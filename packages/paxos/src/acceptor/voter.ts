@@ -85,7 +85,7 @@ export class Voter<T> {
     const { acceptor, chain, catchUp, proposer } = this.#context;
     const { ballot, height } = message;
     if (height > chain.height + 1) {
-      // A server whose turn it is begins at once, and may overtake the Commit that gave it the turn. If this server has
+      // The next leader begins at once, and may overtake the Commit that has named it. If this server has
       // not accepted that block, it lacks more than the Commit and must fetch.
       const isNext = height === chain.height + 2 && acceptor.accepted !== undefined;
       if (!isNext) catchUp.fetch(from, height - 1, ballot, effects, now);

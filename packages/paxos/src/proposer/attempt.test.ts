@@ -72,18 +72,18 @@ describe('the value rule, P2c', () => {
       S3: accepted(2, 'S10', b),
       S4: accepted(1, 'S99', a),
     };
-    expect(attempt(promises).chooseValue(committed())).toEqual({ kind: 'accepted', block: b });
+    expect(attempt(promises).valueToPropose(committed())).toEqual({ kind: 'accepted', block: b });
   });
 
   test("counts the proposer's own promise like any other", () => {
     const own = block('own');
     const promises = { S1: accepted(3, 'S1', own), S2: accepted(2, 'S2', block('a')), S3: log('S3', 1, 'x') };
-    expect(attempt(promises).chooseValue(committed())).toEqual({ kind: 'accepted', block: own });
+    expect(attempt(promises).valueToPropose(committed())).toEqual({ kind: 'accepted', block: own });
   });
 
   test('otherwise gathers all logs, without what is committed, each entry once', () => {
     const promises = { S1: log('S1', 3, 'c', 'd'), S2: log('S2', 1, 'a', 'b'), S3: {} };
-    expect(attempt(promises).chooseValue(committed({ S1: 2, S2: 1 }))).toEqual({
+    expect(attempt(promises).valueToPropose(committed({ S1: 2, S2: 1 }))).toEqual({
       kind: 'fresh',
       entries: [...log('S1', 3, 'c', 'd').log, ...log('S2', 2, 'b').log],
     });
@@ -95,14 +95,14 @@ describe('the value rule, P2c', () => {
   });
 
   test('never proposes an empty block', () => {
-    expect(attempt({ S1: {}, S2: log('S2', 1, 'a'), S3: {} }).chooseValue(committed({ S2: 1 }))).toBeUndefined();
+    expect(attempt({ S1: {}, S2: log('S2', 1, 'a'), S3: {} }).valueToPropose(committed({ S2: 1 }))).toBeUndefined();
   });
 
   test.each([
     ['a gap', log('S2', 2, 'b')],
     ["another server's entry", log('S3', 1, 'b')],
   ])('a log with %s is a broken server', (_what, contributed) => {
-    expect(() => attempt({ S2: contributed }).chooseValue(committed())).toThrow('invariant broken');
+    expect(() => attempt({ S2: contributed }).valueToPropose(committed())).toThrow('invariant broken');
   });
 });
 

@@ -109,12 +109,12 @@ export class Attempt<T> {
 
   /** Begins phase 2 by setting `proposal`. It stays in phase 1, and returns false, if there is nothing to propose. */
   propose({ chain, codec, change, members, mayDate = false, reconcile }: ProposalContext<T>, now: Time): boolean {
-    const chosen = this.chooseValue((owner) => chain.committedSequence(owner), change);
-    if (!chosen || (this.onlyFinishes && chosen.kind === 'fresh')) return false;
+    const value = this.valueToPropose((owner) => chain.committedSequence(owner), change);
+    if (!value || (this.onlyFinishes && value.kind === 'fresh')) return false;
     const { ballot, height } = this;
-    if (chosen.kind === 'accepted') this.proposal = { block: chosen.block, fresh: false };
+    if (value.kind === 'accepted') this.proposal = { block: value.block, fresh: false };
     else {
-      const { entries: gathered, change: made } = chosen;
+      const { entries: gathered, change: made } = value;
       const entries = reconcile ? reconcile(gathered) : gathered;
       const clocks = [...this.promises.values()].flatMap((promise) => promise.time ?? []);
       const time = blockTime({ clocks, quorum: quorumSize(members.length), previous: chain.time, mayDate });
@@ -141,7 +141,7 @@ export class Attempt<T> {
    * P2c, the value rule: the accepted block of the highest ballot among the promises, unchanged. Only if there is
    * none, the gathered logs, and the change that is wanted. Undefined if there is nothing to propose.
    */
-  chooseValue(committedSequence: (owner: NodeId) => number, change?: Change): ChosenValue<T> | undefined {
+  valueToPropose(committedSequence: (owner: NodeId) => number, change?: Change): ValueToPropose<T> | undefined {
     let highest: { readonly ballot: Ballot; readonly block: Block<T> } | undefined;
     for (const { accepted } of this.promises.values()) {
       if (accepted && (!highest || compareBallots(accepted.ballot, highest.ballot) > 0)) highest = accepted;
@@ -176,7 +176,7 @@ interface ProposalContext<T> {
   reconcile?(this: void, entries: readonly Entry<T>[]): readonly Entry<T>[];
 }
 
-export type ChosenValue<T> =
+export type ValueToPropose<T> =
   | { readonly kind: 'accepted'; readonly block: Block<T> }
   | {
       readonly kind: 'fresh';

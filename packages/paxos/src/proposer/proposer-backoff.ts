@@ -4,7 +4,7 @@ import type { Commit } from '../messages.js';
 import type { Timing } from '../options.js';
 
 /**
- * How long a proposer stands back for others: for the outcome of somebody else's ballot, for whose turn it is, and after a lost duel
+ * How long a proposer stands back for others: for the outcome of somebody else's ballot, for the next leader, and after a lost duel
  * (*Paxos Made Simple*, section 2.4: two proposers could beat each other's ballots for ever).
  */
 export class ProposerBackoff {
@@ -38,7 +38,7 @@ export class ProposerBackoff {
     return Math.min(this.#timing.backoffMs * 2 ** this.#lostDuels, this.#timing.backoffMaxMs);
   }
 
-  /** A rival's round or turn is waited for, but not beyond `latest`, and a backoff follows. Undefined if there is no wait. */
+  /** It waits for a rival that leads or is to lead next, but not beyond `latest`, and a backoff follows. Undefined if there is no wait. */
   endOfWaitForRival(now: Time, latest: Time): Time | undefined {
     const until = Math.min(this.#foreign?.until ?? now, latest);
     return now < until ? this.randomTimeAfter(until) : undefined;
@@ -66,7 +66,7 @@ export class ProposerBackoff {
   }
 
   /**
-   * The block at `height` was committed. If its Commit gives another server the turn, that server gets a short time to
+   * The block at `height` was committed. If its Commit names another server to lead next, that server gets a short time to
    * begin.
    */
   advanced(height: number, now: Time, message?: Commit): void {
@@ -75,7 +75,7 @@ export class ProposerBackoff {
     if (message?.next !== undefined && message.next !== this.#self) this.giveTurn(message.ballot, height, now);
   }
 
-  /** The round of `ballot` is over, and another server's turn has come. */
+  /** The round of `ballot` is over, and another server is to lead next. */
   giveTurn(ballot: Ballot, height: number, now: Time): void {
     this.#foreign = { ballot, height, until: now + this.#timing.turnMs };
   }

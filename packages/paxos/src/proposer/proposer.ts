@@ -236,7 +236,7 @@ export class Proposer<T> {
 
   /**
    * The chain has grown, by anybody's block or by a snapshot. That ends all requests, any attempt for those heights and any
-   * backoff. `message` is the block's Commit, which may give another server the next turn.
+   * backoff. `message` is the block's Commit, which may name another server to lead next.
    */
   advanced(now: Time, message?: Commit): void {
     const { height } = this.#context.chain;
@@ -253,7 +253,7 @@ export class Proposer<T> {
   }
 
   /**
-   * Handles a turn that this server no longer needs. If it led the last round it leads another for the other servers;
+   * This server may lead, but no longer needs to. If it led the last round it leads another for the other servers;
    * otherwise it withdraws, so that they do not wait for it.
    */
   takeTurn(commit: Commit, effects: PaxosEffects<T>, now: Time): void {

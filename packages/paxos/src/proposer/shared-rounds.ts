@@ -1,5 +1,5 @@
 // Lets one round serve the requests of all servers. If each server led rounds for its own requests, they would beat one
-// another's ballots, or wait for their turns.
+// another's ballots, or wait for the right to lead.
 //
 // A round *covers* a request if it began after that request, and gathered the logs that the request's server would have waited
 // for. Only then may the ledger conclude that no more money is on its way. A round's *coverage* is what it tells the servers so
@@ -134,7 +134,7 @@ export class SharedRounds {
     const at = members.indexOf(self);
     const circle = [...members.slice(at + 1), ...members.slice(0, at)];
     const leads = circle.find((member) => this.#mustLeadToo.has(member));
-    // Its next promise renews the claim, so a server that has become unreachable does not get one turn after another.
+    // Its next promise renews the claim, so a server that has become unreachable is not named to lead again and again.
     if (leads !== undefined) this.#mustLeadToo.delete(leads);
     // A block with a change may replace the leader, so this server does not continue by itself after one.
     if (leads !== undefined || attempt.proposal?.block.change) return leads;

@@ -8,7 +8,7 @@ const large = 4 * 1024;
 export class CellSizes {
   readonly #bytes = new Map<string, number>();
 
-  /** The same machine; it is seen what it recovers. */
+  /** Wraps a machine's definition, so that the sizes of the values that it recovers are noted too. */
   from(definition: MachineDefinition<RegisterProtocol>): MachineDefinition<RegisterProtocol> {
     return {
       ...definition,
