@@ -40,6 +40,8 @@ export interface ReplicaHost extends Pick<Replica<never, never>, 'id' | 'ended' 
 export interface ServerAdditions {
   /** Read at each scrape of `/metrics`. */
   readonly gauges: () => readonly Gauge[];
+  /** @internal Why the state machine refuses writes although the server is ready. */
+  readonly warning?: () => string | undefined;
   /** The link version that a peer must speak to understand the state machine's log. */
   readonly oldestLinkVersion: () => number | undefined;
 }

@@ -76,7 +76,7 @@ export interface Application<P extends ServedProtocol> {
     /** Whether the disk is not admitted and holds no data. It then takes the generation of a restored cluster. */
     isEmpty(): Promise<boolean>;
   };
-  /** @internal It logs by itself why it cannot serve, and when it can again. */
+  /** @internal Once its disk is admitted, it logs by itself why it cannot serve, and when it can again. */
   readonly logsReadiness?: boolean;
   /** @internal Whether what has ended the server is a removal on which nobody has to act. */
   isRoutineEnd?(cause: Error): boolean;
@@ -124,6 +124,8 @@ export interface Progress {
   readonly problem?: string | undefined;
   /** What it waits for while it does not take part, if that is more than its peers or a recovery. */
   readonly whyNotAdmitted?: string | undefined;
+  /** @internal Why linked peers do not record its disk. */
+  readonly refusals?: readonly string[];
   /** What needs an operator's attention although the server may get requests. */
   readonly warning?: string | undefined;
   /** Whether a majority contradicts its state (`diverged`), or servers differ without one (`disputed`). */

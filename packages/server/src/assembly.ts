@@ -112,7 +112,7 @@ export function assemble<P extends ServedProtocol>(
   const backups = new Backups(application, links, generation, events);
   const admin = new AdminHandler({ backups, links, failpoints, silence, application, members, stop: ends.stop });
   const trace = new MessageTrace<P>(server, application, (message) => audibleOf(message, application, silence));
-  const monitor = new Monitor(server, application, links.health);
+  const monitor = new Monitor(server, application, links.health, members);
   const description = (): NodeDescription => describe(options, application, members, instanceDiscovery);
   const node = new NodeHandler(description, trace.listeners, instruments, monitor);
   return {

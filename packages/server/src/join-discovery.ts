@@ -48,6 +48,11 @@ export class Discovery {
     this.#closed.abort();
   }
 
+  /** Why join addresses were of no use when they were last asked. */
+  get problems(): string[] {
+    return [...this.#problems].map(([address, reason]) => `cannot join through ${address}: ${reason}`);
+  }
+
   get #hasJoined(): boolean {
     return (this.#options.members.disk?.since ?? 0) > 0;
   }
@@ -162,6 +167,9 @@ export async function askAt<T>(
     const isRefusal =
       error instanceof SynodError && (connectionErrors.of(error).isAboutTls || error.code === 'permission_denied');
     if (isRefusal) return { type: 'refusal', reason: error.message };
+    if (connectionErrors.of(error).isUnknownMethod) {
+      return { type: 'silence', reason: "that is a client port, or another program's: give a server's peer address" };
+    }
     return { type: 'silence', reason: 'no Synod server answers there' };
   } finally {
     connection.close();

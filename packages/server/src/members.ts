@@ -76,6 +76,11 @@ export class Members {
     return hasMoved ? member.address : this.#configured.get(this.#self)!;
   }
 
+  /** @internal Its configured address, unless it binds another one. */
+  get boundAddress(): string | undefined {
+    return this.#bindsElsewhere ? undefined : this.ownAddress;
+  }
+
   /**
    * Whether every member is linked now and speaks this link version. Ask before the first use of a format that the version
    * introduces. A member that is down may return with an older release, so it makes the answer false.

@@ -17,7 +17,7 @@ import type { EventLog } from './observation/event-log.js';
 import { HealthPage } from './observation/health-page.js';
 import { openLog } from './observation/log.js';
 import { buildMetric, processMetrics } from './observation/process-metrics.js';
-import { ReadinessLog } from './observation/readiness-log.js';
+import { ReadinessLog, type Readiness } from './observation/readiness-log.js';
 import { ServerObserver } from './observation/server-observer.js';
 import { Slowdowns } from './observation/slowdowns.js';
 import { statusMetrics } from './observation/status-metrics.js';
@@ -111,8 +111,10 @@ async function open<P extends ServedProtocol>(
     join &&
     opened.keep(instances ? assembly.instanceDiscovery.start(instances, parts) : new Discovery(join, parts, joiner));
   const troubleLogs: { close(): void }[] = [slowdowns];
-  if (!application.logsReadiness)
-    troubleLogs.push(opened.keep(new ReadinessLog(() => assembly.monitor.observe(), report)));
+  if (discovery instanceof Discovery) assembly.monitor.joinProblems = () => discovery.problems;
+  // A single node waits for nobody, and an instance logs its own wait.
+  const logsAllItself = application.logsReadiness && (isAlone(options) || instances !== undefined);
+  if (!logsAllItself) troubleLogs.push(opened.keep(new ReadinessLog(() => readinessToLog(assembly), report)));
   slowdowns.start();
   const explain = (error: Error): Error => explainDamage(error, dataDirectory, application.store);
   const isRoutineEnd = application.isRoutineEnd?.bind(application);
@@ -141,6 +143,12 @@ async function open<P extends ServedProtocol>(
   void serveWhenReady(host, assembly);
   announce(server.address, assembly);
   return server;
+}
+
+/** Leaves out what the application logs by itself. */
+async function readinessToLog<P extends ServedProtocol>({ application, monitor }: Assembly<P>): Promise<Readiness> {
+  const isLogged = application.logsReadiness && (await application.ready().catch(() => false));
+  return isLogged ? { peers: [] } : monitor.observe();
 }
 
 /**

@@ -1,12 +1,26 @@
 import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
+import { olderBuild, type SeenBuild } from '@synod/kernel/internal/build-info';
+import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { ServerConnection, type NodeStatus } from '@synod/transport/client';
+import type { FixedMember, MemberList } from '../commands/answers/member-answers.js';
 import type { ClusterStatus, ServerStatus } from '../commands/answers/status-answer.js';
 import { membersOf } from './list-members.js';
 import { explainLostMajority } from './lost-majority.js';
-import { findClusters, onlyCluster, type NamedServers } from './remote-cluster/find-clusters.js';
+import {
+  describe,
+  findClusters,
+  onlyCluster,
+  type FoundCluster,
+  type NamedServers,
+} from './remote-cluster/find-clusters.js';
 
-/** The gRPC status with which release 0.1.0 answers `Status`. */
-const unimplemented = 12;
+const silent = 'it does not respond: start it, and if it exits, read its error or server.log';
+const outOfReach = 'it does not respond to this command, although the leader has a link to it';
+
+/** What is found at a member's address. */
+type Finding =
+  | { readonly type: 'member'; readonly build: SeenBuild | undefined }
+  | { readonly type: 'absent'; readonly problem: string | undefined };
 
 /**
  * Asks every member of a cluster for its status. Each step waits up to `timeoutMs` for a server. Rejects with `SynodError`
@@ -14,17 +28,28 @@ const unimplemented = 12;
  */
 export async function clusterStatus(named: NamedServers, timeoutMs: number): Promise<ClusterStatus> {
   const found = onlyCluster(await findClusters(named, timeoutMs));
-  const list = await membersOf(found, timeoutMs);
+  const list = await membersOrWaiting(found, timeoutMs);
   const leader = 'leader' in list ? list.leader : undefined;
   const reachedAt = (id: NodeId): string | undefined =>
     found.servers.find((server) => server.id === id && found.reachedAt.includes(server.address))?.address;
   // Asked last, so that the servers have had time to notice a peer that hangs.
   const reported = await Promise.all(
     list.members.map(async (member): Promise<ServerStatus> => {
-      const { id, address, state, build } = member;
-      const own = state === 'down' || state === 'unreachable' ? 'down' : await ask(reachedAt(id) ?? address, timeoutMs);
+      const { id, address, state } = member;
       const role = 'role' in member ? (id === leader ? 'leader' : member.role) : undefined;
-      if (own === 'down') return { id, address, role, state: own };
+      const askedAt = reachedAt(id) ?? address;
+      // The list also lacks an answer from a replica that runs, but is starting or has not joined.
+      const hasAnswered = state !== 'down' && state !== 'unreachable';
+      const finding: Finding = hasAnswered
+        ? { type: 'member', build: member.build }
+        : await lookFor(found.id, id, askedAt, timeoutMs);
+      if (finding.type === 'absent') {
+        const problem = finding.problem ?? (state === 'unreachable' ? outOfReach : silent);
+        return { id, address, role, state: 'down', problem };
+      }
+      const { build } = finding;
+      const own = await ask(askedAt, timeoutMs);
+      if (own === 'down') return { id, address, role, state: own, problem: silent };
       if (own === 'up' && state === 'waiting')
         return { id, address, state: 'not-ready', problem: 'it waits to be accepted', build };
       if (own === 'up') return { id, address, role, state: own, build };
@@ -38,13 +63,43 @@ export async function clusterStatus(named: NamedServers, timeoutMs: number): Pro
   return { cluster: found.id, health: healthOf(servers), leader, servers };
 }
 
+/** If no server knows the members yet, those that have responded are listed, so that they can say what they wait for. */
+async function membersOrWaiting(found: FoundCluster, timeoutMs: number): Promise<MemberList> {
+  try {
+    return await membersOf(found, timeoutMs);
+  } catch (error) {
+    if (!(error instanceof SynodError) || error.code !== 'not_ready') throw error;
+    const asked = found.reachedAt.map(async (address): Promise<FixedMember> => {
+      const { server, disk, build = olderBuild } = await describe(address, timeoutMs);
+      return { id: server, address, state: 'waiting', disk, build };
+    });
+    return { cluster: found.id, members: await Promise.all(asked) };
+  }
+}
+
+async function lookFor(cluster: string, id: NodeId, address: string, timeoutMs: number): Promise<Finding> {
+  try {
+    const own = await describe(address, timeoutMs);
+    if (own.cluster === cluster && own.server === id) return { type: 'member', build: own.build ?? olderBuild };
+    const step = `stop that server, and start ${id} with this cluster's configuration`;
+    return { type: 'absent', problem: `${own.server} of cluster ${own.cluster} runs at its address: ${step}` };
+  } catch (error) {
+    if (!(error instanceof SynodError)) throw error;
+    const { isAboutTls, isUnknownMethod } = connectionErrors.of(error);
+    if (isUnknownMethod) return { type: 'absent', problem: "its address is a client port, or another program's" };
+    const isRefusal = isAboutTls || error.code === 'permission_denied';
+    return { type: 'absent', problem: isRefusal ? error.message : undefined };
+  }
+}
+
 async function ask(address: string, timeoutMs: number): Promise<NodeStatus | 'up' | 'down'> {
   const connection = new ServerConnection(address);
   try {
     return await connection.node.status({ timeoutMs });
   } catch (error) {
     if (!(error instanceof SynodError)) throw error;
-    if ((error.cause as { code?: unknown } | undefined)?.code === unimplemented) return 'up';
+    // Release 0.1.0 reports no status.
+    if (connectionErrors.of(error).isUnknownMethod) return 'up';
     if (error.code === 'unavailable' || error.code === 'deadline') return 'down';
     throw error;
   } finally {
@@ -52,7 +107,7 @@ async function ask(address: string, timeoutMs: number): Promise<NodeStatus | 'up
   }
 }
 
-function healthOf(servers: readonly ServerStatus[]): ClusterStatus['health'] {
+export function healthOf(servers: readonly ServerStatus[]): ClusterStatus['health'] {
   const working = servers.filter(({ state }) => state === 'ready' || state === 'up');
   // A server that reports no status is taken to have a majority if a majority works.
   const hasMajority = servers.some(({ state, hasMajority }) =>

@@ -4,6 +4,7 @@ import { SynodError } from '@synod/kernel';
 import { attachShared, type AttachedStore } from '@synod/kv/internal/attach';
 import { alone } from '@synod/server/internal/alone';
 import type { ClusterStatus } from '../commands/answers/status-answer.js';
+import { statusFrom } from './client-port-status.js';
 import { clusterStatus } from './cluster-status.js';
 import { findClusters, onlyCluster } from './remote-cluster/find-clusters.js';
 import { RemoteKvServers, type ServersOverview } from './remote-cluster/remote-kv-servers.js';
@@ -18,17 +19,7 @@ export async function sharedStatus(dataDirectory: string, timeoutMs: number): Pr
     if (store.peers.length > 0) return await clusterStatus({ addresses: store.peers }, timeoutMs);
     const servers = await serversOf(store, dataDirectory);
     const overview = await servers.inspect(timeoutMs).finally(() => servers.close());
-    const { cluster, leader, hasMajority, members } = overview;
-    return {
-      cluster,
-      health: hasMajority ? 'healthy' : 'no-majority',
-      leader,
-      servers: members.map(({ id, address, state, build }) => {
-        if (state !== 'up') return { id, address, state: 'down' };
-        if (!hasMajority) return { id, address, role: 'voter', state: 'not-ready', hasMajority, build };
-        return { id, address, role: 'leader', state: 'ready', hasMajority, build };
-      }),
-    };
+    return statusFrom(overview);
   } finally {
     await store.kv.close();
   }

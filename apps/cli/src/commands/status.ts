@@ -1,5 +1,7 @@
+import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { Option, type Command } from 'commander';
 import { clusterStatus } from '../cluster/cluster-status.js';
+import type { NamedServers } from '../cluster/remote-cluster/find-clusters.js';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
 import { renderStatus, type ClusterStatus } from './answers/status-answer.js';
 import { milliseconds } from './arguments.js';
@@ -19,7 +21,7 @@ const exitCodeOfHealth = { healthy: exitCodes.done, degraded: exitCodes.failed, 
 const help = `
 Exit codes:
   ${exitCodeOfHealth.healthy}  healthy: every member is ready, and all links work
-  ${exitCodeOfHealth.degraded}  degraded: there is a majority, but a member or a link does not work
+  ${exitCodeOfHealth.degraded}  degraded: there is a majority, but a member or a link does not work, or there is a warning
   ${exitCodes.usage}  invalid flag or configuration
   ${exitCodes.refused}  the request was refused
   ${exitCodeOfHealth['no-majority']}  no majority, or no server responds`;
@@ -51,8 +53,21 @@ export function addStatus(program: Command, end: (code: ExitCode) => void): void
     );
 }
 
+/** The addresses may be peer addresses or client ports. */
+async function statusAt(named: NamedServers, timeoutMs: number): Promise<ClusterStatus> {
+  try {
+    return await clusterStatus(named, timeoutMs);
+  } catch (error) {
+    if (!connectionErrors.of(error).isUnknownMethod) throw error;
+    const { clientPortStatus } = await import('../cluster/client-port-status.js'); // slow to load
+    const status = await clientPortStatus(named.addresses, timeoutMs);
+    if (!status) throw error;
+    return status;
+  }
+}
+
 async function statusOf(choices: StatusChoices): Promise<ClusterStatus> {
-  if (choices.data === undefined) return clusterStatus(await namedIn(choices, 'status'), choices.timeout);
+  if (choices.data === undefined) return statusAt(await namedIn(choices, 'status'), choices.timeout);
   const { sharedStatus } = await import('../cluster/shared-store.js'); // slow to load
   return sharedStatus(choices.data, choices.timeout);
 }

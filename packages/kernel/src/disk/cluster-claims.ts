@@ -63,7 +63,7 @@ export function isEmpty({ generation, founding, view }: HistoryClaim): boolean {
 function lacksBackup(empty: NodeId, claim: HistoryClaim, restored: NodeId, other: HistoryClaim): string | undefined {
   const wouldFound = isEmpty(claim) && claim.view!.role === 'empty founder' && other.view?.vacant.includes(empty);
   if (!wouldFound || other.generation === undefined) return undefined;
-  return `${empty} starts on an empty disk, but ${restored} ${origin(other.generation)}: restore that backup for ${empty} too, or replace ${empty}`;
+  return `${empty} starts on an empty disk, but ${restored} ${origin(other.generation)}: restore that backup for ${empty} too, into an empty directory`;
 }
 
 function origin(generation: string | undefined): string {

@@ -21,6 +21,7 @@ import { Increments } from './increments.js';
 import { OffHeap } from './off-heap.js';
 import { largerHeap, quotaOf, whyLowered, type Quota, type QuotaOptions } from './quota.js';
 import { Upkeep, type UpkeepOptions } from './upkeep.js';
+import { writeWarning } from './write-warning.js';
 import { WatchIndex } from './watch-index.js';
 import { WatchStream } from './watch-stream.js';
 
@@ -380,6 +381,9 @@ export class KvNode implements Omit<Backend, 'close'> {
       const { id, leader, index, members, divergence } = this.#replica.status();
       const errors = leader === undefined ? ['etcdserver: no leader'] : [];
       if (divergence) errors.push(divergence.message);
+      // Only Synod's own commands get the warning, because etcd's tools may take a server with errors out of service.
+      const warning = withSynodBuild ? writeWarning(this) : undefined;
+      if (warning !== undefined) errors.push(warning);
       const bytes = BigInt(Math.max(1, this.machine.bytes)); // etcdctl divides by it
       return {
         header: undefined,

@@ -11,6 +11,7 @@ import { isInUse, listenOnSocket } from '@synod/server/internal/shared-directory
 import { warnProcess } from '../client/reporter.js';
 import { ownHeapLimit, ownMemoryLimit } from '../node/heap-limit.js';
 import { KvNode, type KvNodeOptions } from '../node/kv-node.js';
+import { writeWarning } from '../node/write-warning.js';
 import { defaults } from '../options.js';
 import { commandCodec, format, knownLevel } from '../store/commands.js';
 import { openEtcdPort, type EtcdPort } from './etcd-port.js';
@@ -72,6 +73,7 @@ export async function startNode(options: NodeOptions, socket?: string): Promise<
   if (isAlone(options)) enableLevelIfNew(replica);
   replica.additions = {
     gauges: () => storeGauges(node),
+    warning: () => writeWarning(node),
     oldestLinkVersion: () => oldestLinkVersionFor(node.machine.state.level ?? 1),
   };
   return serve(node, options, socket);

@@ -7,6 +7,10 @@ import type { Acquainted, Introduce, PaxosMessage, Snapshot } from '../messages.
 import type { OwnDisk, PaxosEffects } from '../options.js';
 import { paxosKeys, type MemberState } from '../encoding/records.js';
 
+/** The advice for a disk that was lost during the first start, when no majority can change the membership yet. */
+export const ifNeverServed =
+  'If the cluster has never served, it cannot replace a server: start all its servers on new directories, empty or restored again.';
+
 /**
  * Detects a lost disk. Every disk gets a random identity when it is first used, and does not vote until a majority of
  * the *other* servers has stored that identity. A server that returns with an empty disk has a new identity. Any two
@@ -201,7 +205,7 @@ export class DiskRegistration<T> {
       throw new SynodError(
         'disk_lost',
         `${this.#self} starts with a disk that ${from} does not know (${from} remembers another one): ` +
-          `its promises and sequence numbers are lost, so it cannot rejoin the cluster. Mount its data directory as it was when it last ran (not an older backup), or replace the server (synod cluster replace). If a majority of the disks is lost, use synod recover or synod restore.`,
+          `its promises and sequence numbers are lost, so it cannot rejoin the cluster. Mount its data directory as it was when it last ran (not an older backup), or replace the server (synod cluster replace). If a majority of the disks is lost, use synod recover or synod restore. ${ifNeverServed}`,
       );
     }
     this.#acquainted.add(from);

@@ -1,5 +1,6 @@
 // Why a disk cannot act under its server's id, and what the operator can do about it.
 import { SynodError, type NodeId } from '@synod/kernel';
+import { ifNeverServed } from '../membership/disk-registration.js';
 import { memberOf, type Config } from './model.js';
 import type { MultiOptions } from './protocol.js';
 import type { MultiRecord } from './records.js';
@@ -36,6 +37,7 @@ export function unknownDisk(self: NodeId, witness: string): SynodError {
     `${self} starts with a disk that ${witness} does not know (it remembers another one): its promises ` +
       'are lost, so it cannot rejoin the cluster. Mount its data directory as it was when it last ran (not an older ' +
       'backup), replace the server, or remove it and let it join again. If a majority of the disks is lost, use ' +
-      '`synod recover` or `synod restore`.',
+      '`synod recover` or `synod restore`. ' +
+      ifNeverServed,
   );
 }

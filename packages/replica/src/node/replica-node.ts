@@ -246,6 +246,13 @@ export class ReplicaNode<Command, Result> {
     return this.#library.comparer.whyDiverged;
   }
 
+  /** Why other initial members do not record this disk, and what to do about it. */
+  get refusals(): string[] {
+    const reasons = [...this.#log.context.identity.refusals.values()];
+    if (reasons.length === 0) return [];
+    return [...reasons, 'correct the wrong list, and restart that server on an empty directory'];
+  }
+
   /** The versions with whose servers this one may link. The first is the one that it runs now. */
   get runnableVersions(): readonly VersionTag[] {
     return this.#library.versions.runnable;

@@ -148,8 +148,8 @@ export function logApplication<Command, Result>(
     isRoutineEnd: (cause) => driver.isRoutineEnd(cause),
     ready: async () => !door.refusal && driver.node.isAdmitted && driver.node.isReady,
     progress(responds) {
-      started();
-      return progressOf(driver.node, responds);
+      const { additions } = started();
+      return progressOf(driver.node, responds, additions?.warning?.());
     },
     gauges: () => replicaOf()?.additions?.gauges() ?? [],
     async recovered() {

@@ -11,6 +11,7 @@ const progress = (status: Partial<ReplicaStatus>, responds = true) =>
       status: () => ({ ...follower, ...status }),
       counts,
       mismatch: undefined,
+      refusals: [],
       whyDiverged: undefined,
       versionOverview: undefined,
     },

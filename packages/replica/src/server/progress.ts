@@ -5,13 +5,18 @@ import { maxReadyLag } from '../node/service-log.js';
 
 /** What a replica reports to its server's probes and metrics. */
 export function progressOf(
-  node: Pick<ReplicaNode<never, never>, 'status' | 'counts' | 'mismatch' | 'whyDiverged' | 'versionOverview'>,
+  node: Pick<
+    ReplicaNode<never, never>,
+    'status' | 'counts' | 'mismatch' | 'whyDiverged' | 'versionOverview' | 'refusals'
+  >,
   responds: (member: NodeId) => boolean,
+  machineWarning?: string,
 ): Progress {
   const { id, leader, hasMajority, members, height, lag, snapshot, problem, divergence } = node.status();
   const { rounds, leaderChanges, snapshots } = node.counts;
   const roles = { voter: 0, joining: 0, learner: 0 };
   for (const { role } of members) roles[role]++;
+  const warnings = [node.whyDiverged === undefined ? divergence?.message : undefined, machineWarning];
   return {
     // A follower may hear a leader that does not hear it.
     hasMajority: hasMajority && (leader === undefined || responds(leader)),
@@ -20,7 +25,8 @@ export function progressOf(
       node.whyDiverged ??
       problem ??
       (lag > maxReadyLag ? `${id} is catching up: it is ${lag} blocks behind` : undefined),
-    warning: node.whyDiverged === undefined ? divergence?.message : undefined,
+    warning: warnings.filter((text) => text !== undefined).join('; ') || undefined,
+    refusals: node.refusals,
     divergence: divergence ?? { verdict: 'none' },
     versions: node.versionOverview,
     height,

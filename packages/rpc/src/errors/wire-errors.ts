@@ -106,6 +106,7 @@ export function fromServiceError(error: ServiceError, failed: Failed): SynodErro
   const converted = convert(error, failed);
   const service = unservedService(error);
   if (service !== undefined) connectionErrors.with(converted, { unservedService: service });
+  if (error.code === status.UNIMPLEMENTED) connectionErrors.with(converted, { isUnknownMethod: true });
   if (isAboutTls(error)) connectionErrors.with(converted, { isAboutTls: true });
   return withFields(converted, outcomeIn(converted.message));
 }

@@ -1,5 +1,5 @@
 import { status } from '@grpc/grpc-js';
-import { compareNatural, type NodeId } from '@synod/kernel';
+import { compareNatural, type HistoryClaim, type NodeId } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { MissingPeer, PeerState } from './link-event.js';
 import type { LinkHistories } from './link-histories.js';
@@ -12,7 +12,7 @@ import type { PeerLinksOptions } from './peer-links-options.js';
 interface Links {
   readonly links: ReadonlyMap<NodeId, PeerLink>;
   readonly log: LinkLog;
-  readonly histories?: Pick<LinkHistories, 'gate' | 'others' | 'isUnrelated'>;
+  readonly histories?: Pick<LinkHistories, 'gate' | 'others' | 'isUnrelated' | 'claimOf'>;
   readonly isGuest: (link: PeerLink) => boolean;
   readonly allows: (peer: NodeId) => boolean;
   /** An injected fault: nothing is sent to this peer. */
@@ -66,6 +66,20 @@ export class LinkHealth {
   get history(): { readonly founding: string | undefined; readonly others: readonly NodeId[] } {
     const { gate, others = [] } = this.#of.histories ?? {};
     return { founding: gate?.claim.founding.join(' ') || undefined, others };
+  }
+
+  /** @internal What this node, which is `self`, and its peers have last claimed about their disks. */
+  claims(self: NodeId): Map<NodeId, HistoryClaim> {
+    const { histories, links } = this.#of;
+    if (!histories?.gate) return new Map();
+    const claims = new Map([[self, histories.gate.claim]]);
+    for (const { peer, sends } of links.values()) {
+      const claim = histories.claimOf(peer);
+      // A server that has asked to join and no longer answers is merely missing.
+      const isOutdated = claim?.view?.role === 'empty joiner' && !sends;
+      if (claim && !isOutdated) claims.set(peer, claim);
+    }
+    return claims;
   }
 
   /** Lets the peers know whether this node is ready. Until it is, they do not count it towards a majority. */

@@ -26,6 +26,8 @@ export class LinkHistories {
   readonly #refusedAt = new Map<NodeId, number>();
   /** When each peer was last found to have another id, if that was no fault. */
   readonly #unrelatedAt = new Map<NodeId, number>();
+  /** The last claim of each peer that was not in conflict with this node's. It serves only to explain a wait. */
+  readonly #claims = new Map<NodeId, HistoryClaim>();
 
   constructor(log: LinkLog, accepts: Accepts = () => true, mayHaveOtherId: (peer: NodeId) => boolean = () => false) {
     this.#mayHaveOtherId = mayHaveOtherId;
@@ -62,7 +64,15 @@ export class LinkHistories {
   judge(hello: Hello): string | undefined {
     const reason = this.gate?.judge(hello.from, claimIn(hello));
     if (reason !== undefined) this.noteRefusal(hello.from, reason);
+    this.#claims.delete(hello.from);
+    if (reason === undefined) this.#claims.set(hello.from, claimIn(hello));
+    if (this.#claims.size > maxReported) this.#claims.delete(this.#claims.keys().next().value!);
     return reason;
+  }
+
+  /** @internal It is also known of a peer that gets no link, such as a replacement that is not accepted yet. */
+  claimOf(peer: NodeId): HistoryClaim | undefined {
+    return this.#claims.get(peer);
   }
 
   accept(hello: Hello): void {

@@ -4,8 +4,10 @@ import { realTime } from '@synod/kernel/internal/real-time';
 import type { NodeStatus, PeerLinks } from '@synod/rpc/server';
 import type { Application, Progress } from '../application.js';
 import type { RequestGate } from '../handlers/request-gate.js';
+import type { Members } from '../members.js';
 import type { ServedProtocol } from '../served-protocol.js';
 import { clockProblems, type ClockProblems } from './clock-problems.js';
+import { explainWait, type Wait } from './waiting.js';
 
 /** How long the application may take to answer. Its answers wait for earlier writes, so a hung disk withholds them. */
 const answerMs = 2_000;
@@ -23,13 +25,17 @@ export interface Observation extends NodeStatus, ClockProblems {
 
 /** Judges whether a server is ready, from its application and its links. It sends and writes nothing. */
 export class Monitor {
+  /** Why the join addresses are of no use. It is set once they are asked. */
+  joinProblems = (): readonly string[] => [];
   readonly #self: NodeId;
+  readonly #members: Members;
   readonly #application: Monitored;
   readonly #links: PeerLinks<unknown>['health'];
   /** Callers share one question, so that they do not pile up behind a hung disk. */
   #asking: Promise<Progress> | undefined;
 
-  constructor(self: NodeId, application: Monitored, links: PeerLinks<unknown>['health']) {
+  constructor(self: NodeId, application: Monitored, links: PeerLinks<unknown>['health'], members: Members) {
+    this.#members = members;
     this.#self = self;
     this.#application = application;
     this.#links = links;
@@ -69,6 +75,25 @@ export class Monitor {
     return `another history of this cluster runs on ${others.toSorted().join(', ')}: see link-other-history in the log`;
   }
 
+  #whyWaiting({ refusals = [] }: Progress): string {
+    const wait = explainWait({
+      self: this.#self,
+      claims: this.#links.claims(this.#self),
+      missing: this.#links.missing.map(({ peer }) => peer),
+      entry: this.#entry,
+      address: this.#members.boundAddress,
+    });
+    return [wait, ...refusals, ...this.joinProblems()].join('; ');
+  }
+
+  get #entry(): Wait['entry'] {
+    if (this.#members.disk?.waits) return 'replacement';
+    const { join = [] } = this.#application.dynamic ?? {};
+    // A restored disk bootstraps in spite of `join`.
+    const isInitialMember = this.#links.claims(this.#self).get(this.#self)?.view?.role === 'empty founder';
+    return join.length > 0 && !isInitialMember ? 'join' : 'configured';
+  }
+
   async #ask(): Promise<Progress> {
     const application = this.#application;
     const responding = new Set(
@@ -79,8 +104,7 @@ export class Monitor {
       if (application.door.refusal) throw application.door.refusal;
       const [isReady, progress = {}] = await Promise.all([application.ready(), application.progress?.(responds)]);
       if (isReady) return progress;
-      const usual = `${this.#self} does not take part yet: it is waiting for its peers, or recovering`;
-      const problem = progress.whyNotAdmitted ?? usual;
+      const problem = progress.whyNotAdmitted ?? this.#whyWaiting(progress);
       return {
         ...progress,
         hasMajority: false,

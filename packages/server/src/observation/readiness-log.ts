@@ -6,7 +6,7 @@ const everyMs = 1_000;
 /** A problem is logged when so many checks in a row have found one. A start takes fewer. */
 const leastChecks = 3;
 
-type Readiness = Pick<Observation, 'problem' | 'peers' | 'clockWrong' | 'timeAhead'>;
+export type Readiness = Pick<Observation, 'problem' | 'peers' | 'clockWrong' | 'timeAhead'>;
 
 /** Logs why `/readyz` fails, and what is wrong with the clocks, each once and with its end. */
 export class ReadinessLog {

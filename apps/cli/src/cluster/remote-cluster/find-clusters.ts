@@ -60,6 +60,11 @@ export async function findClusters(
   const errors = answers.map((answer): unknown => answer.status === 'rejected' && answer.reason);
   const refusal = errors.find((error) => connectionErrors.of(error).isAboutTls);
   if (refusal instanceof SynodError) throw refusal;
+  const otherPort = addresses.find((_, i) => connectionErrors.of(errors[i]).isUnknownMethod);
+  if (otherPort !== undefined) {
+    const message = `${otherPort} is a client port, or another program's: give a server's peer address, as in cluster.yaml`;
+    throw connectionErrors.with(new SynodError('unavailable', message), { isUnknownMethod: true });
+  }
   throw new SynodError('unavailable', `no server is responding at ${addresses.join(', ')}`);
 }
 

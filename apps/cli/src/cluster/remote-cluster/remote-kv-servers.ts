@@ -7,7 +7,10 @@ const findMs = 5_000;
 /** The version of etcd that Synod gave as its own up to release 0.6.0. */
 const etcdVersionOfOlderSynod = '3.5.13';
 
-export type ServersOverview = ReplicaOverview & Pick<KvOverview, 'clientPorts'>;
+export interface ServersOverview extends ReplicaOverview, Pick<KvOverview, 'clientPorts'> {
+  /** What each member that has responded says is wrong, by its id. */
+  readonly errors?: ReadonlyMap<string, readonly string[]>;
+}
 
 interface Answer extends StatusResponse {
   readonly address: string;
@@ -51,10 +54,12 @@ export class RemoteKvServers {
     );
     this.#latest = best ?? this.#latest!;
     const clientPorts = new Map<string, { address: string; revision: number | undefined }>();
+    const errors = new Map<string, readonly string[]>();
     const members = this.#latest.members.map(({ ID, name: id, peerURLs, clientURLs, isLearner }): ReplicaRow => {
       const own = answers.find(({ header }) => header!.memberId === ID);
       const address = own?.address ?? addressIn(clientURLs);
       if (address !== undefined) clientPorts.set(id, { address, revision: own && Number(own.header!.revision) });
+      if (own) errors.set(id, own.errors);
       const state = own ? 'up' : best ? 'unreachable' : 'down';
       const build = own && buildOf(own);
       const unknown = { height: undefined, index: undefined, lag: undefined, snapshot: undefined };
@@ -68,7 +73,7 @@ export class RemoteKvServers {
       };
     });
     const leader = best?.members.find(({ ID }) => ID === best.leader)?.name;
-    return { cluster: clusterId.toString(16), leader, hasMajority: leader !== undefined, members, clientPorts };
+    return { cluster: clusterId.toString(16), leader, hasMajority: leader !== undefined, members, clientPorts, errors };
   }
 
   close(): void {

@@ -1,0 +1,54 @@
+// The status of a key-value store that is reached through etcd's protocol: at a client port, or at a shared store's socket.
+import { SynodError } from '@synod/kernel';
+import { alone } from '@synod/server/internal/alone';
+import type { ClusterStatus, ServerStatus } from '../commands/answers/status-answer.js';
+import { clusterStatus, healthOf } from './cluster-status.js';
+import { RemoteKvServers, type ServersOverview } from './remote-cluster/remote-kv-servers.js';
+
+/** How etcd's protocol reports the lack of a majority among a server's errors. */
+const noLeader = 'etcdserver: no leader';
+
+/** Undefined if none of the addresses is a client port. */
+export async function clientPortStatus(
+  addresses: readonly string[],
+  timeoutMs: number,
+): Promise<ClusterStatus | undefined> {
+  const servers = await RemoteKvServers.find(addresses);
+  if (!servers) return undefined;
+  const overview = await servers.inspect(timeoutMs).finally(() => servers.close());
+  if (overview.members.length === 0) {
+    const problem = `the server at ${addresses.join(', ')} is waiting to join its cluster`;
+    throw new SynodError('not_ready', `${problem}: give its peer address to see why`);
+  }
+  const isSingleNode = overview.members.every(({ address }) => address === alone.address);
+  if (isSingleNode) {
+    const members = overview.members.map((member) => ({ ...member, ...overview.clientPorts.get(member.id) }));
+    return statusFrom({ ...overview, cluster: alone.cluster, members });
+  }
+  return (await statusAtPeerPorts(overview, timeoutMs)) ?? statusFrom(overview);
+}
+
+/** The peer ports know more, such as the state of the links. Undefined if this client cannot use them. */
+async function statusAtPeerPorts({ members }: ServersOverview, timeoutMs: number): Promise<ClusterStatus | undefined> {
+  // Only a server of Synod that has responded has a build.
+  const addresses = members.filter(({ build }) => build !== undefined).map(({ address }) => address);
+  try {
+    return await clusterStatus({ addresses }, timeoutMs);
+  } catch (error) {
+    if (error instanceof SynodError) return undefined;
+    throw error;
+  }
+}
+
+/** What the client ports alone tell. */
+export function statusFrom({ cluster, leader, members, errors }: ServersOverview): ClusterStatus {
+  const servers = members.map(({ id, address, role, state, build }): ServerStatus => {
+    if (state !== 'up') return { id, address, state: 'down', problem: 'no client port of it responds' };
+    const reported = errors?.get(id) ?? [];
+    const hasMajority = !reported.includes(noLeader);
+    const warning = reported.filter((error) => error !== noLeader).join('; ') || undefined;
+    const server = { id, address, role: id === leader ? ('leader' as const) : role, hasMajority, warning, build };
+    return hasMajority ? { ...server, state: 'ready' } : { ...server, state: 'not-ready', problem: 'no majority' };
+  });
+  return { cluster, health: healthOf(servers), leader, servers };
+}
