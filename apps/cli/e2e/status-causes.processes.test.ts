@@ -124,6 +124,30 @@ const states: readonly State[] = [
     repair: () => cluster.synod('cluster', 'replace', 'S3', cluster.addressOf('S3')),
   },
   {
+    name: 'a lost majority',
+    systems: all,
+    async enter() {
+      await cluster.bootstrap();
+      await cluster.wipe('S2', 'S3');
+      await cluster.start(['S2', 'S3'], { replacement: true });
+    },
+    exitCode: 5,
+    says: /S3 .* not-ready .*`synod recover`/,
+    async repair() {
+      await cluster.stop(...ids);
+      await cluster.synod(
+        'recover',
+        cluster.path('S1'),
+        '--config',
+        cluster.file,
+        '--out',
+        cluster.path('new'),
+        '--yes',
+      );
+      for (const id of ids) await cluster.start([id], { dataDirectory: cluster.path(`new/${id}`) });
+    },
+  },
+  {
     name: 'a sealed layout',
     systems: ['registers'],
     enter: sealWithoutS3,

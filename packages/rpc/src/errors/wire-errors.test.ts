@@ -128,10 +128,10 @@ describe('the fields of an error', () => {
     [
       status.UNIMPLEMENTED,
       'The server does not implement the method /synod.ledger.v1.LedgerService/Open',
-      { unservedService: 'ledger' },
+      { unservedService: 'ledger', isUnknownMethod: true },
     ],
     [status.RESOURCE_EXHAUSTED, 'too many; nothing was done', { summary: 'too many', outcome: 'nothing was done' }],
-    [status.UNIMPLEMENTED, 'words', {}],
+    [status.UNIMPLEMENTED, 'words', { isUnknownMethod: true }],
   ])('are read from a server that sends only status %d and the text %j', (code, details, fields) => {
     expect(fieldsOf(fromServiceError(Object.assign(plain(code), { details }), change))).toEqual(fields);
   });

@@ -19,13 +19,15 @@ export function explainWait({ self, claims, missing, entry, address = 'HOST:PORT
   const blockers = hasServed ? [] : initialMembersThatJoin(claims);
   if (blockers.length > 0) return `${self} is waiting for ${blockedFirstStart(blockers, claims)}`;
 
-  const ifNew = hasServed ? '' : `. If the cluster has never served, start its initial members without --${entry}`;
+  const otherwise = hasServed
+    ? 'If most disks are lost, use `synod recover` (docs/operating/backups.md#a-lost-majority)'
+    : `If the cluster has never served, start its initial members without --${entry}`;
   if (entry === 'replacement') {
     const command = `\`synod cluster replace ${self} ${address}\``;
-    return `${self} is waiting to be accepted as a replacement: run ${command} while a majority is up${ifNew}`;
+    return `${self} is waiting to be accepted as a replacement: run ${command} while a majority is up. ${otherwise}`;
   }
   if (entry === 'join') {
-    return `${self} is waiting to join: it must reach a leader, and its id and address must be free${ifNew}`;
+    return `${self} is waiting to join: it must reach a leader, and its id and address must be free. ${otherwise}`;
   }
   if (missing.length === 0) return `${self} is waiting for its peers to record its disk, or is copying their data`;
   const names = missing.join(', ');
