@@ -7,6 +7,7 @@ import { dirname, join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from '@jest/globals';
+import { parse } from 'yaml';
 import { onFreePorts } from './example-on-free-ports.mjs';
 import { linkClone } from './link-clone.mjs';
 
@@ -65,40 +66,40 @@ test('only the pages on upgrades name old releases', () => {
   expect(naming).toEqual([]);
 });
 
-test('every decision stands in the list of decisions', () => {
-  const list = read('docs/internals/decisions/README.md');
-  const records = documents.filter((path) => /^docs\/internals\/decisions\/\d{4}/.test(path));
-  expect(records.filter((path) => !list.includes(`(${path.split('/').at(-1)})`))).toEqual([]);
+test('all Markdown together has at most 88,000 words, in at most 85 files', () => {
+  // Words are counted as `wc -w` does.
+  const words = documents.flatMap((path) => read(path).match(/\S+/g) ?? []);
+  expect(words.length).toBeLessThanOrEqual(88_000);
+  expect(documents.length).toBeLessThanOrEqual(85);
+});
+
+test('the README has at most 1,200 words', () => {
+  expect(read('README.md').match(/\S+/g).length).toBeLessThanOrEqual(1_200);
 });
 
 test('the index of the manual links to every page', () => {
   const linked = links(read('docs/README.md')).map((link) => join('docs', link.split('#')[0]));
-  const pages = documents.filter((path) => path.startsWith('docs/') && !/(docs\/README|\/\d{4}-.*)\.md$/.test(path));
+  const pages = documents.filter((path) => path.startsWith('docs/') && path !== 'docs/README.md');
   expect(pages.filter((path) => !linked.includes(path))).toEqual([]);
 });
 
 describe('docs/reference/guarantees.md', () => {
-  // Each list item is a guarantee, and begins with a bold name. evidence.md has an item with the same name, and below it
-  // one line for each test: a link to the file, and a part of the test's name.
-  const itemsIn = (page) => read(page).match(/^- .*(\n {2}.*)*/gm);
-  const nameOf = (item) => /^- \*\*(.+?)\*\*/.exec(item)?.[1];
-  const guarantees = itemsIn('docs/reference/guarantees.md');
-  const evidence = itemsIn('docs/internals/evidence.md');
+  // Each list item is a guarantee, and begins with a bold name.
+  const items = read('docs/reference/guarantees.md').match(/^- .*/gm);
+  const names = items.map((item) => /^- \*\*(.+?)\*\*/.exec(item)?.[1] ?? item);
+  const evidence = parse(read('tools/docs/evidence.yaml'));
 
-  test('has an item in evidence.md for each guarantee, in the same order', () => {
-    expect(guarantees.filter((item) => nameOf(item) === undefined)).toEqual([]);
-    expect(evidence.map(nameOf).filter((name) => name !== undefined)).toEqual(guarantees.map(nameOf));
+  test('has an item in evidence.yaml for each guarantee, in the same order', () => {
+    expect(evidence.flatMap(({ guarantee }) => guarantee ?? [])).toEqual(names);
   });
 
-  test.each(evidence.map((item) => [item.split('\n')[0].slice(2), item]))('names existing tests for: %s', (_, item) => {
-    const lines = item.split('\n').slice(1);
-    const missing = lines.filter((line) => {
-      const [, file, name] = /^ {2}- \[.+?\]\(\.\.\/\.\.\/(\S+\.test\.ts)\): (.+)$/.exec(line) ?? [];
-      return file === undefined || !read(file).includes(name);
-    });
-    expect(lines.length).toBeGreaterThan(0);
-    expect(missing).toEqual([]);
-  });
+  test.each(evidence.map((item) => [item.guarantee ?? item.faults, item.tests]))(
+    'names existing tests for: %s',
+    (_, tests) => {
+      expect(tests.length).toBeGreaterThan(0);
+      expect(tests.filter(({ file, name }) => !read(file).includes(name))).toEqual([]);
+    },
+  );
 });
 
 test('three servers of examples/words.mjs count the same word, and exit with 0 on SIGTERM', async () => {

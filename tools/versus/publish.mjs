@@ -21,7 +21,7 @@ const headlines = [
 
 /** The page that holds a table, between two comments. */
 export function pageOf(table) {
-  return path(table === 'versus-kv-more' ? 'docs/internals/benchmarks.md' : 'docs/reference/performance.md');
+  return path(table === 'versus-kv-more' ? 'docs/reference/performance.md' : 'docs/reference/performance.md');
 }
 
 /** Returns undefined if the table was never published. */

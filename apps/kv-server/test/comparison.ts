@@ -1,5 +1,5 @@
 // Sends the same requests to etcd and to Synod, and throws at the first difference. Whatever is masked or avoided here
-// is listed in docs/reference/etcd.md or docs/reference/etcd-details.md.
+// is listed in docs/reference/etcd.md or docs/reference/etcd.md.
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { inspect } from 'node:util';

@@ -1,4 +1,4 @@
-// `npm run measure`: prints the playground's figures for docs/internals/benchmarks.md, and takes the README's picture.
+// `npm run measure`: prints the playground's figures for docs/reference/performance.md, and takes the README's picture.
 import { execSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

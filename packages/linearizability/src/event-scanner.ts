@@ -43,7 +43,7 @@ const kinds = (['invoke', 'ok', 'fail', 'info'] as const).flatMap((type) =>
 );
 
 /**
- * Reads lines of a history as `JSON.stringify` writes them: their fields in the order of docs/reference/tool-formats.md, texts of
+ * Reads lines of a history as `JSON.stringify` writes them: their fields in the order of docs/reference/fault-tests.md, texts of
  * printable ASCII without escapes, whole numbers. Synod's own recorders write such lines, and to read them so takes a
  * fraction of the time that JSON does. Whatever else a line may be is left to `readEvent`.
  */

@@ -11,7 +11,7 @@ import {
 } from './operation.js';
 import type { Word, Words } from './words.js';
 
-/** One line of a history (docs/reference/tool-formats.md). */
+/** One line of a history (docs/reference/fault-tests.md). */
 export interface Event {
   readonly process: number | bigint;
   readonly type: 'invoke' | Outcome;

@@ -15,7 +15,7 @@ export interface ReadOptions {
 const onlyKey = 'register';
 
 /**
- * Reads a history in JSON lines, EDN or a Jepsen log (docs/reference/tool-formats.md), given whole or line by line. Blank lines and a byte
+ * Reads a history in JSON lines, EDN or a Jepsen log (docs/reference/fault-tests.md), given whole or line by line. Blank lines and a byte
  * order mark are ignored. Throws `SynodError` `invalid_argument` that names the first wrong line.
  */
 export function readHistory(text: string | Iterable<string>, options?: ReadOptions): History {

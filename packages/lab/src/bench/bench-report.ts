@@ -26,7 +26,7 @@ export interface ProcessReport extends Pick<BenchProcess, 'name' | 'role'> {
   readonly peakBytes: number;
 }
 
-/** What `synod bench --json` prints: docs/reference/tool-formats.md. */
+/** What `synod bench --json` prints: docs/reference/fault-tests.md. */
 export interface BenchReport {
   readonly plan: BenchPlan;
   readonly command: string;

@@ -6,7 +6,7 @@ import { inFile } from '../text/in-file.js';
 import { auditDump } from './audit-dump.js';
 import { readDump, type ReadDump } from './read-dump.js';
 
-/** The result for one ledger dump, as `--json` prints it (docs/reference/tool-formats.md). */
+/** The result for one ledger dump, as `--json` prints it (docs/reference/fault-tests.md). */
 export interface DumpJudgement {
   /** The file. */
   readonly dump: string;

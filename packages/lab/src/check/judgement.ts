@@ -1,6 +1,6 @@
 import type { Operation, Verdict } from '@synod/linearizability';
 
-/** The result for one history, as `--json` prints it (docs/reference/tool-formats.md). */
+/** The result for one history, as `--json` prints it (docs/reference/fault-tests.md). */
 export interface Judgement {
   /** The file, or `-` for stdin. */
   readonly history: string;

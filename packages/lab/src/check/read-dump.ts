@@ -1,7 +1,7 @@
 import { escapeLine, SynodError } from '@synod/kernel';
 import { JsonField } from './json-field.js';
 
-/** A ledger dump as it is exchanged (docs/reference/tool-formats.md). ledger-dump.ts explains its fields. */
+/** A ledger dump as it is exchanged (docs/reference/fault-tests.md). ledger-dump.ts explains its fields. */
 export interface ReadDump {
   initial: Record<string, bigint>;
   homes: Record<string, string>;

@@ -7,7 +7,7 @@ import type { Operation, Outcome, Tag } from '@synod/linearizability';
 import { monotonicTime } from './monotonic-time.js';
 
 /**
- * Writes the operations of register clients as a history (docs/reference/tool-formats.md). An invocation is recorded before
+ * Writes the operations of register clients as a history (docs/reference/fault-tests.md). An invocation is recorded before
  * the request is sent, and a completion after the response.
  */
 export class Recorder {

@@ -12,7 +12,7 @@ const statementMs = 60_000;
 
 /** The state of a ledger at rest, and what is wrong with it. */
 export interface LedgerEvidence {
-  /** A ledger dump (docs/reference/tool-formats.md). */
+  /** A ledger dump (docs/reference/fault-tests.md). */
   readonly dump: string;
   readonly problems: readonly string[];
   /** Transfers that were acknowledged, and were stored only on a lost disk. */

@@ -29,7 +29,7 @@ export interface TortureOptions {
  */
 export type TortureVerdict = 'good' | 'violated' | 'incomplete' | 'unknown';
 
-/** What a torture found; with `--json`, as it is printed (docs/reference/tool-formats.md). */
+/** What a torture found; with `--json`, as it is printed (docs/reference/fault-tests.md). */
 export interface TortureReport extends Pick<RecordingSummary, 'milliseconds' | 'longestGapMs' | 'faults'> {
   readonly system: 'register' | 'ledger' | 'replica' | 'kv';
   readonly seed: number;

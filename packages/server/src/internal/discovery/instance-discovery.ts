@@ -12,7 +12,7 @@ const healthyPauseMs = 10_000;
 
 /**
  * Finds the other instances, and decides what follows from their answers: whom this instance links to, which cluster it
- * may join, and whether it may found one or serve (docs/internals/instances.md). It takes time and IO only from its ports,
+ * may join, and whether it may found one or serve (docs/internals/replica.md). It takes time and IO only from its ports,
  * so that servers and the simulator run the same code.
  */
 export class InstanceDiscovery {
