@@ -9,7 +9,7 @@ import { ratioChart } from '../../tools/versus/chart.mjs';
 import { measure, whyMissing } from '../../tools/versus/contenders.mjs';
 import { firstSuccess } from '../../tools/versus/failover.mjs';
 import { verified } from '../../tools/versus/kv-load.mjs';
-import { pageOf, pageWith, readReport, tables } from '../../tools/versus/publish.mjs';
+import { page, pageWith, readReport, tables } from '../../tools/versus/publish.mjs';
 import { kvRows, replicaRows, rows, sharedRows, tlsRows } from '../../tools/versus/rows.mjs';
 import { markdownTable, median, summarise } from '../../tools/versus/summary.mjs';
 import { inTurns, onClusters } from '../../tools/versus/turns.mjs';
@@ -148,7 +148,7 @@ test('missing programs are named with the packages to install, and installed one
 });
 
 test.each(tables)('the performance page shows the report docs/samples/%s.json', async (table) => {
-  expect(readFileSync(pageOf(table), 'utf8')).toBe(await pageWith(readReport(table), table));
+  expect(readFileSync(page, 'utf8')).toBe(await pageWith(readReport(table), table));
 });
 
 test('after a failover, a write that hangs or fails does not hold up the next one', async () => {

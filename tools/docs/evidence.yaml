@@ -140,6 +140,14 @@
   tests:
     - file: packages/kv/src/write-order.slow.test.ts
       name: 'writes of any size keep their order'
+- guarantee: 'No lost updates.'
+  tests:
+    - file: packages/kv/src/updates/updates.test.ts
+      name: 'after a conflict the functions run again'
+    - file: packages/kv/src/updates/updates.test.ts
+      name: 'an unknown outcome rejects all calls of its write, and is not repeated'
+    - file: packages/kv/src/updates/updates.test.ts
+      name: 'a server shares writes among its clients'
 - guarantee: 'Leases.'
   tests:
     - file: packages/kv/src/store/kv-machine.slow.test.ts

@@ -10,28 +10,18 @@ const path = (file) => fileURLToPath(new URL(file, root));
 const kept = (table) => path(`docs/samples/${table}.json`);
 
 /** Each table has its own report and its own part of the page. */
-export const tables = ['versus', 'versus-shared', 'versus-kv', 'versus-kv-more', 'versus-replica', 'versus-tls'];
+export const tables = ['versus', 'versus-shared', 'versus-kv', 'versus-replica', 'versus-tls'];
 
-/** The rows of the key-value store that help to choose a product. The others are for maintainers. */
-const headlines = [
-  ...['kv-put-256', 'kv-put-1', 'kv-redlock-64', 'kv-redlock-1'],
-  ...['kv-client-put', 'kv-client-put-h2load', 'kv-remote-put', 'kv-client-get', 'kv-client-get-h2load', 'kv-freezes'],
-  ...['kv-large-16k', 'kv-large-100k', 'kv-large-1m', 'kv-large-1m-32', 'kv-idle'],
-];
-
-/** The page that holds a table, between two comments. */
-export function pageOf(table) {
-  return path(table === 'versus-kv-more' ? 'docs/reference/performance.md' : 'docs/reference/performance.md');
-}
+/** The page that holds each table between two comments. */
+export const page = path('docs/reference/performance.md');
 
 /** Returns undefined if the table was never published. */
 export function readReport(table = 'versus') {
   return existsSync(kept(table)) ? JSON.parse(readFileSync(kept(table), 'utf8')) : undefined;
 }
 
-/** The text of a table's page with this report. */
+/** The text of the page with this report in a table. */
 export async function pageWith(report, table) {
-  const page = pageOf(table);
   const text = readFileSync(page, 'utf8');
   const [begin, end] = [`<!-- ${table}: written by npm run versus -->`, `<!-- /${table} -->`];
   const [from, to] = [text.indexOf(begin), text.indexOf(end)];
@@ -47,19 +37,10 @@ async function formatted(text, file) {
   return code;
 }
 
-/** The rows of the key-value store go to two tables. One for which the report has no row stays as it is. */
-export async function publish(report, table) {
-  const tableOf = ({ row }) => (table === 'versus-kv' && !headlines.includes(row.name) ? 'versus-kv-more' : table);
-  for (const part of new Set(report.results.map(tableOf))) {
-    const results = report.results.filter((result) => tableOf(result) === part);
-    await writeTable({ ...report, results }, part);
-  }
-}
-
 /** Keeps the report and writes its table. */
-async function writeTable(report, table) {
+export async function publish(report, table) {
   if (report) writeFileSync(kept(table), await formatted(JSON.stringify(withoutNotes(report)), kept(table)));
-  writeFileSync(pageOf(table), await pageWith(report, table));
+  writeFileSync(page, await pageWith(report, table));
 }
 
 function provenance({ date, commit, command, machine }) {
@@ -83,5 +64,5 @@ function withoutNotes(report) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  for (const table of tables) await writeTable(readReport(table), table);
+  for (const table of tables) await publish(readReport(table), table);
 }
