@@ -10,7 +10,7 @@ const mostRecent = 256;
 
 /**
  * What became of each transfer that was decided here, on disk for ever. A key costs the store many times what an outcome
- * does, so ids that follow one another share a record (docs/internals/decisions/0031-no-id-is-forgotten.md). Where many accounts use
+ * does, so ids that follow one another share a record (docs/internals/ledger-paxos.md#transfers). Where many accounts use
  * the same ids their bucket overflows: from then on each has a key of its own.
  */
 export class Outcomes {

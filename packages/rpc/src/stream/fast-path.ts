@@ -5,7 +5,7 @@ import { prefixLength, UnfinishedMessage } from './unfinished-message.js';
 /*
  * Between a call and its HTTP/2 stream grpc-js copies each message, makes promises for filters that do nothing, and
  * pauses and resumes the stream. Ordinary messages of a long-lived call bypass that work, much like header prediction
- * in TCP. Anything else, including every error, is left to grpc-js (docs/internals/decisions/0038-a-fast-path-for-messages.md).
+ * in TCP. Anything else, including every error, is left to grpc-js (docs/internals/decisions.md).
  */
 
 /** Back pressure begins when this much waits in a client's HTTP/2 stream. */

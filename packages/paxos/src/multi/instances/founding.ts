@@ -10,7 +10,7 @@ import { multiKeys, type MultiRecord } from '../records.js';
 const patience = 5;
 
 /**
- * Lets empty servers found one cluster (docs/internals/decisions/0046-identical-instances.md):
+ * Lets empty servers found one cluster (docs/internals/replica.md#bootstrapping):
  *
  * 1. Each states whether all the servers that it knows of are empty.
  * 2. One proposes a plan, which names all of these, and the founders among them.
