@@ -30,15 +30,15 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test('the first screen has `npm start` and `npm test` as the only set-up, and a program of about ten lines', () => {
+test('the first screen has `npm start` and `npm test` as the only set-up, and the terminal UI', () => {
   const [introduction] = readme.split(/^## /m);
-  expect(introduction.split('\n').length).toBeLessThanOrEqual(45);
+  expect(introduction.split('\n').length).toBeLessThanOrEqual(25);
   expect(
     blocks(introduction, 'sh')
       .join('')
       .match(/^[^#\n]*\w/gm),
   ).toEqual(['npm start', 'npm test']);
-  expect(blocks(introduction, 'ts')[0].split('\n').length).toBeLessThanOrEqual(12);
+  expect(introduction).toContain('(docs/samples/terminal-start.svg)');
 });
 
 test(
@@ -66,6 +66,17 @@ test(
 );
 
 test(
+  "the bank's example says which transfers needed consensus",
+  async () => {
+    symlinkSync(join(repository, 'examples'), join(folder, 'examples'));
+    const [program, ...args] = wordsOf(blocks(sectionOf('The bank'), 'sh')[0].trim());
+    const { stdout } = await promisify(execFile)(program, args, { cwd: folder });
+    expect(stdout).toMatch(/S5 → S1: 50 +local\n.*S1 → S3: 75 +consensus/);
+  },
+  limitMs,
+);
+
+test(
   "the token manager's commands print what the README shows",
   async () => {
     const ports = await freePorts(3);
@@ -83,7 +94,7 @@ test(
 test(
   'the program that runs a job once prints what the README shows',
   async () => {
-    const [section] = readme.split(/^## /m);
+    const section = sectionOf('The libraries');
     const [, file] = /Save it .*?as `(.+?)`/.exec(section);
     linkClone(folder);
     writeFileSync(join(folder, file), blocks(section, 'ts')[0]);
