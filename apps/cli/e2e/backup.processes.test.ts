@@ -321,7 +321,7 @@ test('directories of two histories are not recovered together', async () => {
   for (const directory of ['one', 'two']) await foundIn(directory);
   const survivors = [at('one', 'S1'), at('two', 'S2')];
   const ran = await runMain('recover', ...survivors, '--config', at('cluster.yaml'), '--out', at('out'), '--yes');
-  expect(ran.stderr).toContain('S1 and S2 belong to different histories');
+  expect(ran.stderr).toContain('S1 and S2 have different cluster ids');
 });
 
 test("a founder's new address is recorded, unless its disk is of another history", async () => {
@@ -330,7 +330,7 @@ test("a founder's new address is recorded, unless its disk is of another history
   const moved = { servers: undefined, address: spare, join: [servers[0]!.address] };
   const replace = () => runMain('cluster', 'replace', 'S3', spare, '--connect', servers[0]!.address);
   const stranger = await startWords('S3', 'two', moved);
-  expect((await replace()).stderr).toContain('S3 belongs to another history');
+  expect((await replace()).stderr).toContain('S3 has another cluster id');
   await stranger.stop();
   await (await startWords('S3', 'one', moved)).sync();
   expect(await replace()).toMatchObject({ code: 0, stdout: expect.stringContaining(`S3 is at ${spare}, on disk`) });

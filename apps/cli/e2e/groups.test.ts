@@ -194,14 +194,14 @@ test('a group that has bootstrapped again does not pass for the old one (large)'
   await rename(directoryOf('old-D'), directoryOf('D'));
   await start(first, 'D');
   await until(async () => (await synod('status')).stdout.includes('another history'), 'status names the histories');
-  const otherHistory = { stderr: expect.stringContaining('another history') };
+  const otherHistory = { stderr: expect.stringContaining('another cluster id') };
   expect(await synod('cluster', 'apply', await fileOf('next', { ...firstSets, b: 'AB' }))).toMatchObject(otherHistory);
   expect(await synod('backup', '--out', join(folder, 'mixed.backup'))).toMatchObject(otherHistory);
 
   await stop(founders);
   const recover = (...paths: string[]) =>
     runMain('recover', ...paths, '--config', first, '--out', join(folder, 'recovered'), '--yes');
-  expect((await recover(...[...'ADE'].map(directoryOf))).stderr).toContain('different histories');
+  expect((await recover(...[...'ADE'].map(directoryOf))).stderr).toContain('different cluster ids');
   expect((await recover(directoryOf('A'), directoryOf('E'), backup)).stderr).toContain('knows other disks of');
   expect(await recover(directoryOf('A'), directoryOf('D'), directoryOf('K'), backup)).toMatchObject({ code: 0 });
 });

@@ -166,7 +166,7 @@ export interface Machine<P extends Protocol> {
   isSuperseded?(peer: NodeId, identity: string, knownAs?: string): boolean;
   /**
    * Whether this disk belongs to one history of its cluster: it was admitted, or has taken data from a peer. From then on
-   * the loop passes on no message of another history. It needs `clusterView`.
+   * the loop passes on no message with another cluster id. It needs `clusterView`.
    */
   readonly hasHistory?: boolean;
   /** What it knows about its cluster, and which peers have recorded this disk as a founder's. */

@@ -59,7 +59,7 @@ async function requireOneCluster(disks: readonly Disk[]): Promise<void> {
       const isOfGroup = groups.get(disk.server)!.has(other.server);
       if (!isOfGroup && !(await haveCommonKey(disk, other))) continue;
       const advice = 'name only those of one, and keep the others';
-      throw wrong(`${disk.server} and ${other.server} belong to different histories of the cluster: ${advice}`);
+      throw wrong(`${disk.server} and ${other.server} have different cluster ids: ${advice}`);
     }
   }
   if (new Set(disks.map(({ server }) => server)).size < disks.length) {

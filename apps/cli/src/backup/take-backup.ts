@@ -115,7 +115,7 @@ class Copier {
       // Groups that share no keys have a cluster id each.
       const firstOfGroup = [...this.#copied.values()].find(({ server }) => group?.has(server));
       if (firstOfGroup && areOfOtherHistories(store, firstOfGroup)) {
-        throw new SynodError('refused', `it belongs to another history of the cluster than ${firstOfGroup.server}`);
+        throw new SynodError('refused', `it has another cluster id than ${firstOfGroup.server}`);
       }
       this.#isCopying = true;
       await add(store, this.#records(pages));

@@ -155,7 +155,7 @@ export class Identity {
 
   /**
    * Whether it handles a message about the log. A disk that asks to join waits for a leader's answer, so that a
-   * lone disk of another history cannot fill it.
+   * lone disk with another cluster id cannot fill it.
    */
   takes({ type }: Message): boolean {
     switch (this.admission) {

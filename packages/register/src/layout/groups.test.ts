@@ -42,7 +42,7 @@ describe('a change is refused', () => {
 
   test('if it gives keys to a node that has an id of its own, and only then is an empty directory advised', () => {
     expect(joining('AB/CDE')).not.toThrow();
-    expect(joining('AB/CDE', { E: 'e' })).toThrow(/^E belongs to another history than C. It holds no keys/);
+    expect(joining('AB/CDE', { E: 'e' })).toThrow(/^E has another cluster id than C. It holds no keys/);
     const mixed = reportsOf(new LayoutNodes(current), { ...ids, D: 'x' });
     expect(() => refuseOtherLineages(current, mixed)).toThrow(/on the data directory that it had/);
   });

@@ -101,5 +101,5 @@ function strangerIn(holders: Placement, { member, other }: Conflict): SynodError
   const advice = holdsKeys(holders, other)
     ? 'Start the one that is wrong on the data directory that it had in this cluster, or replace it'
     : 'It holds no keys in this cluster: move its data directory aside, and start it again with this file';
-  return new SynodError('refused', `${other} belongs to another history than ${member}. ${advice}`);
+  return new SynodError('refused', `${other} has another cluster id than ${member}. ${advice}`);
 }

@@ -62,7 +62,7 @@ export class LinkHealth {
     return Math.min((this.#options.versions ?? linkVersions).max, ...versions) || undefined;
   }
 
-  /** This node's founding, as `NodeStatus` has it, and the peers of other histories that it has met in the last seconds. */
+  /** This node's founding, as `NodeStatus` has it, and the peers with other cluster ids that it has met in the last seconds. */
   get history(): { readonly founding: string | undefined; readonly others: readonly NodeId[] } {
     const { gate, others = [] } = this.#of.histories ?? {};
     return { founding: gate?.claim.founding.join(' ') || undefined, others };

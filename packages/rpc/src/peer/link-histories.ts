@@ -3,7 +3,7 @@ import type { Hello, History } from '../gen/synod/peer/v1/peer.js';
 import { splitGeneration } from './generation.js';
 import type { LinkLog } from './link-log.js';
 
-/** A peer of another history is reported for this long after a refusal. It is dialled, or dials, every second. */
+/** A peer with another cluster id is reported for this long after a refusal. It is dialled, or dials, every second. */
 const reportedMs = 5_000;
 const maxReported = 1_000;
 
@@ -17,7 +17,7 @@ const otherIdPattern = /^another history of the cluster: /;
 
 type Accepts = (peer: NodeId, founding: readonly string[]) => boolean;
 
-/** The links' part in keeping histories apart: carries the claims, and knows which peers are of another history. */
+/** The links' part in keeping histories apart: carries the claims, and knows which peers are with another cluster id. */
 export class LinkHistories {
   gate: TransportEvents<unknown>['history'];
   readonly #log: LinkLog;
@@ -96,7 +96,7 @@ export class LinkHistories {
     else if (refusalPattern.test(reason)) this.noteOther(peer, reason);
   }
 
-  /** Takes note of a server of another history. */
+  /** Takes note of a server with another cluster id. */
   noteOther(peer: NodeId, reason: string): void {
     if (!this.others.includes(peer)) this.#log.otherHistory(peer, reason);
     this.#refusedAt.delete(peer);

@@ -19,7 +19,7 @@ type Monitored = Pick<Application<ServedProtocol>, 'ready' | 'progress' | 'dynam
 /** A server's status, with all that its application reports. */
 export interface Observation extends NodeStatus, ClockProblems {
   readonly progress: Progress;
-  /** How many servers of other histories it has met in the last seconds. */
+  /** How many servers with other cluster ids it has met in the last seconds. */
   readonly otherHistoryPeers?: number;
 }
 
@@ -67,7 +67,7 @@ export class Monitor {
     return clockProblems({ self: this.#self, now: Date.now(), chainTime, errors: this.#links.clockErrors });
   }
 
-  /** A discovered server of another history is no peer, so nothing else in the status would show it. */
+  /** A discovered server with another cluster id is no peer, so nothing else in the status would show it. */
   get #otherHistoryWarning(): string | undefined {
     if (!this.#application.dynamic?.instances) return undefined;
     const { others } = this.#links.history;

@@ -25,7 +25,7 @@ const noWords = 'no word was acknowledged, so no history is known';
  * Runs a system under an operator who errs: founds again under the same name, starts any server with any options and any
  * disk that it ever had, restores only some servers, and moves addresses. No history may lose a word, apply one twice or
  * mix with another. A call may go unanswered only for a cause among the faults and the errors. At the end each history gets its
- * disks back, and must serve without one that it can spare, or beside one disk of another history.
+ * disks back, and must serve without one that it can spare, or beside one disk with another cluster id.
  */
 export function lifecycleSystem<P extends Protocol>(subject: LifecycleSubject<P>): System {
   const system: System<LifecycleOperation> = {
@@ -145,7 +145,7 @@ class Run<P extends Protocol> implements RunningSystem<LifecycleOperation> {
     return [`disk ${image.name}, started as a ${options.role}`, `founding ${founding[0] ?? 'none'}`];
   }
 
-  /** Gives a history its last disks. If it can spare a server, that gets a disk of another history, or never returns. */
+  /** Gives a history its last disks. If it can spare a server, that gets a disk with another cluster id, or never returns. */
   #serveAgain(member: string): void {
     const { simulation } = this;
     const histories = this.#histories;

@@ -6,7 +6,7 @@ import { reject } from '@synod/rpc/internal/encoding/wire-checks';
 import { checkBlock, checkEntry } from './ledger-types.js';
 
 /*
- * What each round carries, in the bytes that are hashed and stored (docs/concepts/ledger.md, "Blocks as bytes"): a block is encoded
+ * What each round carries, in the bytes that are hashed and stored (docs/internals/stored-formats.md#ledger): a block is encoded
  * once, by its proposer. Readers throw `SynodError` `invalid_argument`.
  */
 

@@ -181,7 +181,7 @@ export class LayoutNodes {
     // The steps themselves compare the cluster ids, because that takes the groups of the layout.
     if (!first || state.isEmpty || state.generation === first.generation) return state;
     const advice = 'Restore the same backup for both, or start a new node on an empty data directory';
-    throw refusal('invalid_argument', `${state.node} belongs to another history than ${first.node}. ${advice}`);
+    throw refusal('invalid_argument', `${state.node} has another cluster id than ${first.node}. ${advice}`);
   }
 }
 

@@ -74,7 +74,7 @@ export async function replaceServer(order: ReplaceOrder): Promise<ReplaceOutcome
     const advice = 'Mount the data directory that it had in that cluster, or start a replacement on a new one';
     throw new SynodError(
       'invalid_argument',
-      `${address}: ${server} belongs to another history than ${stranger}. ${advice}`,
+      `${address}: ${server} has another cluster id than ${stranger}. ${advice}`,
     );
   }
   if (next.waits) await refuseAlive(next, address, asked);

@@ -7,7 +7,7 @@ import { Survey } from './survey.js';
 
 /** The pause between two ticks grows by `step`, up to `longest`. */
 const pauseMs = { step: 100, longest: 1_000 };
-/** How often an instance of a healthy cluster looks for servers of another history. */
+/** How often an instance of a healthy cluster looks for servers with another cluster id. */
 const healthyPauseMs = 10_000;
 
 /**
