@@ -61,7 +61,7 @@ test('wherever a run is cut off, the copy is marked, and the next run completes 
     const error = await run((send) => (++calls < cutAt ? send() : send().then(() => Promise.reject(lost)))).catch(
       String,
     );
-    if (String(error).includes('If etcd still has the key')) break;
+    if (typeof error === 'string' && error.includes('If etcd still has the key')) break;
     expect(await target.get(unfinishedKey)).toBeDefined();
   }
   expect(await contentOf(target)).toEqual(await contentOf(source));

@@ -119,7 +119,7 @@ test('bad arguments are refused by name, and nothing is written', async () => {
     ['transaction', (kv) => kv.transaction({ when: [], then: [{ put: 'k', value: 1 }] } as never)],
     ['condition', (kv) => kv.transaction({ if: [{ key: 'k', verison: 0 } as never] })],
     ['op', (kv) => kv.transaction({ if: [{ key: 'k', version: 0, op: '>=' as never }] })],
-    ['operation', (kv) => kv.transaction({ then: [{ put: 'k', value: 1, ttl: 5 } as never] })],
+    ['operation', (kv) => kv.transaction({ then: [{ put: 'k', value: 1, keep: 5 } as never] })],
     ['name', (kv) => kv.lock('', () => {})],
     ['task', (kv) => kv.elect('x', undefined as never)],
     ['signal', (kv) => kv.lock('x', () => {}, { signal: {} as never })],

@@ -9,7 +9,8 @@ import { EtcdError, notOffered } from '../errors.js';
 
 const append = (item: string) => (entry: Entry | undefined) => (entry?.value ?? '') + item;
 const times = <T>(length: number, make: (i: number) => T) => Array.from({ length }, (_, i) => make(i));
-const outcomesOf = (calls: Promise<unknown>[]) => Promise.all(calls.map((call) => call.catch((error) => error)));
+const outcomesOf = (calls: Promise<unknown>[]) =>
+  Promise.all(calls.map((call) => call.catch((error: unknown) => error)));
 
 async function setUp({ hasIncrement = false, ...interference }: Interference & { hasIncrement?: boolean } = {}) {
   const { a, clock } = await startCluster();

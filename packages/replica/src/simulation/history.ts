@@ -115,7 +115,7 @@ export class History {
       if (!(error instanceof SynodError) || error.code === 'config') throw error;
       if (error.definite && id === undefined) this.#refused.add(word);
       invariant(!(this.#refused.has(word) && this.#applied.has(word)), `${word} was refused, and is not applied`);
-      invariant(!(error as SynodError).wasApplied || this.#applied.has(word), `${word} was applied, as is said`);
+      invariant(!error.wasApplied || this.#applied.has(word), `${word} was applied, as is said`);
       this.count(error.definite ? 'refused' : 'unknown');
       done(false, error);
     };
