@@ -1,4 +1,4 @@
-// The shutdown recipe of docs/operating/instances.md, in the examples that use it.
+// The shutdown recipe of docs/guides/shutting-down.md, in the examples that use it.
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, watch } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -87,7 +87,7 @@ const loads = {
   instances: kvLoad,
 };
 
-/** The first release has no key-value store, and its replicas speak another protocol (docs/operating/upgrading.md). */
+/** The first release has no key-value store, and its replicas speak another protocol (CHANGELOG.md). */
 function systemsOf(release) {
   if (release === 'd69f717') return ['ledger', 'registers'];
   if (release === 'df7de959') return ['ledger', 'registers', 'replica', 'snapshots', 'kv'];

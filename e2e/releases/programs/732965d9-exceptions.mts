@@ -1,4 +1,4 @@
-// Uses of the types of 0.6.0 that no longer compile, each followed by its remedy from docs/operating/upgrading.md.
+// Uses of the types of 0.6.0 that no longer compile, each followed by its remedy from CHANGELOG.md.
 // No type can serve both them and the program for 0.7.0, in 87e3de1f.mts. This file is only compiled.
 import { openKv, type FullKv } from '@synod/kv';
 import { startTestKv, type TestKv } from '@synod/kv/testing';
