@@ -234,6 +234,9 @@ test('the servers finish a change whose command has died, also for new nodes tha
 
 test('the status names a dead node that a change needs, and its replacement ends the change', async () => {
   const next = await fileOf('next', ['S1', 'S3']);
+  // The first write needed only a majority, and S3 may not have been ready for it.
+  await until(async () => (await status()).code === 0);
+  await client.register('a/1').write(Buffer.from('one'));
   await until(() => client.registers.inspect('S3', 'a/1'));
   await stop('S3');
   await sealAtS1(next);
