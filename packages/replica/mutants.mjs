@@ -1390,7 +1390,7 @@ export const mutants = [
     name: 'a repeated id without the first result',
     rule: 'a repeat gets the first outcome',
     file: 'src/apply/application-state.ts',
-    find: '        if (id !== undefined) this.results.set(id, outcome);\n',
+    find: '        if (id !== undefined) this.#remember(id, outcome, height);\n',
     replace: '',
     killedBy: applying('with a known id gets the first result'),
   },

@@ -177,6 +177,10 @@ testWithEtcd(
     expect((await listRuns(after, 'invoices')).map(({ id }) => id)).toEqual(['may', 'april', 'march', 'january']);
     expect(await after.list('data/')).toHaveLength(300);
     expect((await moveOut()).stderr).toContain('etcd is not empty');
+    const status = () => runMain('status', '--connect', etcd.endpoint);
+    expect(await status()).toMatchObject({ code: 0 });
+    await after.put('synod/unfinished-import', '');
+    expect(await status()).toMatchObject({ code: 1, stdout: expect.stringContaining('an import is unfinished') });
   },
 );
 

@@ -87,7 +87,9 @@ export class ImportIntoEtcd {
     this.#revision = revisionOf(response);
     if (response.succeeded) return;
     if (markedAt === 0)
-      throw refusal('etcd is not empty: import into one without keys, unless an import has filled it');
+      throw refusal(
+        'etcd is not empty. If its keys are from an earlier import, that has finished; otherwise use an empty etcd',
+      );
     throw refusal(
       'etcd holds an unfinished import, and has been written to since: stop its writers, and import into an empty etcd',
     );

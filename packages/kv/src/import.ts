@@ -20,6 +20,7 @@ const levelWait = { attempts: 32, pauseMs: 250 };
 const allKeys = { key: Buffer.of(0), rangeEnd: Buffer.of(0) };
 
 export type { Imported, OnProgress };
+export { unfinishedKey } from './import-into-etcd.js';
 
 /** A source that the caller has opened. The import closes it. */
 export type OpenSource = Pick<Backend, 'call' | 'close'>;

@@ -1,6 +1,9 @@
 // The status of a key-value store that is reached through etcd's protocol: at a client port, or at a shared store's socket.
 import { SynodError } from '@synod/kernel';
+import { openKv } from '@synod/kv';
+import { unfinishedKey } from '@synod/kv/internal/import';
 import { alone } from '@synod/server/internal/alone';
+import { remoteTls, tlsOptionsOf } from '@synod/transport/internal/client-tls';
 import type { ClusterStatus, ServerStatus } from '../commands/answers/status-answer.js';
 import { clusterStatus, healthOf } from './cluster-status.js';
 import { RemoteKvServers, type ServersOverview } from './remote-cluster/remote-kv-servers.js';
@@ -25,7 +28,26 @@ export async function clientPortStatus(
     const members = overview.members.map((member) => ({ ...member, ...overview.clientPorts.get(member.id) }));
     return statusFrom({ ...overview, cluster: alone.cluster, members });
   }
-  return (await statusAtPeerPorts(overview, timeoutMs)) ?? statusFrom(overview);
+  return (
+    (await statusAtPeerPorts(overview, timeoutMs)) ??
+    statusFrom(await withImportWarning(overview, addresses, timeoutMs))
+  );
+}
+
+/** etcd serves half a copy, and knows nothing of the key that marks it. */
+async function withImportWarning(
+  overview: ServersOverview,
+  endpoints: readonly string[],
+  timeoutMs: number,
+): Promise<ServersOverview> {
+  const kv = await openKv({ endpoints, tls: tlsOptionsOf(remoteTls()), timeoutMs });
+  // A caller who may not read the key still gets the status.
+  const marker = await kv.get(unfinishedKey, { stale: true }).catch(() => undefined);
+  await kv.close();
+  if (!marker) return overview;
+  const warning = 'an import is unfinished, so keys are missing: wait for `synod kv import`, or run it again';
+  const errors = new Map(overview.members.map(({ id }) => [id, [...(overview.errors?.get(id) ?? []), warning]]));
+  return { ...overview, errors };
 }
 
 /** The peer ports know more, such as the state of the links. Undefined if this client cannot use them. */

@@ -49,6 +49,9 @@ export function updateOf<T extends Value | undefined>(
       result.then(undefined, () => {});
       throw invalid('change', 'be synchronous, and return no promise', compute);
     }
+    // It is meant to leave the value as it is, but would replace it with the entry's fields as JSON.
+    if (result instanceof StoredEntry)
+      throw invalid('change', 'return a value, such as entry.bytes, and not the entry', compute);
     return { value: result === undefined ? undefined : bytesOf(result, 'the result of change'), result };
   };
   return { change, ...checked(options, defaultTimeoutMs) };

@@ -50,9 +50,10 @@ describe('update', () => {
     expect(await updated).toBe('ab');
   });
 
-  test.each<[string, () => object | string, object]>([
+  test.each<[string, (entry?: Entry) => object | string, object]>([
     ['throws', () => JSON.parse('{') as object, { name: 'SyntaxError' }],
     ['is async', () => Promise.reject(new Error('late')), { message: expect.stringContaining('synchronous') }],
+    ['returns its entry', (entry) => entry!, { message: expect.stringContaining('not the entry') }],
     ['returns a Map', () => new Map(), { code: 'invalid_argument' }],
     ['returns too much', () => 'x'.repeat(2 << 20), { code: 'invalid_argument', definite: true }],
   ])('a function that %s fails alone', async (_, change, error) => {

@@ -17,7 +17,7 @@ const otherIdPattern = /^another history of the cluster: /;
 
 type Accepts = (peer: NodeId, founding: readonly string[]) => boolean;
 
-/** The links' part in keeping histories apart: carries the claims, and knows which peers are with another cluster id. */
+/** The links' part in keeping histories apart: carries the claims, and knows which peers have another cluster id. */
 export class LinkHistories {
   gate: TransportEvents<unknown>['history'];
   readonly #log: LinkLog;
@@ -70,7 +70,7 @@ export class LinkHistories {
     return reason;
   }
 
-  /** @internal It is also known of a peer that gets no link, such as a replacement that is not accepted yet. */
+  /** It is also known of a peer that gets no link, such as a replacement that is not accepted yet. */
   claimOf(peer: NodeId): HistoryClaim | undefined {
     return this.#claims.get(peer);
   }
