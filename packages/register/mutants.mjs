@@ -52,7 +52,7 @@ const directed = [
     file: 'src/coordinator/reader.ts',
     find: 'if (highest && !round.isUnanimous) this.impose',
     replace: 'if (highest && !highest) this.impose',
-    // About one seed in ten finds it with five nodes, and one in fifty with three.
+    // About one schedule in thirty finds it with five nodes, and fewer with three.
     killedBy: { file: simulation, test: 'whole schedules on five nodes' },
   },
   {

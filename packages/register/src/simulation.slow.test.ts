@@ -21,7 +21,7 @@ describe.each([2, 3])('%i nodes, through every fault but a disk that lies', (nod
 
 // Shrinking a stale read takes longer than a mutant may run, so this test leaves the schedule as it is.
 test('(large) whole schedules on five nodes read nothing stale', () => {
-  for (let seed = 1; seed <= 100; seed++) {
+  for (let seed = 101; seed <= 200; seed++) {
     const schedule = registerSystem.plan(seed, { nodes: 5 });
     // Most other shapes have no replica set of five.
     if (shapeOf(seed, schedule.nodes) !== 'whole') continue;
