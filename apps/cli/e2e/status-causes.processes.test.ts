@@ -113,6 +113,22 @@ const states: readonly State[] = [
     },
   })),
   {
+    name: 'a restored cluster with a member from before the restore',
+    systems: all,
+    async enter() {
+      await backUpAndStop();
+      await restore('S1');
+      await restore('S2');
+      await cluster.start(ids);
+    },
+    exitCode: 5,
+    says: /estore the same backup for S3.*another generation/,
+    async repair() {
+      await restore('S3');
+      await cluster.start(['S3']);
+    },
+  },
+  {
     name: 'a replacement that a restored cluster can accept',
     systems: ['registers'],
     async enter() {
@@ -382,9 +398,14 @@ async function restore(id: string): Promise<void> {
   );
 }
 
-async function startRestoredWithoutS3(): Promise<void> {
+async function backUpAndStop(): Promise<void> {
   await cluster.bootstrap();
   await cluster.synod('backup', '--connect', cluster.addressOf('S1'), '--out', cluster.path('backup'));
+  await cluster.stop(...ids);
+}
+
+async function startRestoredWithoutS3(): Promise<void> {
+  await backUpAndStop();
   await cluster.wipe(...ids);
   await restore('S1');
   await restore('S2');
