@@ -51,6 +51,16 @@ const moneyCommands = [
   },
 ];
 
+/** Shared by the releases from 5a8709b2 on. */
+const unknownMethod = {
+  file: 'packages/rpc/src/errors/wire-errors.test.ts',
+  reason: 'Added: the internal field `isUnknownMethod`, by which commands recognize a client port.',
+  tests: [
+    'the fields of an error are read from a server that sends only status 12 and the text "The server does not implement the method /synod.ledger.v1.LedgerService/Open"',
+    'the fields of an error are read from a server that sends only status 12 and the text "words"',
+  ],
+};
+
 /**
  * A released test of compare-and-set has a race: it stops after 200 calls of its mock, and expects a mismatch among them,
  * although real pauses order the calls. It is changed to wait for that mismatch, as later releases do, and must then pass.
@@ -510,6 +520,7 @@ export const differences = {
   ],
   '5a8709b2': [
     ...tokenAdvice(),
+    unknownMethod,
     ...refusedWhileBusy,
     ...moneyCommands,
     {
@@ -518,10 +529,10 @@ export const differences = {
       tests: ['OpenAccount names its account as the ledger does, and refuses an invisible name unless it exists'],
     },
   ],
-  '08a39da3': [...tokenAdvice()],
+  '08a39da3': [...tokenAdvice(), unknownMethod],
   '732965d9': [
     ...tokenAdvice(),
-
+    unknownMethod,
     {
       file: 'packages/kv/src/client/locks/frozen-store.test.ts',
       reason: 'Corrected: the short wait refused a free lock, and broke programs of 0.5.0.',
@@ -529,6 +540,18 @@ export const differences = {
     },
   ],
   '87e3de1f': [
+    unknownMethod,
+    {
+      file: 'apps/kv-server/e2e/client.test.ts',
+      reason: 'Added: the warning of a schedule that would keep more than 100,000 runs.',
+      tests: [
+        'the client embedded catches up one missed tick of a schedule, and runs each later one once on two workers',
+        "the client on Synod's servers catches up one missed tick of a schedule, and runs each later one once on two workers",
+        'the client on etcd (needs etcd) catches up one missed tick of a schedule, and runs each later one once on two workers',
+      ],
+      // The last one is skipped without etcd.
+      isRace: true,
+    },
     {
       file: 'packages/kernel/src/build-info.test.ts',
       reason: "Each release reports its own version, which this test compares with the earlier release's manifests.",
