@@ -164,6 +164,18 @@ describe('a worker that is less than a minute late', () => {
     await store.advance(10_000);
     expect(ran).toEqual([jan(1)]);
   });
+
+  test('with an outdated pattern does not repeat a tick whose record has expired', async () => {
+    const { store, ran, at, start } = await startService({ keep: 2 });
+    const { faults } = await start();
+    await start('0 6,18 * * *');
+    faults.stall();
+    await at(jan(1));
+    await store.advance(30_000);
+    faults.heal();
+    await store.advance(10_000);
+    expect(ran).toEqual([jan(1)]);
+  });
 });
 
 test('a late copy of the write does not queue a tick again after its keep', async () => {

@@ -58,6 +58,8 @@ test('a snapshot holds the state of its first moment, in however many frames and
     JSON.stringify(expected, (_, value: unknown) => (typeof value === 'bigint' ? 0 : value)),
   );
   await expect(restored.restore(Readable.from(chunks.slice(0, -1)))).rejects.toThrow('not a snapshot');
+  const firstFrame = bytes.subarray(0, 4 + bytes.readUInt32BE());
+  await expect(restored.restore(Readable.from([firstFrame]))).rejects.toThrow('not a snapshot');
   await expect(restored.restore(Readable.from([Buffer.from('{"words":1}')]))).rejects.toThrow('not a snapshot');
   expect(restored.state.store.revision).toBe(13);
 });

@@ -103,8 +103,13 @@ describe('update', () => {
 
   test('an unknown outcome rejects all calls of its write, and is not repeated', async () => {
     const lost = new SynodError('unavailable', 'the connection was lost', { definite: false });
+    const errors = [lost];
     const { kv } = await setUp({
-      around: (method, send) => (method === 'txn' ? send().then(() => Promise.reject(lost)) : send()),
+      async around(method, send) {
+        const response = await send();
+        if (method === 'txn' && errors.length > 0) throw errors.pop()!;
+        return response;
+      },
     });
     expect(await outcomesOf([kv.increment('k'), kv.update('k', append('0'))])).toEqual([lost, lost]);
     expect((await kv.get('k'))?.value).toBe('10');
