@@ -221,7 +221,10 @@ test('the retry command runs a failed run again as it is written', async () => {
   const invoices = defineJob(kv, 'invoices', task, { attempts: 1 });
   await expect(invoices.run('2027-01-04T06:00:00.000Z')).rejects.toThrow('the mail server is down');
 
-  await run('sh', ['-c', blockWith('kv jobs retry')], folder);
+  const reference = readFileSync(join(repository, 'docs/reference/jobs.md'), 'utf8');
+  const [, usage] = /`(synod kv jobs retry .*?)`/.exec(reference);
+  const command = usage.replace('JOB', 'invoices').replace('ID', '2027-01-04T06:00:00.000Z');
+  await run('sh', ['-c', `npx --no-install ${command} --data ../invoices-data`], folder);
   await until(async () => (await invoices.runs())[0].state === 'done', 'the run is done');
   expect(task).toHaveBeenCalledTimes(2);
 });
