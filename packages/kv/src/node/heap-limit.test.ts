@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { comfortableStoreBytes, heapLimitWithin, largestStoreBytes, MiB } from './heap-limit.js';
+import { heapLimitWithin } from '@synod/rpc/internal/own-heap';
+import { comfortableStoreBytes, largestStoreBytes, MiB } from './heap-limit.js';
 
 test.each([
   ["V8's figure if nothing is set", { heap: 259 }, 259],

@@ -1,13 +1,19 @@
 import type { ClientHttp2Session } from 'node:http2';
 import { getHeapStatistics } from 'node:v8';
+import { ownHeapLimit } from '../own-heap.js';
 import type { Response } from './exchange.js';
 
 /** An open request takes up to 40 KiB of the heap with its connection, so all of them take less than a third. */
 const heapBytesPerRequest = 128 << 10;
 
+/** Bun's heap has no limit, but its requests need one. */
+function heapBytes(): number {
+  return Math.min(ownHeapLimit(), getHeapStatistics().heap_size_limit);
+}
+
 /** Counts the HTTP requests that are being answered. Each costs several times as much as a call of gRPC. */
 export class OpenRequests {
-  readonly limit = Math.floor(getHeapStatistics().heap_size_limit / heapBytesPerRequest);
+  readonly limit = Math.floor(heapBytes() / heapBytesPerRequest);
   readonly #ofSession = new WeakMap<ClientHttp2Session, Set<Response>>();
   #count = 0;
 
