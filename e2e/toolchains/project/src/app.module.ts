@@ -10,7 +10,9 @@ export class ReportService implements OnApplicationShutdown {
   }
 
   firstTick(): Promise<string> {
-    return new Promise((resolve) => scheduleJob(this.kv, 'report', '* * * * * *', ({ id }) => resolve(id)));
+    return new Promise((resolve) =>
+      scheduleJob(this.kv, 'report', '* * * * * *', ({ id }) => resolve(id), { keep: 60 }),
+    );
   }
 
   onApplicationShutdown(): Promise<void> {

@@ -57,7 +57,7 @@ export const scenarios = {
   async 'a schedule ticks in a time zone'() {
     const kv = await openKv({ dataDirectory: mkdtempSync('data-'), shared: true });
     const tick = await new Promise<string>((resolve) => {
-      scheduleJob(kv, 'job', '* * * * * *', ({ id }) => resolve(id), { timeZone: 'Europe/Berlin' });
+      scheduleJob(kv, 'job', '* * * * * *', ({ id }) => resolve(id), { timeZone: 'Europe/Berlin', keep: 60 });
     });
     assert.match(tick, /:\d\d\.000Z$/);
     await kv.close({ graceMs: 60_000 });
