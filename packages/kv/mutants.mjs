@@ -278,7 +278,7 @@ export const mutants = [
   {
     name: 'a heap limit with the young generation',
     rule: 'the default quota fits the heap',
-    file: '../rpc/src/own-heap.ts',
+    file: '../kernel/src/own-heap.ts',
     find: 'Math.min(oldMiB * MiB, heapBytes)',
     replace: 'heapBytes',
     killedBy: heapLimit('the old generation'),

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { heapLimitWithin } from '@synod/rpc/internal/own-heap';
+import { heapLimitWithin } from '@synod/kernel/internal/own-heap';
 import { comfortableStoreBytes, largestStoreBytes, MiB } from './heap-limit.js';
 
 test.each([

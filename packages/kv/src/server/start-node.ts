@@ -8,7 +8,7 @@ import { DataDirectoryError } from '@synod/server/embed';
 import { alone } from '@synod/server/internal/alone';
 import { instanceIdIn } from '@synod/server/internal/instance-store';
 import { isInUse, listenOnSocket } from '@synod/server/internal/shared-directory';
-import { ownHeapLimit } from '@synod/rpc/internal/own-heap';
+import { ownHeapLimit } from '@synod/kernel/internal/own-heap';
 import { warnProcess } from '../client/reporter.js';
 import { ownMemoryLimit } from '../node/heap-limit.js';
 import { KvNode, type KvNodeOptions } from '../node/kv-node.js';

@@ -1,6 +1,6 @@
 import type { ClientHttp2Session } from 'node:http2';
 import { getHeapStatistics } from 'node:v8';
-import { ownHeapLimit } from '../own-heap.js';
+import { ownHeapLimit } from '@synod/kernel/internal/own-heap';
 import type { Response } from './exchange.js';
 
 /** An open request takes up to 40 KiB of the heap with its connection, so all of them take less than a third. */
