@@ -47,6 +47,7 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
     throw error;
   }
   const backend = new SocketBackend({ socket: directory.socket, ownStore, ownNode: () => ownership.node, leave });
+  ownership.onServedAgain = () => backend.retryNow();
   if (isOnlyCopy && ownership.node) backend.startedAt = openedAt;
   return new KvClient(backend, timeoutMs ?? quorumTimeoutMs, realClock, undefined, reporter);
 }

@@ -31,6 +31,8 @@ export interface OwnershipOptions {
 
 /** One process's part in running a shared store: it runs the server while it has the lock, and otherwise stands by. */
 export class Ownership {
+  /** Called when this process or another one has taken the store over. */
+  onServedAgain = (): void => {};
   readonly #options: OwnershipOptions;
   /** Undefined while this process does not own the store. */
   #owned: { readonly server: StartedNode; readonly unlock: Unlock } | undefined;
@@ -131,6 +133,7 @@ export class Ownership {
       await ownStore.check();
       if (ownStore.problem !== undefined) throw new SynodError('storage_failed', ownStore.problem);
       const attempt = await this.#tryToOwn();
+      if (attempt !== 'locked') this.onServedAgain();
       if (attempt !== 'owned') this.#standBy(pollMs);
     } catch (error) {
       this.#warn(`cannot take over the store in ${dataDirectory}, and keeps trying: ${(error as Error).message}`);

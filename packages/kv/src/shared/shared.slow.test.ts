@@ -18,6 +18,7 @@ import { TestCa } from '@synod/rpc/testing';
 import { DataDirectoryError } from '@synod/server/embed';
 import { SharedDirectory } from '@synod/server/internal/shared-directory';
 import { Channel } from '../client/remote/channel.js';
+import { RemoteBackend } from '../client/remote/remote-backend.js';
 import { KvNode } from '../node/kv-node.js';
 import { openKv, type FullKv, type KvInstance } from '../index.js';
 
@@ -70,6 +71,15 @@ test.each([
   expect((await events.next()).value).toMatchObject({ entry: { value: 'after' } });
   await other.close();
   expect(readdirSync(join(dataDirectory, 'shared'))).toEqual(['LOCK.synod']);
+});
+
+test('the new owner and the other workers all end their pauses after a takeover', async () => {
+  const retryNow = jest.spyOn(RemoteBackend.prototype, 'retryNow');
+  const owner = await open();
+  await Promise.all([open(), open()]);
+  expect(retryNow).not.toHaveBeenCalled();
+  await owner.close();
+  await until(() => new Set(retryNow.mock.contexts).size === 2);
 });
 
 test('no write fails while one owner after another closes (large)', async () => {

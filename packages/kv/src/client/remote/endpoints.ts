@@ -1,7 +1,7 @@
 import { parseEndpoint } from '@synod/cluster/internal/endpoint';
 import { SynodError } from '@synod/kernel';
 import { jsonOf } from '@synod/kernel/internal/arguments';
-import { sleep, type KvClock } from '../../clock.js';
+import { after, type KvClock } from '../../clock.js';
 import { EtcdError, hasCode, isTransient } from '../../errors.js';
 import type { RemoteOptions } from '../../options.js';
 import type { OfferedCalls } from './batch-stream.js';
@@ -43,7 +43,11 @@ export class Endpoints {
   /** The link of each address, and all that are open, replaced ones included. */
   readonly #links = new Map<string, Link>();
   readonly #open = new Set<Link>();
+  /** Each of these ends one pause. */
+  readonly #pauses = new Set<() => void>();
   #current: Link;
+  /** The link that `retryNow` has replaced. Its failures say nothing about the server that is there now. */
+  #outdated: Link | undefined;
   /** Whether the current link has answered since it became current. */
   #isProven = false;
   #learnedAt = -Infinity;
@@ -114,10 +118,31 @@ export class Endpoints {
     this.#turnTo(this.#links.get(next) ?? this.#connect(next));
   }
 
-  /** Waits before a further attempt, if each endpoint has failed once more. */
-  async pause(failures: number): Promise<void> {
+  /** Waits before a further attempt, if each endpoint has failed once more. `link` is the one that failed last. */
+  async pause(link: Link, failures: number): Promise<void> {
+    if (link === this.#outdated && link !== this.#current) return;
     const rounds = failures / this.count;
-    if (Number.isInteger(rounds)) await sleep(this.#clock, timing.pauseMs * Math.min(rounds, timing.maxPauses));
+    if (!Number.isInteger(rounds)) return;
+    await new Promise<void>((resolve) => {
+      const end = (): void => {
+        cancelTimer();
+        this.#pauses.delete(end);
+        resolve();
+      };
+      const cancelTimer = after(this.#clock, timing.pauseMs * Math.min(rounds, timing.maxPauses), end);
+      this.#pauses.add(end);
+    });
+  }
+
+  /** Ends all pauses, because the current endpoint is known to be served again. */
+  retryNow(): void {
+    if (this.#isClosed) return;
+    // A channel that has failed waits for a backoff of its own, which cannot be cut short.
+    if (!this.#isProven) {
+      this.#outdated = this.#current;
+      this.#turnTo(this.#connect(this.#current.address));
+    }
+    for (const end of this.#pauses) end();
   }
 
   close(): void {

@@ -151,3 +151,51 @@ describe('endpoints', () => {
     expect(new Set(asked)).toEqual(new Set(learnEndpoints ? ['a:1', 'b:1', 'c:1'] : ['a:1', 'b:1']));
   });
 });
+
+describe('when its server is known to be back', () => {
+  const down = new SynodError('unavailable', 'down');
+
+  /** A put whose first connection fails as `fail` says. Later connections work. */
+  async function failingPut(fail: () => Promise<never>) {
+    const clock = new TestClock();
+    const served = jest.fn(async () => pb.PutResponse.create());
+    const dial = jest.fn(() => ({ call: served, close() {} }) as unknown as Channel);
+    dial.mockReturnValueOnce({ call: fail, close() {} } as unknown as Channel);
+    const backend = new RemoteBackend({ endpoints: 'a:1' }, clock, dial);
+    const outcome = backend.call('put', putOf('k', '', undefined), {}).catch((error: unknown) => error);
+    await clock.advance(1_100);
+    expect(served).not.toHaveBeenCalled();
+    return { clock, backend, dial, served, outcome };
+  }
+
+  test('a write that pauses is sent at once and only once, and the working connection is kept', async () => {
+    const { clock, backend, dial, served } = await failingPut(() => Promise.reject(down));
+    backend.retryNow();
+    await clock.advance(0);
+    expect(served).toHaveBeenCalledTimes(1);
+    backend.retryNow();
+    await clock.advance(1_000);
+    expect(served).toHaveBeenCalledTimes(1);
+    expect(dial).toHaveBeenCalledTimes(2);
+  });
+
+  test.each([
+    ['is sent again at once if it had no effect', true, 1],
+    ['is not sent again if its outcome is unknown', false, 0],
+  ])('a write that fails just afterwards %s', async (_, definite, repeats) => {
+    let fail: (error: Error) => void;
+    const { clock, backend, served, outcome } = await failingPut(() => new Promise((_, reject) => (fail = reject)));
+    backend.retryNow();
+    fail!(new SynodError('unavailable', 'down', { definite }));
+    await clock.advance(0);
+    expect(served).toHaveBeenCalledTimes(repeats);
+    expect(await outcome).toMatchObject(definite ? { prevKv: undefined } : { definite: false });
+  });
+
+  test('a closed client does not connect', async () => {
+    const { backend, dial } = await failingPut(() => Promise.reject(down));
+    await backend.close();
+    backend.retryNow();
+    expect(dial).toHaveBeenCalledTimes(1);
+  });
+});

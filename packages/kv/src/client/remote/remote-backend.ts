@@ -88,6 +88,11 @@ export class RemoteBackend implements Backend {
     return !this.#endpoints.hasBatches;
   }
 
+  /** The server is back, so the calls and watches that wait for another attempt make it at once. */
+  retryNow(): void {
+    this.#endpoints.retryNow();
+  }
+
   async close(): Promise<void> {
     this.#endpoints.close();
   }

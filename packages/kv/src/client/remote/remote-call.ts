@@ -144,7 +144,7 @@ export class RemoteCall<M extends Method> {
     if (this.#clock.now() >= this.#deadline || !(this.#definite || this.#mayRepeat)) this.#giveUp(this.#failure!);
     else if (link === this.#latest) {
       this.#stopTicks();
-      void endpoints.pause(++this.#failures).then(() => this.#retry());
+      void endpoints.pause(link, ++this.#failures).then(() => this.#retry());
     }
   }
 

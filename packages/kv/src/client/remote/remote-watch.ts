@@ -145,7 +145,7 @@ export class RemoteWatch implements WatchFeed {
     if (controller.signal.aborted) return;
     this.#streams.delete(link);
     this.#pauses++;
-    if (!this.#failure) await endpoints.pause(++this.#failures);
+    if (!this.#failure) await endpoints.pause(link, ++this.#failures);
     this.#pauses--;
     this.#wake();
   }
