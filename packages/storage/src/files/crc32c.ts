@@ -6,24 +6,24 @@
 const stepBytes = 16;
 
 /** At `256 * n + byte`: what a byte adds to the checksum if `n` more bytes follow it. */
-let sharedTables: Int32Array | undefined;
+const tables = makeTables();
 
 function makeTables(): Int32Array {
-  const tables = new Int32Array(256 * stepBytes);
+  const shares = new Int32Array(256 * stepBytes);
   for (let byte = 0; byte < 256; byte++) {
     let crc = byte;
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
-    tables[byte] = crc;
+    shares[byte] = crc;
   }
-  for (let at = 256; at < tables.length; at++) {
-    const crc = tables[at - 256]!;
-    tables[at] = (crc >>> 8) ^ tables[crc & 0xff]!;
+  for (let at = 256; at < shares.length; at++) {
+    const crc = shares[at - 256]!;
+    shares[at] = (crc >>> 8) ^ shares[crc & 0xff]!;
   }
-  return tables;
+  return shares;
 }
 
 /** What four bytes add to the checksum if so many more follow them. */
-function shareOf(tables: Int32Array, word: number, following: number): number {
+function shareOf(word: number, following: number): number {
   const start = 256 * following;
   return (
     tables[start + 768 + (word & 0xff)]! ^
@@ -33,20 +33,24 @@ function shareOf(tables: Int32Array, word: number, following: number): number {
   );
 }
 
+/** The running checksum after whole steps. Nothing follows the loop, so V8 keeps the code that it compiles during the first call. */
+function crcOfSteps(words: DataView, from: number, to: number): number {
+  let crc = -1;
+  for (let at = from; at < to; at += stepBytes) {
+    crc = shareOf(crc ^ words.getInt32(at, true), 12);
+    crc ^= shareOf(words.getInt32(at + 4, true), 8);
+    crc ^= shareOf(words.getInt32(at + 8, true), 4);
+    crc ^= shareOf(words.getInt32(at + 12, true), 0);
+  }
+  return crc;
+}
+
 /** The checksum of `bytes[from, to)` as LevelDB stores it: rotated and shifted, so that it may stand in what it covers. */
 export function storedCrc32c(bytes: Uint8Array, from: number, to: number): number {
-  sharedTables ??= makeTables();
-  const tables = sharedTables;
   const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  let crc = -1;
-  let at = from;
-  for (; at + stepBytes <= to; at += stepBytes) {
-    crc = shareOf(tables, crc ^ words.getInt32(at, true), 12);
-    crc ^= shareOf(tables, words.getInt32(at + 4, true), 8);
-    crc ^= shareOf(tables, words.getInt32(at + 8, true), 4);
-    crc ^= shareOf(tables, words.getInt32(at + 12, true), 0);
-  }
-  for (; at < to; at++) crc = tables[(crc ^ bytes[at]!) & 0xff]! ^ (crc >>> 8);
+  const endOfSteps = to - ((to - from) % stepBytes);
+  let crc = crcOfSteps(words, from, endOfSteps);
+  for (let at = endOfSteps; at < to; at++) crc = tables[(crc ^ bytes[at]!) & 0xff]! ^ (crc >>> 8);
   crc = ~crc >>> 0;
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
 }

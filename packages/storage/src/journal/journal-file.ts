@@ -44,10 +44,7 @@ export class JournalFile {
 
   /** Nothing was ever written to it: a crash came between its making and its first header. */
   get isBlank(): boolean {
-    return !this.#file
-      .read()
-      .subarray(0, BLOCK)
-      .some((byte) => byte !== 0);
+    return !this.#file.read(BLOCK).some((byte) => byte !== 0);
   }
 
   /**
@@ -56,9 +53,8 @@ export class JournalFile {
    * of what the former one has left. Throws `Damage`.
    */
   read(covered = 0): FileContent {
-    const bytes = this.#file.read();
-    const use = decodeHeader(bytes);
-    return { after: use.after, frames: use.after.number < covered ? [] : readFrames(bytes, use) };
+    const use = decodeHeader(this.#file.read(BLOCK));
+    return { after: use.after, frames: use.after.number < covered ? [] : readFrames(this.#file.read(), use) };
   }
 
   /** Begins a use that follows `after`. Nothing is written before the first frame is: until then the former one is there. */

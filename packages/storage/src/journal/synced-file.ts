@@ -91,9 +91,9 @@ export class SyncedFile {
     return this.#size;
   }
 
-  /** All of it. */
-  read(): Buffer {
-    const bytes = Buffer.alloc(this.#size);
+  /** Its first `length` bytes, or all of it. */
+  read(length = Infinity): Buffer {
+    const bytes = Buffer.alloc(Math.min(length, this.#size));
     for (let at = 0; at < bytes.length;) {
       const read = readSync(this.#descriptor, bytes, at, bytes.length - at, at);
       if (read === 0) return bytes.subarray(0, at);
