@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -35,6 +35,15 @@ test('a store that runs alone opens no port, locks its directory, cannot leave, 
   const second = keep(await openKv({ dataDirectory, client: '127.0.0.1:0' }));
   expect(await second.get('k')).toMatchObject({ value: 'v', modRevision });
   expect(listen).toHaveBeenCalledTimes(1);
+});
+
+test('a restart opens LevelDB only once, because each open checks all its tables', async () => {
+  const logOf = (name: string) => readFileSync(join(dataDirectory, 'store', name), 'utf8');
+  await (await openKv({ dataDirectory })).close();
+  const firstLog = logOf('LOG');
+  keep(await openKv({ dataDirectory }));
+  // LevelDB renames its log at each open.
+  expect(logOf('LOG.old')).toBe(firstLog);
 });
 
 test('stores in memory share nothing, and have locks and a quota', async () => {

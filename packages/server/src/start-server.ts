@@ -7,10 +7,10 @@ import { adminService, GrpcHost, nodeService } from '@synod/rpc/server';
 import { StoreWatch, type Displacement } from '@synod/storage/internal/store-watch';
 import type { Build } from './application.js';
 import { assemble, type Assembly, type Ends } from './assembly.js';
-import { DataDirectoryError, explainDamage, logIn, openStore, refusedByStore, storeIn } from './data-directory.js';
+import { DataDirectoryError, explainDamage, logIn, refusedByStore, storeIn } from './data-directory.js';
 import { warnOfHttp2Abort } from './http2-abort.js';
 import { Discovery } from './join-discovery.js';
-import { claimStore, isAlone, withNameAdvice } from './internal/alone.js';
+import { claimStore, isAlone } from './internal/alone.js';
 import { certificateMetrics } from './observation/certificate-metrics.js';
 import { DirectorySize } from './observation/directory-size.js';
 import type { EventLog } from './observation/event-log.js';
@@ -77,19 +77,15 @@ async function open<P extends ServedProtocol>(
   stop: Ends['stop'],
   opened: Opened,
 ): Promise<RunningServer> {
-  const { cluster, id, dataDirectory, logLevel, console, diskIo = 'auto' } = options;
+  const { cluster, dataDirectory, logLevel, console, diskIo = 'auto' } = options;
   const own = checkOptions(options);
   const replaced = (reason: string): void => server.fail(new SynodError('replaced', reason));
   const assembly = assemble(options, build, { stop, replaced }, opened);
   const { application, events, links } = assembly;
   const host = isAlone(options) ? noPort : opened.keep(await listen(options, own, assembly));
   const page = own.admin === undefined ? undefined : opened.keep(await openPage(own.admin, dataDirectory, assembly));
-  if (isAlone(options) || application.dynamic?.instances) await claimStore(options, application.store);
-  const owner = { cluster: cluster.id, node: id };
-  const opening = openStore(dataDirectory, owner, application.store, diskIo).catch((error: unknown) => {
-    throw withNameAdvice(error, application.dynamic?.instances !== undefined);
-  });
-  const storage = opened.keep(await opening);
+  const isInstance = application.dynamic?.instances !== undefined;
+  const storage = opened.keep(await claimStore(options, application.store, isInstance));
   // This must come before the log is opened.
   if (storage.fresh && isSingleNode(options, assembly)) warnIfStoreWasDeleted(options, events);
   const rotation = { maxBytes: options.logMaxBytes, files: options.logFiles };

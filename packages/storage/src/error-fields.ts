@@ -3,8 +3,8 @@ import { errorFields, type FieldsOfErrors } from '@synod/kernel/internal/error-f
 export interface StoreErrorFields {
   /** The directory of the store, if the message names it. */
   readonly store?: string;
-  /** The name of the cluster that a store belongs to, if it was opened for another. */
-  readonly storedCluster?: string;
+  /** Whose store it is, if it was opened for another cluster. */
+  readonly storedIdentity?: { readonly cluster: string; readonly node: string };
 }
 
 export const storeErrors: FieldsOfErrors<StoreErrorFields> = errorFields();

@@ -49,6 +49,6 @@ export function requireIdentity(directory: string, found: StoreIdentity, wanted:
     if (found[field] === wanted[field]) continue;
     const message = `the store in ${directory} belongs to ${field} "${found[field]}", not "${wanted[field]}"`;
     const error = new SynodError('config', message);
-    throw field === 'cluster' ? storeErrors.with(error, { storedCluster: found.cluster }) : error;
+    throw field === 'cluster' ? storeErrors.with(error, { storedIdentity: found }) : error;
   }
 }

@@ -6,7 +6,8 @@ import { prepareCheckpoint, writeCheckpoint } from './checkpoint.js';
 import { CommitQueue } from './commit-queue.js';
 import { closingOnError, openDatabase, type Database } from './database.js';
 import { openError } from './errors.js';
-import { requireNames, sealIdentity, type StoreIdentity } from './identity.js';
+import { peek } from './files/peek.js';
+import { requireNames, sealIdentity, unsealIdentity, type StoreIdentity } from './identity.js';
 import type { Journal, OpenFile } from './journal/journal.js';
 import { SyncedFile } from './journal/synced-file.js';
 import { IDENTITY_KEY, tableKey } from './layout.js';
@@ -132,6 +133,17 @@ export class LevelStorage implements Storage {
     } finally {
       await database.close();
     }
+  }
+
+  /**
+   * The node that the store in a directory belongs to, without the cost of opening it. A store never changes its node.
+   * Rejects if the files that it needs cannot be read, and checks no others.
+   *
+   * @internal
+   */
+  static async nodeIn(directory: string): Promise<string | undefined> {
+    const sealed = await peek(directory, IDENTITY_KEY);
+    return sealed && unsealIdentity(directory, sealed).node;
   }
 
   /**

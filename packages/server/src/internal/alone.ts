@@ -1,7 +1,7 @@
 // A server that runs alone is the only founder of a cluster with a reserved name, and opens no port.
-import { LevelStorage } from '@synod/storage';
+import type { LevelStorage, StoreIdentity } from '@synod/storage';
 import { storeErrors } from '@synod/storage/internal/error-fields';
-import { DataDirectoryError, openStore, storeIn, type StoreConfiguration } from '../data-directory.js';
+import { DataDirectoryError, openStore, type StoreConfiguration } from '../data-directory.js';
 import type { ServerOptions } from '../options.js';
 
 /** Both are stored. The address stands in the membership until the server reports a real one. */
@@ -17,32 +17,41 @@ export function isAlone({ cluster }: Pick<ServerOptions, 'cluster'>): boolean {
 }
 
 /**
- * For a server that runs alone or as an instance. A store that began alone takes the name of the instance's cluster
- * before any peer can join it, and from then on cannot be opened alone. Rejects with `DataDirectoryError`.
+ * Opens a server's store. One that began alone takes the name of an instance's cluster before any peer can join it, and from
+ * then on cannot be opened alone. Rejects with `DataDirectoryError`, which says how to open the store of another cluster.
  */
-export async function claimStore(options: ServerOptions, configuration: StoreConfiguration): Promise<void> {
-  const { cluster, id, dataDirectory } = options;
-  // Opening the store reports why it cannot be read.
-  const found = await LevelStorage.identityIn(storeIn(dataDirectory)).catch(() => undefined);
-  if (!found || found.cluster === cluster.id) return;
-  if (isAlone(options)) {
-    const what = `${dataDirectory} belongs to ${found.node} of the cluster "${found.cluster}"`;
-    throw new DataDirectoryError(
-      'config',
-      `${what}, and cannot be opened alone: give the options of that cluster, such as \`--discover\` with \`--cluster=${found.cluster}\`, or \`cluster: '${found.cluster}'\` in a program`,
-    );
+export async function claimStore(
+  options: ServerOptions,
+  configuration: StoreConfiguration,
+  isInstance: boolean,
+): Promise<LevelStorage> {
+  const { cluster, id, dataDirectory, diskIo } = options;
+  const openAs = (name: string): Promise<LevelStorage> =>
+    openStore(dataDirectory, { cluster: name, node: id }, configuration, diskIo);
+  try {
+    return await openAs(cluster.id);
+  } catch (error) {
+    if (!(error instanceof DataDirectoryError)) throw error;
+    const { storedIdentity: found } = storeErrors.of(error.cause);
+    if (found === undefined) throw error;
+    if (isAlone(options)) throw cannotOpenAlone(dataDirectory, found);
+    if (found.cluster === alone.cluster && isInstance) {
+      const storage = await openAs(alone.cluster);
+      await storage.setCluster(cluster.id).finally(() => storage.close());
+      return openAs(cluster.id);
+    }
+    throw new DataDirectoryError(error.code, `${error.message}: ${howToOpen(found.cluster, isInstance)}`, {
+      cause: error.cause,
+    });
   }
-  if (found.cluster !== alone.cluster) return;
-  const storage = await openStore(dataDirectory, { cluster: alone.cluster, node: id }, configuration);
-  await storage.setCluster(cluster.id).finally(() => storage.close());
 }
 
-/** Says how to open a store that was refused for the name of its cluster. Returns any other error unchanged. */
-export function withNameAdvice(error: unknown, isInstance: boolean): unknown {
-  if (!(error instanceof DataDirectoryError)) return error;
-  const { storedCluster: name } = storeErrors.of(error.cause);
-  if (name === undefined) return error;
-  return new DataDirectoryError(error.code, `${error.message}: ${howToOpen(name, isInstance)}`, { cause: error.cause });
+function cannotOpenAlone(dataDirectory: string, { cluster, node }: Omit<StoreIdentity, 'format'>): DataDirectoryError {
+  const what = `${dataDirectory} belongs to ${node} of the cluster "${cluster}"`;
+  return new DataDirectoryError(
+    'config',
+    `${what}, and cannot be opened alone: give the options of that cluster, such as \`--discover\` with \`--cluster=${cluster}\`, or \`cluster: '${cluster}'\` in a program`,
+  );
 }
 
 function howToOpen(name: string, isInstance: boolean): string {

@@ -26,7 +26,7 @@ export async function finishSettingAside(directory: string): Promise<void> {
 /** The id in the store of a data directory, or else a new one. Opening the store reports why it cannot be read. */
 export async function instanceIdIn(directory: string): Promise<string> {
   try {
-    return (await LevelStorage.identityIn(storeIn(directory))).node;
+    return (await LevelStorage.nodeIn(storeIn(directory))) ?? newInstanceId();
   } catch {
     return newInstanceId();
   }

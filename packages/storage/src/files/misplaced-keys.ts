@@ -1,7 +1,7 @@
 import { inFile } from './damage.js';
 import type { Manifest } from './manifest.js';
 import { list, logsInUse, manifestOf, read, tableName } from './store-files.js';
-import { keysInLog, versionOf, versionsInTable, type Version } from './versions.js';
+import { versionOf, versionsInTable, writesInLog, type Version } from './versions.js';
 
 /** A key whose versions lie where LevelDB 1.20 serves an old one, now or after a compaction (see table.ts). */
 export interface MisplacedKey {
@@ -39,7 +39,7 @@ export async function findMisplacedKeys(directory: string): Promise<MisplacedKey
   // The logs come before all tables in a lookup, and are newer than all of them.
   for (const log of logsInUse(await list(directory), manifest)) {
     const bytes = await read(directory, log);
-    for (const key of inFile(log, () => [...keysInLog(bytes)])) misplaced.delete(key);
+    for (const { key } of inFile(log, () => [...writesInLog(bytes)])) misplaced.delete(key);
   }
   return [...misplaced.values()];
 }

@@ -36,15 +36,16 @@ export function versionOf(suffixedKey: Uint8Array, value?: Uint8Array): Version 
   return { key, sequence, value: bytes[keyLength] === REMOVAL ? undefined : value };
 }
 
-/** The keys that the whole records of a log have written or removed. */
-export function* keysInLog(bytes: Uint8Array): Generator<string> {
+/** The writes and removals in the whole records of a log. */
+export function* writesInLog(bytes: Uint8Array): Generator<Omit<Version, 'sequence'>> {
   for (const record of readLogFile(bytes).records) {
     const batch = new Cursor(record);
     batch.take(BATCH_HEADER);
     while (!batch.atEnd) {
       const type = batch.byte();
-      yield asBuffer(batch.take(batch.varint())).toString('latin1');
-      if (type === VALUE) batch.take(batch.varint());
+      const key = asBuffer(batch.take(batch.varint())).toString('latin1');
+      const value = type === VALUE ? batch.take(batch.varint()) : undefined;
+      yield { key, value };
     }
   }
 }

@@ -1,0 +1,36 @@
+// Reads one key from the files of a LevelDB. Opening it for that would check all its tables.
+import { inFile } from './damage.js';
+import { list, logsInUse, manifestOf, read, tableName } from './store-files.js';
+import { checkTable } from './table-file.js';
+import { versionOf, versionsInTable, writesInLog } from './versions.js';
+
+/**
+ * Some value that a key has had, which need not be its newest. It is quick only for a key that comes before most others.
+ * Changes nothing. Throws `Damage` or `SynodError`.
+ */
+export async function peek(directory: string, key: string): Promise<Uint8Array | undefined> {
+  const manifest = await manifestOf(directory);
+  for (const [number, { smallest }] of manifest.tables) {
+    if (versionOf(smallest).key > key) continue;
+    const file = tableName(number);
+    const bytes = await read(directory, file);
+    const value = inFile(file, () => valueInTable(bytes, key));
+    if (value) return value;
+  }
+  for (const file of logsInUse(await list(directory), manifest)) {
+    const bytes = await read(directory, file);
+    const writes = inFile(file, () => [...writesInLog(bytes)]);
+    const value = writes.find((write) => write.key === key)?.value;
+    if (value) return value;
+  }
+  return undefined;
+}
+
+function valueInTable(bytes: Uint8Array, key: string): Uint8Array | undefined {
+  checkTable(bytes);
+  for (const version of versionsInTable(bytes)) {
+    if (version.key === key) return version.value;
+    if (version.key > key) break;
+  }
+  return undefined;
+}
