@@ -29,6 +29,9 @@ const requests = [
 ] as const;
 /** A put is packed by hand, because the generated code allocates several buffers for each. */
 const [putType, expireType, advertiseType, enableType, bindType, ageType, importType] = [6, 7, 8, 9, 10, 11, 12];
+const grantType = requests.findIndex(([name]) => name === 'leaseGrant');
+/** The tags of the fields of `LeaseGrantRequest`. */
+const grantTags = { ttl: 8, id: 16 };
 const lockTypes = { lockJoin: 13, lockLeave: 14 };
 
 /** Release 0.5.0 puts a report of its heap after a poll. In a command without a poll, this question stands in for one. */
@@ -103,6 +106,7 @@ export const commandCodec: Codec<Command> = {
     const reader = new ByteReader(bytes);
     const type = reader.number();
     if (type === putType) return readPut(reader, bytes);
+    if (type === grantType) return readGrant(reader);
     if (type === lockTypes.lockJoin) return readLockCall('lockJoin', reader, bytes);
     if (type === lockTypes.lockLeave) return readLockCall('lockLeave', reader, bytes);
     if (type === expireType) return { type: 'expire', id: reader.int64(), renewal: reader.number() };
@@ -138,6 +142,19 @@ function readPut(reader: ByteReader, bytes: Uint8Array): Command {
   const buffer = bufferOf(bytes);
   const [key, value] = [buffer.subarray(reader.at, keyEnd), buffer.subarray(keyEnd)];
   return { type: 'put', quotaBytes, request: { key, value, lease, prevKv, ignoreValue, ignoreLease } };
+}
+
+/** Each write with a `ttl` has a grant, so a replay reads as many of them as puts, and the generated code is slow at it. */
+function readGrant(reader: ByteReader): Command {
+  const quotaBytes = reader.number();
+  const request = { TTL: 0n, ID: 0n };
+  while (reader.hasMore) {
+    const tag = reader.number();
+    if (tag === grantTags.ttl) request.TTL = reader.int64();
+    else if (tag === grantTags.id) request.ID = reader.int64();
+    else throw new SynodError('corrupt', `${tag} is not the tag of a field of a grant`);
+  }
+  return { type: 'leaseGrant', quotaBytes, request };
 }
 
 function readLockCall(type: keyof typeof lockTypes, reader: ByteReader, bytes: Uint8Array): Command {

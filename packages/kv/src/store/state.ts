@@ -133,32 +133,27 @@ export async function readSnapshot(data: AsyncIterable<Uint8Array>, state: State
   return state.import?.copy ? { ...state, store: new Revisions(), leases: new Map() } : state;
 }
 
-/** The content of each frame. Its parts are joined only once, because the first frame has all leases, and may be very long. */
+/** The content of each frame, which is valid until the next one is read. One buffer serves all, because fresh memory is slow. */
 async function* framesOf(data: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  let expected: 'length' | 'content' = 'length';
-  let missingBytes = lengthBytes;
-  let parts: Uint8Array[] = [];
+  let buffer = Buffer.alloc(0);
+  let filled = 0;
   for await (const chunk of data) {
-    let rest = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
-    while (rest.length >= missingBytes) {
-      const lastPart = rest.subarray(0, missingBytes);
-      const whole = parts.length === 0 ? lastPart : Buffer.concat([...parts, lastPart]);
-      rest = rest.subarray(missingBytes);
-      parts = [];
-      if (expected === 'length') {
-        expected = 'content';
-        missingBytes = whole.readUInt32BE();
-      } else {
-        yield whole;
-        expected = 'length';
-        missingBytes = lengthBytes;
-      }
+    const needed = filled + chunk.length;
+    // It doubles, because the first frame has all leases, and may be very long.
+    if (needed > buffer.length) buffer = Buffer.concat([buffer], Math.max(needed, 2 * buffer.length));
+    buffer.set(chunk, filled);
+    filled = needed;
+    let start = 0;
+    while (start + lengthBytes <= filled) {
+      const end = start + lengthBytes + buffer.readUInt32BE(start);
+      if (end > filled) break;
+      yield buffer.subarray(start + lengthBytes, end);
+      start = end;
     }
-    // Copied, because the source may use its buffer again.
-    if (rest.length > 0) parts.push(Buffer.from(rest));
-    missingBytes -= rest.length;
+    if (start > 0) buffer.copyWithin(0, start, filled);
+    filled -= start;
   }
-  if (expected === 'content' || parts.length > 0) throw foreign();
+  if (filled > 0) throw foreign();
 }
 
 function readChange(reader: ByteReader, state: State): void {
