@@ -79,6 +79,22 @@ describe('time', () => {
     expect(traceOf(runs[0]!)).toBe(traceOf(runs[1]!));
   });
 
+  test('rests at the same moment before a retry, however long the frames take', async () => {
+    const cursors = new Set<number>();
+    for (const frameMs of [16, 90, 100]) {
+      const player = await Player.create();
+      await player.openSetup(setup);
+      player.setSpeed(32);
+      for (const action of [transfer('S1', 'S2', 150), transfer('S2', 'S3', 10), transfer('S2', 'S1', 60)]) {
+        await player.act(action);
+        await playToRest(player, frameMs);
+      }
+      expect(timerAt(player, 'S1')!.purpose).toBe('retry');
+      cursors.add(player.getState().cursor);
+    }
+    expect(cursors.size).toBe(1);
+  });
+
   test('rests when nothing happens, and the next action starts it, unless a person has paused it', async () => {
     const player = await afterRound();
     expect(player.getState().motion).toBe('resting');

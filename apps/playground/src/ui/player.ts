@@ -252,7 +252,9 @@ export class Player {
       const lastMark = track.marks[track.markIndexAt(cursor)]!;
       const isTravelling = track.messagesIn(cursor, cursor).some(({ landedAt = Infinity }) => landedAt > cursor);
       const isBusy = isTravelling || cursor - lastMark.time < writeMs;
-      const goal = cursor + ((isBusy ? pace.busy : pace.idle) * speed * realMs) / 1_000;
+      const endOfFrame = cursor + ((isBusy ? pace.busy : pace.idle) * speed * realMs) / 1_000;
+      // A late frame must not run past the rest, and into a retry.
+      const goal = Math.min(endOfFrame, this.#restFrom(cursor));
       // The fast pace must not skip the beginning of what happens next.
       const nextMark = (): Time | undefined => (isBusy ? undefined : track.markAfter(cursor)?.time);
       await run.advance(goal, () => nextMark() !== undefined);
@@ -274,14 +276,20 @@ export class Player {
       const goal = Math.min(await findGoal(track), this.#state.run.now);
       if (this.#state.motion !== 'playing') return;
       if (moment && goal >= moment.time) return this.#moveTo(moment.time, 'resting');
-      const lastEvent = Math.max(track.marks[track.markIndexAt(goal)]!.time, this.#playingSince);
-      const isQuiet = goal - lastEvent >= quietMs;
+      const isQuiet = goal >= this.#restFrom(goal);
       const { run } = this.#state;
       const isOver = goal === run.now && (run.violation !== undefined || run.isFull);
       this.#set({ cursor: goal, motion: isQuiet || isOver ? 'resting' : 'playing' });
       // A violation needs no notice, because the page shows it in its own place.
       if (isOver && !run.violation) this.#set({ notice: this.#whyItEnds() });
     });
+  }
+
+  /** When playing comes to rest, if nothing happens after `time`. */
+  #restFrom(time: Time): Time {
+    const track = this.#track;
+    const lastEvent = Math.max(track.marks[track.markIndexAt(time)]!.time, this.#playingSince);
+    return Math.max(time, lastEvent + quietMs);
   }
 
   async #nextStop(): Promise<Time | undefined> {
