@@ -117,13 +117,20 @@ export class Ownership {
   /** Waits for `ms`, then for as long as it stays connected to an owner, and then tries to take over. */
   #standBy(ms: number): void {
     if (this.#isClosed) return;
-    const attempt = (): void => {
-      this.#change = this.#takeOver();
-    };
     const awaitDisconnect = (): void => {
-      this.#cancelAttempt = this.#options.directory.onDisconnect(attempt);
+      this.#cancelAttempt = this.#options.directory.onDisconnect(() => this.#beginAttempt());
     };
     this.#cancelAttempt = after(realClock, ms, awaitDisconnect, { background: true });
+  }
+
+  /** Standing by would connect to a new owner without noticing that the store is served again. */
+  #tryAgainSoon(): void {
+    if (this.#isClosed) return;
+    this.#cancelAttempt = after(realClock, pollMs, () => this.#beginAttempt(), { background: true });
+  }
+
+  #beginAttempt(): void {
+    this.#change = this.#takeOver();
   }
 
   async #takeOver(): Promise<void> {
@@ -133,8 +140,9 @@ export class Ownership {
       await ownStore.check();
       if (ownStore.problem !== undefined) throw new SynodError('storage_failed', ownStore.problem);
       const attempt = await this.#tryToOwn();
-      if (attempt !== 'locked') this.onServedAgain();
-      if (attempt !== 'owned') this.#standBy(pollMs);
+      if (attempt === 'locked') return this.#tryAgainSoon();
+      this.onServedAgain();
+      if (attempt === 'served') this.#standBy(pollMs);
     } catch (error) {
       this.#warn(`cannot take over the store in ${dataDirectory}, and keeps trying: ${(error as Error).message}`);
       this.#standBy(afterFailureMs);

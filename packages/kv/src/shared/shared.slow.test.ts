@@ -75,8 +75,10 @@ test.each([
 
 test('the new owner and the other workers all end their pauses after a takeover', async () => {
   const retryNow = jest.spyOn(RemoteBackend.prototype, 'retryNow');
+  const standBy = jest.spyOn(SharedDirectory.prototype, 'onDisconnect');
   const owner = await open();
   await Promise.all([open(), open()]);
+  await until(() => standBy.mock.calls.length === 2);
   expect(retryNow).not.toHaveBeenCalled();
   await owner.close();
   await until(() => new Set(retryNow.mock.contexts).size === 2);
