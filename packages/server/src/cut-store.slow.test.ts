@@ -85,11 +85,14 @@ test('a start on an empty directory does not make peers forget the store', async
 
 test('a copy of a running server is refused before it serves, and the links of the original stay up', async () => {
   const links: boolean[] = [];
-  const { started: two, delivered } = await listening('S2');
   await (await counters.start('S1')).server.stop();
   const dataDirectory = join(counters.directory, 'twin');
   await cp(counters.dataOf('S1'), dataDirectory, { recursive: true });
+  const { started: two, delivered } = await listening('S2');
+  // A link is up once both of its streams are open, but one of them is enough for a delivery.
+  const linkCameUp = once(delivered, 'link');
   const one = await counters.start('S1');
+  await linkCameUp;
   await countUntilHeard(one, delivered);
   delivered.on('link', () => links.push(true));
   const twin = await counters.start('S1', { dataDirectory, listen: (await freeAddresses(1))[0] });
