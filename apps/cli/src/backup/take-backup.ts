@@ -1,14 +1,12 @@
 import { quorumSize, SynodError, systemClock, type NodeId } from '@synod/kernel';
 import { paxosKeys } from '@synod/paxos';
 import { groupsAmong } from '@synod/register/internal/layouts';
+import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import type { BackupPage, ServerConnection, StoreDescription } from '@synod/transport/client';
 import { areOfOtherHistories } from '@synod/transport/internal/other-history';
 import { reachServer } from '../commands/target.js';
 import { writeBackup, writeFrames, type AddImage } from './backup-file.js';
 import { checkBackup, type BackupReport } from './verify.js';
-
-/** gRPC's status for a method that the server does not have. */
-const unimplemented = 12;
 
 /** The result of `synod backup`. */
 export interface TakenBackup extends BackupReport {
@@ -81,7 +79,7 @@ class Copier {
         if (!this.#copied.has(server)) await this.#copy(calls, add);
       }).catch((error: unknown) => {
         if (!(error instanceof SynodError) || this.#isCopying) throw error;
-        if (isUnknownMethod(error)) return void this.clientPorts.push(address);
+        if (connectionErrors.of(error).isUnknownMethod) return void this.clientPorts.push(address);
         // A server's own text may name its address already, and no field says so.
         const message = error.message.includes(address) ? error.message : `${address}: ${error.message}`;
         this.#failures.push(new SynodError(error.code, message));
@@ -152,8 +150,4 @@ class Copier {
       }
     }
   }
-}
-
-function isUnknownMethod({ cause }: SynodError): boolean {
-  return (cause as { readonly code?: unknown } | undefined)?.code === unimplemented;
 }

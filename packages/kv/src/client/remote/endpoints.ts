@@ -1,9 +1,10 @@
 import { parseEndpoint } from '@synod/cluster/internal/endpoint';
 import { SynodError } from '@synod/kernel';
 import { jsonOf } from '@synod/kernel/internal/arguments';
-import { after, type KvClock } from '../../clock.js';
+import type { KvClock } from '../../clock.js';
 import { EtcdError, hasCode, isTransient } from '../../errors.js';
 import type { RemoteOptions } from '../../options.js';
+import { sleepUnless } from '../signals.js';
 import type { OfferedCalls } from './batch-stream.js';
 import type { Channel } from './channel.js';
 
@@ -43,8 +44,8 @@ export class Endpoints {
   /** The link of each address, and all that are open, replaced ones included. */
   readonly #links = new Map<string, Link>();
   readonly #open = new Set<Link>();
-  /** Each of these ends one pause. */
-  readonly #pauses = new Set<() => void>();
+  /** Ends the pauses that are under way. */
+  #pauses = new AbortController();
   #current: Link;
   /** The link that `retryNow` has replaced. Its failures say nothing about the server that is there now. */
   #outdated: Link | undefined;
@@ -123,15 +124,7 @@ export class Endpoints {
     if (link === this.#outdated && link !== this.#current) return;
     const rounds = failures / this.count;
     if (!Number.isInteger(rounds)) return;
-    await new Promise<void>((resolve) => {
-      const end = (): void => {
-        cancelTimer();
-        this.#pauses.delete(end);
-        resolve();
-      };
-      const cancelTimer = after(this.#clock, timing.pauseMs * Math.min(rounds, timing.maxPauses), end);
-      this.#pauses.add(end);
-    });
+    await sleepUnless(this.#clock, timing.pauseMs * Math.min(rounds, timing.maxPauses), this.#pauses.signal);
   }
 
   /** Ends all pauses, because the current endpoint is known to be served again. */
@@ -142,7 +135,8 @@ export class Endpoints {
       this.#outdated = this.#current;
       this.#turnTo(this.#connect(this.#current.address));
     }
-    for (const end of this.#pauses) end();
+    this.#pauses.abort();
+    this.#pauses = new AbortController();
   }
 
   close(): void {
