@@ -59,6 +59,15 @@ test('the client in a server that runs on an outdated disk leaves no registratio
   expect(violation).toBeUndefined();
 }, 60_000);
 
+test('no worker meets a fault once the healing has begun', () => {
+  for (let seed = 697_400_500; seed < 697_400_700; seed++) {
+    const { operations, forMs } = kvSystem.plan(seed);
+    const faults = operations.filter((operation) => 'trouble' in operation);
+    expect(faults.length).toBeGreaterThan(0);
+    expect(faults.filter(({ at }) => at >= forMs)).toEqual([]);
+  }
+});
+
 test('a seed gives the same run each time, although its code awaits promises', async () => {
   const schedule = kvSystem.plan(7, { forMs: 3_000 });
   const tape = await Tape.of(kvSystem, schedule);

@@ -3,7 +3,7 @@ import { invariant, type Clock, type NodeId, type Random } from '@synod/kernel';
 import { HaltError, type Replica } from '@synod/replica';
 import { OperatedCluster, replicaSystem } from '@synod/replica/simulation';
 import { drawIndex, seededRandom } from '@synod/simulator';
-import type { Fault, Probe, RunningSystem, Schedule, System } from '@synod/simulator';
+import type { Fault, Probe, RunningSystem, Schedule, System, Timed } from '@synod/simulator';
 import { KvClient, partsOf } from '../client/kv-client.js';
 import type { QueueLimits } from '../client/locks/queue-reader.js';
 import { sleep } from '../clock.js';
@@ -95,18 +95,21 @@ export const kvSystem: System = {
       const random = seededRandom(seed, 'jobs');
       const momentOfOthers = (): number => operations[drawIndex(random, operations.length)]?.at ?? 0;
       const jobs = drawJobOperations(random, Array.from({ length: draw.scaled(2) }, momentOfOthers));
-      // Nothing may begin once the healing has.
       const lastAt = Math.max(...operations.map(({ at }) => at));
       const schedules = drawScheduleOperations(seededRandom(seed, 'schedules'), Math.max(0, lastAt));
       const counts = drawCounts(seededRandom(seed, 'counts'), draw.scaled, operations);
       return [...operations, ...jobs.filter(({ at }) => at <= lastAt), ...schedules, ...counts];
     });
+    // Calls may come after the healing has begun. A worker's fault may not, because the checks then excuse nothing.
+    const isLateFault = (operation: Timed<Operation>): boolean =>
+      'trouble' in operation && operation.at >= schedule.forMs;
     // Its commands and snapshots are larger than those of the replica's own system.
     const snapshotEvery = limits['snapshotEvery']! * 4;
     const leastLogBytes = limits['leastLogBytes']! * 10;
     const blockBytes = limits['blockBytes']! * 10;
     return {
       ...schedule,
+      operations: schedule.operations.filter((operation) => !isLateFault(operation)),
       limits: { ...limits, snapshotEvery, leastLogBytes, blockBytes, chunkBytes: 4_096 },
     };
   },
