@@ -41,20 +41,7 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0)) await cleanup();
 });
 
-test('a reload prints no warning if each worker starts after the ticks of the last takeover are done', async () => {
-  const { shell, logs, folder } = await underPm2('silent', jobs);
-  const output = () => logs('-out');
-
-  await moreTicks(output);
-  for (const { pm_id: id } of JSON.parse(await shell('npx pm2 jlist'))) {
-    await shell(`npx pm2 reload ${id}`);
-    await untilNewTick(output);
-  }
-  expect(ownersOf(folder).length).toBeGreaterThan(1);
-  expect(logs('-error')).toBe('');
-});
-
-test('four workers record every tick once through a reload and a kill of the owner, and none crashes', async () => {
+test('four workers record every tick once through a silent reload and a kill of the owner, and none crashes', async () => {
   const { shell, logs, home, folder } = await underPm2('workers', jobs);
   const output = () => logs('-out');
   const owners = () => ownersOf(folder);
@@ -62,16 +49,14 @@ test('four workers record every tick once through a reload and a kill of the own
   await moreTicks(output);
   const [first] = owners();
   await shell(reload);
-  await untilNewTick(output);
-  // A worker that starts during a slow takeover may report ticks that an older one still queues. All of them must run.
-  expect(logs('-error').replaceAll(/.*(SYNOD_JOB_MISSED|--trace-warnings).*\n/g, '')).toBe('');
-  const ticksOfReload = ticksUpToNow(output(), '');
+  await moreTicks(output);
+  expect(logs('-error')).toBe('');
   const killed = owners().at(-1);
   await shell(killOwner);
   await moreTicks(output);
   expect(new Set([first, killed, owners().at(-1)]).size).toBe(3);
   const ticks = ticksUpToNow(output(), logs('-error'));
-  await expectDoneOnce(await share(folder), [...ticksOfReload, ...ticks], output, killed);
+  await expectDoneOnce(await share(folder), ticks, output, killed);
   await until(async () => /invoices +\S+Z +done /.test(await shell(check)), 'the backlog of the kill has shrunk');
 
   const workers = JSON.parse(await shell('npx pm2 jlist'));
@@ -130,14 +115,19 @@ test('the tutorial of 0.6.0 is reloaded to scheduleJob, stopped over some ticks,
   const { shell, logs, home, folder } = await underPm2('schedule', releasedJobs);
   const output = () => logs('-out');
 
+  async function untilNewTick() {
+    const now = new Date().toISOString();
+    await until(() => doneIn(output()).at(-1) > now, 'a new tick is done');
+  }
+
   async function reloadTo(installation, program) {
     useSynodOf(installation, folder);
     writeFileSync(join(folder, 'jobs.mjs'), program);
     await shell(reload);
-    await untilNewTick(output);
+    await untilNewTick();
   }
 
-  await untilNewTick(output);
+  await untilNewTick();
   // A worker starts just after a tick, so that none falls between its line and its schedule.
   const printStart = `
     while (Date.now() % 1_000 > 200) await sleep(10);
@@ -151,9 +141,9 @@ test('the tutorial of 0.6.0 is reloaded to scheduleJob, stopped over some ticks,
   // One worker starts first, so that it is clear which tick is the latest missed one.
   const [first, ...others] = JSON.parse(await shell('npx pm2 jlist')).map((worker) => worker.pm_id);
   await shell(`npx pm2 restart ${first}`);
-  await untilNewTick(output);
+  await untilNewTick();
   await shell(`npx pm2 restart ${others.join(' ')}`);
-  await untilNewTick(output);
+  await untilNewTick();
   await reloadTo(released, releasedJobs);
 
   // One warning names the ticks of the stop, except for the latest, which no worker was there to see either.
@@ -318,11 +308,6 @@ function doneIn(output) {
 async function moreTicks(output) {
   const before = doneIn(output()).length;
   await until(() => doneIn(output()).length >= before + 3, 'three more jobs are done');
-}
-
-async function untilNewTick(output) {
-  const now = new Date().toISOString();
-  await until(() => doneIn(output()).at(-1) > now, 'a new tick is done');
 }
 
 /** The job of every second from the first to the last that is done, unless the scheduler says that it has dropped it. */
