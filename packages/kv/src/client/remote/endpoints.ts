@@ -44,7 +44,7 @@ export class Endpoints {
   /** The link of each address, and all that are open, replaced ones included. */
   readonly #links = new Map<string, Link>();
   readonly #open = new Set<Link>();
-  /** Ends the pauses that are under way. */
+  /** `retryNow` aborts this to end the current pauses. */
   #pauses = new AbortController();
   #current: Link;
   /** The link that `retryNow` has replaced. Its failures say nothing about the server that is there now. */
