@@ -1,4 +1,5 @@
 import { compareNatural, quorumSize, SynodError, type NodeId } from '@synod/kernel';
+import { counted } from '@synod/kernel/internal/narrator';
 import { registerMachine, subjectOf, type RegisterProtocol } from '@synod/register';
 import { failpointTypes } from '@synod/register/internal/failpoint-types';
 import { numberOf } from '@synod/register/internal/layouts';
@@ -230,7 +231,7 @@ async function describeRecovery(parts: NodeParts): Promise<Recovered> {
   const awaited = isNewNode(parts) ? `for a layout that lists ${server}` : `to be accepted as ${server}`;
   const { cells } = await parts.gate.report();
   const waiting = members.disk?.waits ? `waiting ${awaited} (disk ${members.disk.identity}), ` : '';
-  return { text: `${waiting}${cells} registers`, fields: { registers: String(cells) } };
+  return { text: `${waiting}${counted(cells, 'register')}`, fields: { registers: String(cells) } };
 }
 
 /** The replica sets that a node belongs to. */

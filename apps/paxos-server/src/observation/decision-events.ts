@@ -1,4 +1,5 @@
 import type { Output } from '@synod/kernel';
+import { counted } from '@synod/kernel/internal/narrator';
 import {
   showTransfer,
   type LedgerBlock,
@@ -55,8 +56,8 @@ export class DecisionEvents {
     if (!level) return;
     const replaced = change ? `, ${change.server} replaced` : '';
     const transfers = entries.reduce((count, { value }) => count + Number(value.opensAt === undefined), 0);
-    const openings = transfers < entries.length ? `, ${entries.length - transfers} openings` : '';
-    const message = `block ${height} of ballot ${showBallot(ballot)} committed, ${transfers} transfers${openings}${replaced}`;
+    const openings = transfers < entries.length ? `, ${counted(entries.length - transfers, 'opening')}` : '';
+    const message = `block ${height} of ballot ${showBallot(ballot)} committed, ${counted(transfers, 'transfer')}${openings}${replaced}`;
     this.#events.add(level, 'block-committed', message, {
       height: String(height),
       ballot: showBallot(ballot),

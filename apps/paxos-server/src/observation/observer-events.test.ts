@@ -96,6 +96,16 @@ describe('rounds', () => {
     expect(logged()).toEqual([start, 'info: round (3, S1) for block 8 ends: unanswered']);
   });
 
+  test('are not called unanswered between the Commit and the write of the block', () => {
+    const rounds = new RoundEvents(events);
+    const commit: Message = { type: 'commit', ballot, height: 8, hash: 'h', next: undefined, survey: undefined };
+    rounds.released(sending(prepare), wake);
+    rounds.released(sending(commit), wake);
+    expect(rounds.checked(undefined)).toBe(false);
+    rounds.released(persisting({ kind: 'block', block: block(ballot) }), deliver(commit, 'S1'));
+    expect(logged()).toEqual([start, 'info: round (3, S1) for block 8 ends: committed']);
+  });
+
   test('are given up when the next one starts', () => {
     const rounds = new RoundEvents(events);
     rounds.released(sending(prepare), wake);

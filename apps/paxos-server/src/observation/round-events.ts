@@ -9,6 +9,8 @@ interface Round {
   readonly height: number;
   /** The level at which its start and end are logged; undefined if they are not. */
   readonly level: 'info' | 'debug' | undefined;
+  /** A majority has accepted its block. The server leads it no more, although it has yet to store the block. */
+  isChosen: boolean;
 }
 
 /** Logs the start and the outcome of each round that this server leads, from what the proposer sends and persists. */
@@ -28,13 +30,14 @@ export class RoundEvents {
 
   released(output: Output<LedgerProtocol>, input: Input<LedgerProtocol>): void {
     if (this.#open) {
+      this.#open.isChosen ||= sendsCommit(this.#open, output);
       const how = howItEnded(this.#open, output, input);
       if (how !== undefined) this.#end(this.#open, how);
     }
     for (const { message } of output.send) {
       if (message.type !== 'prepare' || (this.#open && sameBallot(this.#open.ballot, message.ballot))) continue;
-      if (this.#open) this.#end(this.#open, isChosen(this.#open, output) ? 'committed' : 'given up');
-      this.#start({ ballot: message.ballot, height: message.height, level: this.#rounds.count() });
+      if (this.#open) this.#end(this.#open, this.#open.isChosen ? 'committed' : 'given up');
+      this.#start({ ballot: message.ballot, height: message.height, level: this.#rounds.count(), isChosen: false });
     }
   }
 
@@ -46,7 +49,7 @@ export class RoundEvents {
   /** `leading`: the ballot of the round that the server leads now, if any. Returns whether the round has ended. */
   checked(leading: Ballot | undefined): boolean {
     const open = this.#open;
-    if (!open || (leading && sameBallot(leading, open.ballot))) return false;
+    if (!open || open.isChosen || (leading && sameBallot(leading, open.ballot))) return false;
     this.#end(open, 'unanswered');
     return true;
   }
@@ -73,7 +76,7 @@ function show({ ballot, height }: Round): Record<string, string> {
 }
 
 /** Whether this output commits the round. The same output may begin the next one. */
-function isChosen({ ballot }: Round, { send }: Output<LedgerProtocol>): boolean {
+function sendsCommit({ ballot }: Round, { send }: Output<LedgerProtocol>): boolean {
   return send.some(({ message }) => message.type === 'commit' && sameBallot(message.ballot, ballot));
 }
 
