@@ -187,7 +187,7 @@ describe('a failed start is reported in one line', () => {
     [
       'nothing is left',
       ['--no-ledger'],
-      /^synod: --no-ledger requires --registers <file>; otherwise there is nothing to start\n$/,
+      /^synod: --no-ledger requires --registers <file> or --tokens; otherwise there is nothing to start\n$/,
     ],
     [
       'a file that nobody plays',

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { defaultCluster, freeAddresses, loadCluster, maxServers, type Cluster } from '@synod/cluster';
 import { escapeLine, SynodError } from '@synod/kernel';
-import { homesIn, refuseTaken, storedHomesIn } from '@synod/lab/internal/cluster';
+import { homesIn, onFreePorts, storedHomesIn } from '@synod/lab/internal/cluster';
 import { exampleFor, readTransactions, type Transactions } from './transaction-source.js';
 
 /** The flags that describe the cluster which `synod up` and `synod run` start. */
@@ -94,14 +94,5 @@ async function rememberedCluster(path: string, { servers, initial }: RunOptions)
       `--initial ${initial}: ${dirname(path)} holds a cluster with an initial balance of ${cluster.ledger.initial}`,
     );
   }
-  const isFree = await refuseTaken(cluster.servers).then(
-    () => true,
-    () => false,
-  );
-  return isFree ? cluster : withFreePorts(cluster);
-}
-
-async function withFreePorts(cluster: Cluster): Promise<Cluster> {
-  const free = await freeAddresses(cluster.servers.length);
-  return { ...cluster, servers: cluster.servers.map((server, i) => ({ ...server, address: free[i]! })) };
+  return onFreePorts(cluster);
 }

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { escapeLine, SynodError } from '@synod/kernel';
 import { loadRegisterConfig } from '@synod/tokens';
-import type { RegisterSetup } from '@synod/lab/internal/cluster';
+import { hasRoomForTokens, type RegisterSetup, type Started } from '@synod/lab/internal/cluster';
 import { setUp, type Setup } from './run-setup.js';
 import { notesOn } from './transaction-source.js';
 import type { PlayChoices } from './play-options.js';
@@ -13,6 +13,7 @@ export interface UpChoices extends PlayChoices {
   readonly ledger: boolean;
   /** Use the line menu even on a terminal. */
   readonly plain: boolean;
+  readonly tokens?: boolean;
   readonly kv?: boolean;
   readonly clientPort?: number;
 }
@@ -21,13 +22,20 @@ export interface UpChoices extends PlayChoices {
 export interface UpSetup {
   readonly ledger: Setup | undefined;
   readonly registers: RegisterSetup | undefined;
+  /** Whether the token servers of `--tokens` are started. */
+  readonly hasExampleTokens: boolean;
 }
 
 /** Rejects with `SynodError` `config` or `invalid_argument`. */
 export async function readSetup(file: string | undefined, choices: UpChoices): Promise<UpSetup> {
   const { registers: path } = choices;
-  if (!choices.ledger && path === undefined) {
-    throw new SynodError('config', '--no-ledger requires --registers <file>; otherwise there is nothing to start');
+  // `npm start` always passes --tokens, so the flag yields to any servers that the user has configured.
+  const wantsTokens = choices.tokens === true && path === undefined && choices.config === undefined;
+  if (!choices.ledger && path === undefined && !wantsTokens) {
+    throw new SynodError(
+      'config',
+      '--no-ledger requires --registers <file> or --tokens; otherwise there is nothing to start',
+    );
   }
   if (!choices.ledger && file !== undefined) {
     throw new SynodError('config', `cannot play ${escapeLine(file)} with --no-ledger; omit the file or the flag`);
@@ -36,11 +44,17 @@ export async function readSetup(file: string | undefined, choices: UpChoices): P
     path === undefined ? undefined : { config: await loadRegisterConfig(path), configFile: resolve(path) };
   const ledger = choices.ledger ? await setUp(file, choices) : undefined;
   if (ledger && registers) refuseSharedNames(ledger, registers);
-  return { ledger, registers };
+  const hasExampleTokens = wantsTokens && (!ledger || hasRoomForTokens(ledger.cluster));
+  return { ledger, registers, hasExampleTokens };
 }
 
 /** Lines that list the running servers and the paths of the data `directory` and the `output` log. */
-export function setupLines({ ledger, registers }: UpSetup, directory: string, output: string): string[] {
+export function setupLines(
+  { ledger }: UpSetup,
+  { registers, whyNoTokens = [] }: Started,
+  directory: string,
+  output: string,
+): string[] {
   const lines: string[] = [];
   if (ledger) {
     const { servers } = ledger.cluster;
@@ -53,13 +67,13 @@ export function setupLines({ ledger, registers }: UpSetup, directory: string, ou
     lines.push(`${servers.length} register servers running: ${names.join(', ')}`, ...(registers.config.notes ?? []));
   }
   const file = ledger ? `Transactions: ${transactionsLine(ledger)}. ` : '';
-  return [...lines, `Data: ${directory}`, `${file}Output: ${output}`].map(escapeLine);
+  return [...lines, ...whyNoTokens, `Data: ${directory}`, `${file}Output: ${output}`].map(escapeLine);
 }
 
-/** What the readers of the transaction file and of the token scheme have assumed or ignored. */
-export function setupNotes({ ledger, registers }: UpSetup): string[] {
+/** What the readers of the transaction file and of the token scheme have assumed or ignored, and what did not start. */
+export function setupNotes({ ledger }: UpSetup, { registers, whyNoTokens = [] }: Started): string[] {
   const ofTransactions = ledger?.transactions ? notesOn(ledger.transactions) : [];
-  return [...ofTransactions, ...(registers?.config.notes ?? [])].map(escapeLine);
+  return [...ofTransactions, ...(registers?.config.notes ?? []), ...whyNoTokens].map(escapeLine);
 }
 
 function transactionsLine({ transactions }: Setup): string {

@@ -5,7 +5,7 @@ import { Option, type Command } from 'commander';
 import { escapeControls, SynodError } from '@synod/kernel';
 import { isTerminal } from '@synod/tui';
 import { ensureWritable } from '@synod/server/writable';
-import { startAll, type Started, type Place } from '@synod/lab/internal/cluster';
+import { startAll, startWithTokens, type Started, type Place } from '@synod/lab/internal/cluster';
 import { inFile } from '@synod/lab/internal/text';
 import { Interpreter, type PrintLines } from '../shell/menu/interpreter.js';
 import { LedgerOperator } from '../shell/menu/ledger-operator.js';
@@ -30,6 +30,7 @@ export function addUp(program: Command): void {
   withPlayOptions(program.command('up'))
     .description('start a local cluster and open the terminal UI, or the line menu if there is no terminal')
     .option('--plain', 'use the line menu even on a terminal; empty input plays all sets', false)
+    .option('--tokens', 'also start T1 to T3 with the token 101; ignored with --registers, --config or --kv')
     .option('--registers <file>', 'also start all register servers of a token scheme or cluster.yaml')
     .addOption(
       new Option('--no-ledger', 'start only the register servers').conflicts([
@@ -66,14 +67,13 @@ async function up(file: string | undefined, choices: UpChoices): Promise<void> {
   const isScreen = isTerminal(process.stdin, process.stdout) && !choices.plain;
   const screen = new Screen(process.cwd(), { toStderr: false });
   const isService = isUnattended() && !hasSets(setup);
-  const parts = { cluster: setup.ledger?.cluster, registers: setup.registers };
   const ending = new AbortController();
   await withServers(
     { data, screen },
-    (place) => startAll(parts, place, hasSets(setup) ? 'on-request' : 'automatic'),
+    (place) => start(setup, place),
     async (started, place) => {
       const note = data === undefined ? ' (removed at the end; --data DIR keeps it)' : '';
-      const intro = setupLines(setup, `${place.directory}${note}`, screen.path);
+      const intro = setupLines(setup, started, `${place.directory}${note}`, screen.path);
       const opened: Opened = { setup, started, choices, screen, ended: ending.signal };
       if (isScreen) {
         screen.log(...intro);
@@ -97,6 +97,13 @@ async function up(file: string | undefined, choices: UpChoices): Promise<void> {
   if (isScreen) printPaths(screen, data);
 }
 
+function start(setup: UpSetup, place: Place): Promise<Started> {
+  const cluster = setup.ledger?.cluster;
+  const queueRounds = hasSets(setup) ? 'on-request' : 'automatic';
+  if (setup.hasExampleTokens) return startWithTokens(cluster, place, queueRounds);
+  return startAll({ cluster, registers: setup.registers }, place, queueRounds);
+}
+
 /** What the terminal UI and the line menu need. */
 interface Opened {
   readonly setup: UpSetup;
@@ -113,14 +120,14 @@ async function openTerminal(opened: Opened, { interrupted }: Place): Promise<voi
   const transactions = setup.ledger?.transactions;
   const plan = transactions && { source: transactions.source, sets: transactions.file.sets.length };
   const processes = [ledger, registers].filter((one) => one !== undefined);
-  const local = new LocalFeed({ plan, processes, notes: setupNotes(setup) });
+  const local = new LocalFeed({ plan, processes, notes: setupNotes(setup, started) });
   const operator = operatorOf(opened, local);
   await watchQueues(opened, operator, (lines) => {
     screen.log(lines.join('\n'));
     local.announce(lines);
   });
   const interpreter = new Interpreter(operator);
-  const clusters = [setup.ledger?.cluster, setup.registers?.config].filter((one) => one !== undefined);
+  const clusters = [setup.ledger?.cluster, registers?.config].filter((one) => one !== undefined);
   await showTerminal({ interpreter, clusters, local, screen, interrupted });
 }
 
@@ -148,10 +155,15 @@ function operatorOf({ setup, started, choices }: Opened, observer: PlayObserver)
   const file = setup.ledger?.transactions?.file;
   const player = local && file && new Player(local, file, { ...choices, observer });
   const ledger = local && new LedgerOperator({ cluster: local, processes: local, player, short: choices.short });
+  const canAddTokens = !choices.tokens && choices.config === undefined;
+  const howToStart = `start with --registers <file>, such as examples/tokens.yaml${canAddTokens ? ', or with --tokens' : ''}`;
   return new Operator({
     ledger,
     registers: registers && new RegisterOperator({ cluster: registers, processes: registers }),
-    hints: { ledger: 'start without --no-ledger', registers: 'start with --registers <file>' },
+    hints: {
+      ledger: 'start without --no-ledger',
+      registers: started.whyNoTokens ? 'the token servers have failed to start, as the output log says' : howToStart,
+    },
   });
 }
 

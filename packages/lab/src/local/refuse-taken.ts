@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
+import { freeAddresses, type Cluster } from '@synod/cluster';
 import { SynodError } from '@synod/kernel';
 
 /**
@@ -14,6 +15,14 @@ export async function refuseTaken(
     if (problem === undefined) continue;
     throw new SynodError('config', `${id === address ? '' : `${id}: `}${problem}; nothing was started`);
   }
+}
+
+/** Returns the cluster as it is if all its addresses are free, and otherwise with new ports for all servers. */
+export async function onFreePorts(cluster: Cluster): Promise<Cluster> {
+  const problems = await Promise.all(cluster.servers.map(({ address }) => problemAt(address)));
+  if (problems.every((problem) => problem === undefined)) return cluster;
+  const free = await freeAddresses(cluster.servers.length);
+  return { ...cluster, servers: cluster.servers.map((server, i) => ({ ...server, address: free[i]! })) };
 }
 
 /** Why no server could listen at an address; undefined if one can. */

@@ -24,12 +24,14 @@ export interface RegisterSetup {
 }
 
 /** How rounds for pending transfers are started. A file plays reproducibly only with `on-request`. */
-type QueueRounds = 'automatic' | 'on-request';
+export type QueueRounds = 'automatic' | 'on-request';
 
 /** The running systems: a ledger, registers or both. */
 export interface Started {
   readonly ledger: LocalCluster | undefined;
   readonly registers: LocalRegisters | undefined;
+  /** Lines for the user, if the token servers of `--tokens` have failed to start. */
+  readonly whyNoTokens?: readonly string[];
   stop(): Promise<void>;
 }
 

@@ -71,7 +71,7 @@ describe('what a line would do now', () => {
   });
 
   test.each([
-    ['PrintLog S9', 'unknown ledger server "S9": S1, S2, S3, or all'],
+    ['PrintLog S9', 'unknown server "S9": S1, S2, S3, or all'],
     ['Silence', 'usage: Silence <server> [token] (R1, R2; 101)'],
     ['WriteToken 101 abc 5 1 25', 'domain: low > mid (5 > 1): low <= mid < high'],
   ])('%s is wrong', (line, why) => {

@@ -108,7 +108,7 @@ function valueOf(argument: Argument, word: string, names: KnownNames): string {
     const isOpen = word.startsWith('"') && !word.includes('"', 1);
     const wrong = isOpen
       ? `unclosed quote before ${quote(word.slice(1))}`
-      : `unknown ${noun(kind, names)} ${quote(word)}`;
+      : `unknown ${noun(kind, word, names)} ${quote(word)}`;
     const meant = isOpen ? undefined : meantBy(word, [...choicesFor(kind, names), ...(all ? ['all'] : [])]);
     const advice = kind === 'token' && !isOpen ? `; or ${unknownTokenAdvice}` : '';
     throw invalid(`${wrong}${suggestion(meant)}: ${choiceText(argument, names)}${advice}`);
@@ -117,9 +117,10 @@ function valueOf(argument: Argument, word: string, names: KnownNames): string {
   return isAccountAlone ? `account:${found}` : found;
 }
 
-/** The noun for an error message. It names the kind of server only if both kinds are running. */
-function noun(kind: ArgumentKind, { ledger, registers }: KnownNames): string {
-  return ledger && registers ? kind : kind.replace(/^(ledger|register) /, '');
+/** The noun for an error message. It names the kind of server only if the word is a server of the other kind. */
+function noun(kind: ArgumentKind, word: string, names: KnownNames): string {
+  const isOtherServer = find(word, 'server', names) !== undefined;
+  return isOtherServer ? kind : kind.replace(/^(ledger|register) /, '');
 }
 
 /** `PrintLog <server> or all (S1, S2, S3, or all)` */
