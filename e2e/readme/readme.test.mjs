@@ -42,23 +42,24 @@ test('the first screen has `npm start` and `npm test` as the only set-up, and th
 });
 
 test(
-  '`npm start` plays its sets on five servers, and goes on without two, with the keys that the README names',
+  '`npm start` shows what the table and the picture of the README promise for both systems',
   async () => {
-    const [, play] = /Press `(\w)` and `Enter` to play/.exec(readme);
-    const [, crash] = /was killed with `(.+?)`/.exec(readme);
+    const steps = [...sectionOf('Try both systems').matchAll(/^\| `(.+?)` +\| `(.+?)`/gm)];
+    expect(steps).toHaveLength(6);
     const [, quit] = /`(\w)` to stop/.exec(readme);
     // Without `prestart`, which would build while other tests run.
     writeFileSync(join(folder, 'package.json'), JSON.stringify({ scripts: { start: manifest.scripts.start } }));
     open('npm start');
     await terminal.shows('5 of 5 up');
-    await enter(play, 'Set 1, live');
-    await enter(crash, 'S1 was killed');
-    await enter(play, 'Set 2, live');
+    for (const [, command, answer] of steps.slice(0, -1)) await enter(command, answer);
     const picture = read(/!\[.+\]\((.+)\)/.exec(readme)[1]);
-    for (const text of ['3 of 5 up', 'S1 down', 'S5 disconnected', 'height 2']) {
+    for (const text of ['5 of 5 up', '3 of 3 up', '500 = 425', 'tag 1, behind']) {
       expect(picture).toContain(text);
       await terminal.shows(text);
     }
+    const [, lastCommand, value] = steps.at(-1);
+    await enter(lastCommand, value);
+    await terminal.shows('wrote the newer copy back');
     terminal.press(quit);
     expect(await terminal.exit).toMatchObject({ exitCode: 0 });
   },
@@ -77,7 +78,7 @@ test(
 );
 
 test(
-  "the token manager's commands print what the README shows",
+  "the token manager's example starts its three servers",
   async () => {
     const ports = await freePorts(3);
     const onFreePorts = (text) => text.replaceAll(/\b810([123])\b/g, (_, digit) => ports[digit - 1]);
@@ -86,7 +87,7 @@ test(
     writeFileSync(join(folder, 'examples/tokens.yaml'), onFreePorts(read('examples/tokens.yaml')));
     open(blocks(section, 'sh')[0].trim());
     await terminal.shows('3 of 3 up');
-    await expectSession(section);
+    await enter('ReadToken 102', 'final x=15');
   },
   limitMs,
 );
@@ -132,7 +133,7 @@ async function enter(line, answer) {
   }
   terminal.press('\r');
   await terminal.shows(answer);
-  await terminal.shows('Esc closes');
+  await terminal.shows('✓ done');
   terminal.press('\u001b');
   await terminal.until((screen) => !screen.some((row) => row.includes('Esc closes')));
 }

@@ -12,8 +12,6 @@ import { terminalSvg } from './terminal-svg.mjs';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const samples = join(root, 'docs', 'samples');
 const file = 'all-live.csv';
-const columns = 104;
-const rows = 30;
 
 /** What the colours of the terminal stand for. */
 const kinds = { 1: 'bad', 2: 'good', 3: 'warn', 6: 'accent' };
@@ -24,16 +22,18 @@ const synod = join(root, 'apps', 'cli', 'bin', 'synod.js');
 const env = { XDG_STATE_HOME: folder };
 let pty;
 let title;
+let columns;
 try {
-  await record(['up'], firstStart);
-  await record(['up', file], session);
+  await record(['up', '--tokens'], { columns: 80, rows: 24 }, firstStart);
+  await record(['up', file], { columns: 104, rows: 30 }, session);
 } finally {
   rmSync(folder, { recursive: true });
 }
 
-async function record(args, steps) {
+async function record(args, size, steps) {
+  columns = size.columns;
   title = `synod ${args.join(' ')}`;
-  pty = new Pty(process.execPath, [synod, ...args], { columns, rows, directory: folder, env });
+  pty = new Pty(process.execPath, [synod, ...args], { ...size, directory: folder, env });
   try {
     await steps();
   } finally {
@@ -47,11 +47,11 @@ async function firstStart() {
   await pty.shows('5 of 5 up');
   await command('5', 'Set 1, live');
   await close();
-  await command('6 S1', 'S1 was killed');
+  await command('WriteToken 101 abc 0 10 100', 'type CrashServer');
+  await command('CrashServer T3', 'type WriteToken');
+  await command('WriteToken 101 xyz 0 10 100', 'type RestartServer');
+  await command('RestartServer T3', 'type ReadToken');
   await close();
-  await command('5', 'Set 2, live');
-  await close();
-  await pty.shows('down: killed');
   keep('terminal-start.svg');
 }
 
@@ -60,13 +60,13 @@ async function session() {
   await command('5', 'Set 1, live');
   await close();
   keep('terminal-cluster.svg');
-  const leader = /led by (\S+)/.exec(pty.screen.join('\n'))[1];
+  const leader = /, (\S+)\) committed/.exec(pty.screen.join('\n'))[1];
 
   await command(`6 ${leader}`, `${leader} was killed`);
   await close();
   await command('5', 'Set 2, live');
   await close();
-  await pty.shows('down: killed');
+  await pty.shows(': killed');
   keep('terminal-failover.svg');
   await command(`RestartServer ${leader}`, 'and caught up');
   await close();

@@ -84,7 +84,7 @@ describe('servers that were started here', () => {
     pty.press('j');
     await whole(pty, '>S2');
     process.kill(bench.server('S2'), 'SIGKILL');
-    await whole(pty, '2 of 3 up', '✗ S2 down', 'S2  ✗ down: signal SIGKILL', ': RestartServer S2 restarts it');
+    await whole(pty, '2 of 3 up', 'S2      ✗ down', ': signal SIGKILL', 'RestartServer S2 restarts it');
     pty.press(':RestartServer S2\r');
     await whole(pty, '3 of 3 up', 'S2 restarted from its data');
   });
@@ -92,7 +92,7 @@ describe('servers that were started here', () => {
   test('a server that stands still is silent, and answers again when it goes on', async () => {
     const pid = bench.server('S3');
     process.kill(pid, 'SIGSTOP');
-    await whole(pty, '2 of 3 up', '◐ S3 silent');
+    await whole(pty, '2 of 3 up', 'S3      ◐ silent');
     process.kill(pid, 'SIGCONT');
     await whole(pty, '3 of 3 up');
   });
@@ -146,7 +146,8 @@ describe('servers that run elsewhere', () => {
 
   describe('Ctrl-C leaves a terminal as it was, and the servers as they are,', () => {
     test.each([
-      ...[...'clbgrpet'].map((key) => [`in view ${key}`, key, `[${key} `]),
+      ...[...'clbgpet'].map((key) => [`in view ${key}`, key, `[${key} `]),
+      ['in a view that the cluster lacks', 'r', 'has no tokens'],
       ['in the command line', ':Print', ': Print'],
       ['in the filter', 'e/S1', '/ S1'],
       ['in the help', '?', 'Keys'],
@@ -196,10 +197,11 @@ describe('servers that run elsewhere', () => {
     await whole(
       pty,
       '0 of 3 up',
-      '✗ S1 down',
-      '✗ S2 down',
-      '✗ S3 down',
-      'Next  no server is responding. Restart them where they were started.',
+      'S1      ✗ down',
+      'S2      ✗ down',
+      'S3      ✗ down',
+      'No server is responding.',
+      'Next  restart S1 where it was started',
     );
     pty.press(':PrintBalance all\r');
     await whole(pty, 'S3 is not responding, and its data is not on this machine');

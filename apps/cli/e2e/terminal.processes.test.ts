@@ -91,13 +91,13 @@ describe('synod tui', () => {
     pty.press('6 S2');
     await pty.shows('S2 was started elsewhere: kill its process there');
     pty.press('\u001b');
-    await pty.shows('Type a number or : to start a command.');
+    await pty.shows('> type a command');
     pty.press('5\r');
     await pty.shows('balances: S1 55, S2 100, S3 100');
     pty.press(':Disconnect S3\r');
     await pty.shows('S3 is cut off from S1, S2, until Connect S3 or the next set.');
     expect(await owner.ask('CrashServer S3')).toMatch(/^S3 was killed/);
-    await pty.shows('✗ S3 down');
+    await pty.shows('S3      ✗ down');
     pty.press(':PrintLog S3\r');
     await pty.shows('S3 is not responding, and its data is not on this machine');
     pty.press('q');

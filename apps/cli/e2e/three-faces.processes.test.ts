@@ -42,7 +42,7 @@ beforeAll(async () => {
   await menu.shows('   Unsilence <server> [token]\n');
   const [first] = /127\.0\.0\.1:\d+/.exec(menu.stdout)!;
   terminal = bench.openOn(roomyTerminal, 'tui', '--connect', `${first},${a}`, 'file.csv');
-  await terminal.shows('6 of 6 up');
+  await terminal.shows('bank ● 3 of 3 up   tokens ● 3 of 3 up');
   await owner.shows('3 of 3 up');
 }, 240_000);
 afterAll(() => bench.close());

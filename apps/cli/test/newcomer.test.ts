@@ -42,12 +42,7 @@ test('who has read nothing but the screen plays a set, sees why a transfer waits
   const pty = bench.open('up', 'file.csv');
   const person = new Newcomer(pty);
 
-  await person.sees(
-    '5 of 5 up',
-    'This is a bank on 5 servers',
-    'File file.csv  2 sets',
-    'Next  5 Enter plays set 1 of 2',
-  );
+  await person.sees('5 of 5 up', 'Bank: consensus only when money is short', 'Next  5 Enter plays set 1 of 2');
   const pids = bench.servers();
   expect(pids).toHaveLength(5);
   person.press('5', '5 Enter plays set 1 of 2');
@@ -57,58 +52,45 @@ test('who has read nothing but the screen plays a set, sees why a transfer waits
   await person.closes();
 
   // Why a transfer waits.
-  await person.sees(
-    'height 1',
-    'Set 1 (1 of 2)  done  5 transfers',
-    /1-1 +S2 → S4: 150 +… pending +insufficient funds: S2 holds 100/,
-    'g shows pending transfers',
-  );
+  await person.sees('block 1', 'set 1 of 2', 'S1 → S3: 75 was short of money', 'g shows pending transfers');
   person.press('g', 'g shows pending transfers');
   await person.sees('[g Log]', '1 transfer in local logs, 1 pending', /S2 +… pending +S2 → S4: 150 +1-1/);
   person.press('c', 'c Cluster');
 
   // The server that led dies.
-  const before = await person.sees('[c Cluster]', /Round .* led by S\d {2}✓ committed/, '6. CrashServer');
-  const leader = /^Round .*\(\d+, (S\d)\), height 1 led by \1 /m.exec(before)![1]!;
+  const before = await person.sees('[c Cluster]', /\) committed/, '6 CrashServer');
+  const leader = /\(\d+, (S\d)\) committed/.exec(before)![1]!;
   expect(leader).toBe('S1');
-  person.press('6', '6. CrashServer');
+  person.press('6', '6 CrashServer');
   await person.sees('6 CrashServer <server>', 'usage: CrashServer <server> (S1, S2, S3, S4, S5)');
   person.press(` ${leader}`, 'CrashServer <server>');
   await person.sees(`✓ Enter kills the process of ${leader} (SIGKILL)`);
   person.press('\r', 'Enter kills');
-  await person.sees(
-    `✗ ${leader} down`,
-    '4 of 5 up',
-    `${leader}  ✗ down: killed (SIGKILL)`,
-    `${leader} was killed (SIGKILL).`,
-  );
+  await person.sees(`${leader}      ✗ down`, '4 of 5 up', ': killed (SIGKILL)', `${leader} was killed (SIGKILL).`);
   expect(bench.servers()).toHaveLength(4);
   await person.closes();
 
   // The others go on.
-  await person.sees(
-    `Next  ${leader} is down; the others continue.`,
-    '5. NextIteration',
-    'Type a number or : to start a command',
-  );
-  person.press('5', '5. NextIteration');
+  await person.sees(`${leader} is down; the others continue.`, '5 NextIteration', '> type a command');
+  person.press('5', '5 NextIteration');
   await person.sees(`✓ Enter plays set 2 of 2: 4 transfers, live S1 S2 S3 S4 S5; ${leader} has crashed`);
   person.press('\r', 'Enter plays set 2');
   await person.sees('── 5  ✓ done', `Set 2: ${leader} should be live, but has crashed.`, 'on crashed servers');
   await person.closes();
+  pty.resize(80, 36); // with room for the set
   const after = await person.sees(
-    'height 2',
-    /Round .*height 2 led by S\d {2}✓ committed/,
-    /promised 4 of 5: .* {3}accepted [34] of 5/,
+    'block 2',
+    /S4\) committed/,
+    /Round .*: 4 of 5 promised, [34] accepted/,
     /2-4 +S4 → S3: 120 +◆ consensus/,
     /1-1 +S2 → S4: 150 +◆ consensus +pending since an earlier set/,
-    `: RestartServer ${leader} restarts it`,
+    `RestartServer ${leader} restarts it`,
   );
-  const successor = /^Round .* led by (S\d) /m.exec(after)![1]!;
+  const successor = /Round \(\d+, (S\d)\)/.exec(after)![1]!;
   expect(successor).toBe('S4');
 
   // It comes back, and catches up.
-  person.press(':', ': RestartServer');
+  person.press(':', ': command');
   await person.sees('RestartServer <server>', 'restart a crashed server from its data', 'Enter submit');
   person.press(`RestartServer ${leader}`, 'RestartServer <server>');
   await person.sees(`✓ Enter restarts ${leader} from its data`);
@@ -116,13 +98,13 @@ test('who has read nothing but the screen plays a set, sees why a transfer waits
   await person.sees(`${leader} restarted from its data and caught up: 2 blocks.`, '5 of 5 up', 'Esc closes');
   await person.closes();
   const heights = await person.sees('5 of 5 up', 'all sets have been played', 't the last round');
-  expect(heights.match(/^.S\d +● up +· +\d+ /gm)!.map((row) => row.trim().split(/\s+/).at(-1))).toEqual(
+  expect(heights.match(/S\d +● up +\d+ +[^\d]*\d+ +\d+ +\d+ /g)!.map((row) => row.trim().split(/\s+/).at(-1))).toEqual(
     Array(5).fill('2'),
   );
 
   // The picture of it.
   person.press('t', 't the last round');
-  await person.sees('[t Timeline]', `${leader} up`, '► following', '↑ move');
+  await person.sees('[t Timeline]', `${leader} up`, '► following', '↑↓ select');
   await person.movesUpTo(`${leader} down`);
   await person.sees(`${leader} down`, `, ${successor}), height 2 ──`, 'x export');
   person.press('x', 'x export');

@@ -34,7 +34,7 @@ export class Newcomer {
   async movesUpTo(text: string): Promise<void> {
     while (!this.#seen.includes(text)) {
       const before = this.#seen;
-      this.press('\u001b[A', '↑ move');
+      this.press('\u001b[A', '↑↓ select');
       await this.#until(
         (screen) => screen !== before,
         () => `there is no more above, and no ${text}`,

@@ -15,7 +15,8 @@ export async function resultOf(
     pty.press('\u001b');
     await pty.until((screen) => !titleOf(screen));
   }
-  pty.press(`:${line}\r`);
+  // In the first view, the Next line would stand below the result.
+  pty.press(`e:${line}\r`);
   await pty.until((screen) => isOver(titleOf(screen)?.text, line) && isWhole(screen));
   const lines: string[] = [];
   for (;;) {

@@ -44,7 +44,7 @@ test('many frames on one another leave one whole screen', async () => {
   }
   pty.press('2\r');
   await pty.shows('2 was done');
-  await pty.shows('height 50');
+  await pty.shows('block 50');
   await pty.until(isWhole('c Cluster'));
 });
 

@@ -1,3 +1,5 @@
+import type { TokenRead } from '@synod/client';
+
 /** One command from the table that all front ends share. */
 export interface CommandRow {
   /** Its number in the menu, if it has one. */
@@ -30,4 +32,11 @@ export interface CommandOutcome {
   readonly failed: boolean;
   /** The output, as the line menu would print it. */
   readonly lines: readonly string[];
+  /** @internal The token that the command has read, if it has read one. */
+  readonly read?: TokenRead | undefined;
+}
+
+/** Whether the command of this name can be used on this cluster. */
+export function canRun(name: string, commands: readonly CommandRow[]): boolean {
+  return commands.some((command) => command.name === name && command.unavailable === undefined);
 }

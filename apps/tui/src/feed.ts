@@ -23,7 +23,11 @@ export type Want =
   | { readonly type: 'blocks'; readonly from: number; readonly to: number }
   | { readonly type: 'performance'; readonly server: NodeId }
   /** What each node holds, and the layout unless the feed has delivered it. */
-  | { readonly type: 'cells' };
+  | {
+      readonly type: 'cells';
+      /** @internal Set if the screen needs only these keys. */
+      readonly keys?: readonly string[];
+    };
 
 /** How many accounts a feed delivers at once. */
 export const accountsPerPage = 10_000;

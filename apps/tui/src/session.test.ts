@@ -4,9 +4,9 @@ import { screen } from './chrome/screen.js';
 import { textOf } from './layout/line.js';
 import { Session } from './session.js';
 import { cluster, event, failover, five, freshBank, noonMs, report, roundMessages } from '../test/bank.js';
-import { NotedCommands, rows } from '../test/commands.js';
+import { NotedCommands, rows, rowsWithTokens } from '../test/commands.js';
 import { small } from '../test/frame.js';
-import { nodeReport } from '../test/tokens.js';
+import { bothSystems, copies, nodeReport } from '../test/tokens.js';
 import type { Input, News } from './model/input.js';
 
 class HandFeed implements Feed {
@@ -121,6 +121,7 @@ describe('frames', () => {
 });
 
 test('every view has its key, and Tab goes through all of them', () => {
+  feed.send(cluster([...five, 'T1']), nodeReport('T1'));
   for (const key of 'lbgrpetc') {
     press(key);
     expect(seen()[1]).toMatch(new RegExp(`\\[${key} `));
@@ -563,4 +564,37 @@ test('a notice appears in any view, and the events list all that came with it', 
   expect(last(2)).toBe('Paid two, and 1 more; e lists all');
   press('e');
   expect(seen().slice(0, -2).join('\n')).toMatch(/Paid one\n.*Paid two\n.*Paid three/);
+});
+
+test('Tab skips the views that the cluster cannot fill, and their keys say what is missing', () => {
+  press('g<tab>');
+  expect(session.shown().ui.view).toBe('performance');
+  press('r');
+  expect(seen()[1]).not.toContain('Tokens');
+  expect(seen()[2]).toContain('This cluster has no tokens');
+});
+
+describe('on a selected token', () => {
+  beforeEach(() => {
+    open(rowsWithTokens);
+    feed.send(...bothSystems(), ...copies({ T1: 1, T2: 1, T3: 1 }, 'two words'));
+  });
+
+  test.each(['<end>', 'r'])('reached by %s, keys fill in its commands and run nothing', (keys) => {
+    press(`${keys}f`);
+    expect(last(2)).toBe(': ReadToken 101');
+    press('<esc>w');
+    expect(last(2)).toBe(': WriteToken 101 "two words" 0 10 100');
+    expect(commands.given).toEqual([]);
+  });
+
+  test('a command that begins with w can still be typed in lower case', () => {
+    press('<end>writetoken 101');
+    expect(last(2)).toBe(': writetoken 101');
+  });
+
+  test('the row above it is the last token server', () => {
+    press('<end><up>x');
+    expect(last(2)).toBe(': CrashServer T3');
+  });
 });

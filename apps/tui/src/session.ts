@@ -1,10 +1,10 @@
 import type { EventLevel } from '@synod/kernel';
 import type { Commands } from './commands.js';
 import type { Display } from './display.js';
-import type { Feed, Want } from './feed.js';
+import type { Feed } from './feed.js';
 import { calmMs, FrameCap } from './frame-cap.js';
-import { bodyRows, isTooSmall } from './chrome/areas.js';
-import { screen } from './chrome/screen.js';
+import { isTooSmall } from './chrome/areas.js';
+import { screen, wantOf } from './chrome/screen.js';
 import { commandsIn, joinLines } from './input/command-lines.js';
 import { beginsWithCommand } from './input/completion.js';
 import { cancelKey } from './input/general-keys.js';
@@ -24,7 +24,6 @@ import { Spelling } from './ui/spelling.js';
 import { newUi, type Ui } from './ui/ui.js';
 import { timelineJson } from './views/timeline/timeline-json.js';
 import { timelineSvg } from './views/timeline/timeline-svg.js';
-import { views } from './views/views.js';
 
 /** What a session needs from outside the terminal. */
 export interface Surroundings {
@@ -237,8 +236,8 @@ export class Session implements Display {
       command.search = progress;
       this.#showSearch();
     };
-    const { failed, lines } = await this.commands.run(line, { onProgress, signal: command.cancel.signal });
-    this.#deliverNews({ type: 'command-ended', number, failed, lines });
+    const { failed, lines, read } = await this.commands.run(line, { onProgress, signal: command.cancel.signal });
+    this.#deliverNews({ type: 'command-ended', number, failed, lines, read });
     this.#running = this.#running.filter((other) => other !== command);
     this.#showSearch();
     if (this.#queued.length === 0) return;
@@ -298,9 +297,7 @@ export class Session implements Display {
 
   /** Sends the feed what the view needs, if that has changed. */
   #sendWant(): void {
-    const { view, views: states, size } = this.#ui;
-    const viewSize = { columns: size.columns, rows: bodyRows(this.#ui, this.#model) };
-    const want: Want | undefined = views[view].want(this.#model, states[view], viewSize);
+    const want = wantOf(this.#model, this.#ui, this.commands);
     const text = JSON.stringify(want) ?? '';
     if (text === this.#wanted) return;
     this.#wanted = text;

@@ -25,6 +25,13 @@ export const rows: readonly CommandRow[] = [
   row(undefined, 'Connect', '<server>', 'link a server to all others that are connected'),
 ];
 
+export const rowsWithTokens: readonly CommandRow[] = [
+  ...rows,
+  row(undefined, 'Transfer', '<from> <to> <amount>', 'move money'),
+  row(undefined, 'ReadToken', '<id> [server]', 'read a token'),
+  row(undefined, 'WriteToken', '<id> <name> <low> <mid> <high>', 'write a token'),
+];
+
 /** Fake commands that only record the lines they are given. */
 export class NotedCommands implements Commands {
   readonly given: string[] = [];

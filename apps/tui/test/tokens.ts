@@ -3,7 +3,7 @@ import type { RegisterLayout, RegisterReport } from '@synod/client';
 import type { News } from '../src/model/input.js';
 import { emptyModel, type Model } from '../src/model/model.js';
 import type { NodeCell } from '../src/model/node-cell.js';
-import { after } from './bank.js';
+import { after, cluster, five, report } from './bank.js';
 
 const nodes = ['S1', 'S2', 'S3'] as const;
 
@@ -77,4 +77,34 @@ export function tokenCluster(): Model {
       ],
     },
   );
+}
+
+/** The news of a bank of five servers, and of three token servers with tokens from 101 on. */
+export function bothSystems(tokenCount = 1, replicas = ['T1', 'T2', 'T3']): News[] {
+  const tokens = Array.from({ length: tokenCount }, (_, i) => ({ id: `${101 + i}`, writer: replicas[0]!, replicas }));
+  return [
+    cluster([...five, ...replicas]),
+    ...five.map((id) => report(id)),
+    ...replicas.map((id) => nodeReport(id)),
+    { type: 'layout', layout: { nodes: replicas.map((id) => ({ id, address: id })), registers: [], tokens } },
+  ];
+}
+
+export const written = { name: 'abc', domain: { low: 0n, mid: 10n, high: 100n }, partial: { x: 4n, hash: 22n } };
+
+/** The news that these servers hold these versions of token 101. */
+export function copies(versions: Record<NodeId, number | 'none'>, name = written.name): News[] {
+  return Object.entries(versions).map(([server, version]) => {
+    if (version === 'none') return { type: 'cells', server, cells: [] };
+    return { type: 'cells', server, cells: [{ ...cell('token/101', [version, 'T1']), written: { ...written, name } }] };
+  });
+}
+
+/** The news of a command that has read this version of token 101. */
+export function readOf(version: number): News[] {
+  const read = { token: { id: '101', ...written, final: { x: 70n, hash: 6n } }, tag: [version, 'T1'] as const };
+  return [
+    { type: 'command-began', number: 1, line: 'ReadToken 101' },
+    { type: 'command-ended', number: 1, failed: false, lines: ['read'], read },
+  ];
 }

@@ -16,9 +16,7 @@ export function commandLine({ mode, editor, note, size }: Ui): Line {
       return line('');
     case 'view':
       return fit(
-        note === ''
-          ? line('Type a number or : to start a command. Its name works too.', 'quiet')
-          : line(note, 'accent'),
+        note === '' ? line(' > type a command, by its name or its number', 'quiet') : line(note, 'accent'),
         columns,
       );
   }

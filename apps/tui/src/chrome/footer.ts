@@ -1,11 +1,13 @@
-import { join, span, type Line } from '../layout/line.js';
+import { clean } from '../layout/clean.js';
+import { join, line, span, type Line } from '../layout/line.js';
 import { fit, lineWidth } from '../layout/width.js';
+import { wrap } from '../layout/wrap.js';
 import type { Commands } from '../commands.js';
 import type { Binding } from '../input/action.js';
 import { commandsIn } from '../input/command-lines.js';
 import { complete } from '../input/completion.js';
 import { cancelKey } from '../input/general-keys.js';
-import { bindingFor, bindings, showKey } from '../input/keymap.js';
+import { bindingFor, offeredBindings, showKey } from '../input/keymap.js';
 import type { Model } from '../model/model.js';
 import { placesOf } from '../ui/places.js';
 import type { Ui } from '../ui/ui.js';
@@ -13,10 +15,12 @@ import type { Ui } from '../ui/ui.js';
 /** The keys that matter here, or the search that runs; while a command is typed, what it would do or what is wrong with it. */
 export function footer(ui: Ui, model: Model, commands: Commands): Line {
   const { columns } = ui.size;
-  if (ui.mode === 'command line' && ui.editor.text.trim() !== '') return fit(preview(ui, commands), columns);
+  const isTyped = ui.mode === 'command line' && ui.editor.text.trim() !== '';
+  if (isTyped && longError(ui, commands).length === 0) return fit(preview(ui, commands), columns);
   if (ui.search !== undefined)
     return fit(join(' ', span(showKey(cancelKey), 'accent'), ` cancels  ${ui.search}`), columns);
   const places = placesOf(ui, model);
+  const bindings = offeredBindings({ model, commands: commands.rows });
   const hints = places
     .flatMap((place) => bindings.filter((binding) => binding.places.includes(place)))
     // An earlier place may give the key another meaning.
@@ -34,9 +38,18 @@ export function footer(ui: Ui, model: Model, commands: Commands): Line {
   return fit(join(...shown.map(({ line }) => line)), columns);
 }
 
+/** The error of a refused line, if it needs several rows. It then stands above the command line, and not in the footer. */
+export function longError({ isRefused, editor, size }: Ui, commands: Commands): Line[] {
+  if (!isRefused) return [];
+  const { ok, text } = commands.check(editor.text);
+  const parts = wrap(clean(` ✗ ${text}`), size.columns);
+  return ok || parts.length === 1 ? [] : parts.map((part) => line(part, 'bad'));
+}
+
 /** The footer hint of a binding, if it has one. */
 function hintsOf({ keys, hint, action }: Binding): { readonly action: Binding['action']; readonly line: Line }[] {
-  return hint === undefined ? [] : [{ action, line: join(' ', span(showKey(keys[0]!), 'accent'), ` ${hint} `) }];
+  const key = keys[0] === 'up' ? '↑↓' : showKey(keys[0]!);
+  return hint === undefined ? [] : [{ action, line: join(' ', span(key, 'accent'), ` ${hint} `) }];
 }
 
 /** A line that can still be completed is not wrong yet. */
@@ -47,6 +60,7 @@ function preview({ editor, isRefused }: Ui, commands: Commands): Line {
       ? { ok: true, text: `runs these ${lines.length} commands in order` }
       : commands.check(lines[0] ?? '');
   if (ok) return join(span(' ✓ ', 'good'), span('Enter', 'accent'), ` ${text}`);
-  const isUnfinished = !isRefused && complete(editor.text, commands.rows).length > 0;
+  const lacksArguments = text.startsWith('usage: ');
+  const isUnfinished = !isRefused && (lacksArguments || complete(editor.text, commands.rows).length > 0);
   return isUnfinished ? join(' … ', span(text, 'quiet')) : join(span(` ✗ ${text}`, 'bad'));
 }

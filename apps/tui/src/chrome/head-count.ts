@@ -2,7 +2,7 @@ import { span, type Span } from '../layout/line.js';
 import { stateSigns } from '../views/server-sign.js';
 
 /** The state that the header counts. If servers run but none reaches another, "0 up" would read as if all had stopped. */
-export function countedState(states: readonly string[]): 'up' | 'disconnected' {
+function countedState(states: readonly string[]): 'up' | 'disconnected' {
   const areAllCutOff = states.includes('disconnected') && !states.includes('up');
   return areAllCutOff ? 'disconnected' : 'up';
 }

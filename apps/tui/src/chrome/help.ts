@@ -1,18 +1,25 @@
 import { blank, join, line, span, type Line } from '../layout/line.js';
 import { padEnd } from '../layout/width.js';
 import { clamp, showWindow } from '../layout/window.js';
-import type { CommandRow } from '../commands.js';
 import type { Binding, Place } from '../input/action.js';
-import { bindings, showKey } from '../input/keymap.js';
+import { offeredBindings, showKey } from '../input/keymap.js';
 import type { Ui } from '../ui/ui.js';
-import { heading } from '../views/view.js';
+import { heading, type Scene } from '../views/view.js';
 import { views } from '../views/views.js';
 
 /** Lists the keys of this view and all commands, from the tables that define them. */
-export function helpLines({ view }: Ui, commands: readonly CommandRow[]): readonly Line[] {
+export function helpLines({ view }: Ui, scene: Scene): readonly Line[] {
+  const { commands } = scene;
+  const offered = offeredBindings(scene);
+  const section = (title: string, place: Place): Line[] => {
+    const own = offered.filter(({ places }) => places.includes(place));
+    return own.length === 0 ? [] : [line(title, 'strong'), ...summarise(own).map(drawBinding), blank];
+  };
   const widest = Math.max(...commands.map(({ usage }) => usage.length), 0);
   return [
     ...section(`In ${views[view].title}`, view),
+    ...(view === 'cluster' ? section('On a server', 'server') : []),
+    ...(views[view].selectedRegister ? section('On a token', 'token') : []),
     ...(view === 'timeline' ? section('In an opened row', 'message') : []),
     ...section('Everywhere', 'everywhere'),
     ...section('In the command line', 'command line'),
@@ -29,17 +36,12 @@ export function helpLines({ view }: Ui, commands: readonly CommandRow[]): readon
 }
 
 /** The help in `rows` rows. */
-export function drawHelp(ui: Ui, commands: readonly CommandRow[], rows: number): Line[] {
-  const lines = helpLines(ui, commands);
+export function drawHelp(ui: Ui, scene: Scene, rows: number): Line[] {
+  const lines = helpLines(ui, scene);
   const page = rows - 1;
   const from = clamp(ui.helpScroll, 0, Math.max(0, lines.length - page));
   const window = { from, to: Math.min(lines.length, from + page) };
   return [heading('Keys', 'Esc goes back', showWindow(window, lines.length), ui.size), ...lines.slice(from, window.to)];
-}
-
-function section(title: string, place: Place): Line[] {
-  const own = bindings.filter(({ places }) => places.includes(place));
-  return own.length === 0 ? [] : [line(title, 'strong'), ...summarise(own).map(drawBinding), blank];
 }
 
 const keyColumns = 18;

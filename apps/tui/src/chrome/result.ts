@@ -20,9 +20,9 @@ export function resultLines(ui: Ui, model: Model, rows: number): readonly Line[]
   const run = model.runs.find(({ number }) => number === ui.result?.number);
   if (!run) return [blank];
   if (run.state !== 'running') return foundLines(run.lines, ui.size.columns);
-  const { set, plan } = model;
+  const { set } = model;
   if (!set || set.isDone) return [line('…', 'quiet')];
-  return [setHead(set, plan), ...transferLines(set, rows - 1, ui.size.columns)];
+  return [setHead(set), ...transferLines(set, rows - 1, ui.size.columns)];
 }
 
 /** Wraps the output as a terminal would, and keeps empty lines. */

@@ -3,7 +3,8 @@ import { describe, expect, test } from '@jest/globals';
 import { after, failover, five, freshBank, played, playing, report } from '../../test/bank.js';
 import { NotedCommands, rows } from '../../test/commands.js';
 import { frame, large, small } from '../../test/frame.js';
-import { nodeReport, tokenCluster } from '../../test/tokens.js';
+import { performanceOf } from '../../test/performance.js';
+import { bothSystems, nodeReport, tokenCluster } from '../../test/tokens.js';
 import { lineWidth } from '../layout/width.js';
 import { textOf } from '../layout/line.js';
 import { emptyModel, type Model } from '../model/model.js';
@@ -24,22 +25,23 @@ describe('the whole screen', () => {
   test('after a failover, at 200×60', () => expect(frame(failover(), {}, large)).toMatchSnapshot());
   test('of registers', () => expect(frame(tokenCluster())).toMatchSnapshot());
   test('of transfers and registers shows how fast each of them goes', () => {
-    const both = after(freshBank(), report('S1', { transfersPerSecond: 0.4 }), nodeReport('S2'), nodeReport('S3'));
-    expect(frame(both)).toContain(' 0.4 tx/s  2469 ops/s ');
+    const measured = { type: 'performance', report: performanceOf('S1') } as const;
+    const both = after(emptyModel, ...bothSystems(), report('S1', { transfersPerSecond: 0.4 }), measured);
+    expect(frame(both, { view: 'performance' }, large)).toMatch(/S1 .* 0\.4 [^]*T3 .* 1235 /);
   });
   test('of registers shows an unfinished change of layout', () => {
     const reports = [nodeReport('S1', { layoutChange: 'sealed' }), nodeReport('S2', { layoutChange: 'copying' })];
     const changing = frame(after(freshBank(), ...reports), {}, large);
     expect(changing).toContain('layout is changing: moving keys are paused');
-    expect(changing).toContain('S2 catching up');
+    expect(changing).toMatch(/S2 +↻ catching up/);
   });
-  test('of servers that run but reach nobody says so, and names only the one that is down', () => {
+  test('of servers that run but reach nobody says so', () => {
     const cutOff = five.slice(1).map((id) => report(id, { status: { connected: [] } }));
     const [top] = frame(after(failover(), ...cutOff), {}, large).split('\n');
-    expect(top).toMatch(/◌ 4 of 5 running, cut off {2}✗ S1 down {3}/);
+    expect(top).toMatch(/◌ 4 of 5 running, cut off {3}/);
   });
   test('of a narrow terminal keeps the two halves of the header apart', () => {
-    const [top] = frame(failover(), {}, { columns: 60, rows: 23 }).split('\n');
+    const [top] = frame(failover(), {}, { columns: 40, rows: 23 }).split('\n');
     expect(top).toMatch(/… \S/);
   });
   test('of a terminal that is too small says so', () => {
@@ -75,6 +77,7 @@ describe.each([
   ['empty', emptyModel],
   ['failover', failover()],
   ['registers', tokenCluster()],
+  ['both systems', after(emptyModel, ...bothSystems(40))],
   ['hostile names', nasty],
 ])('of %s', (_name, model) => {
   test.each([small, large, { columns: 40, rows: 9 }, { columns: 61, rows: 17 }, { columns: 10, rows: 3 }])(

@@ -1,16 +1,16 @@
 import { letterOf } from '../input/general-keys.js';
-import { clean } from '../layout/clean.js';
-import { blank, line, inverse, join, span, type Line } from '../layout/line.js';
+import { blank, line, inverse, join, span, type Line, type Size } from '../layout/line.js';
 import { fit, lineWidth } from '../layout/width.js';
-import { wrap } from '../layout/wrap.js';
 import type { Commands } from '../commands.js';
-import type { Model } from '../model/model.js';
+import type { Want } from '../feed.js';
+import { registersTitle, type Model } from '../model/model.js';
 import type { Ui } from '../ui/ui.js';
-import { viewIds, type ViewId } from '../views/view.js';
-import { views } from '../views/views.js';
-import { bodyRows, isTooSmall, isViewCovered, least, middleRows, resultRows } from './areas.js';
+import { nextLines } from '../views/cluster/next-step.js';
+import type { Scene, ViewId } from '../views/view.js';
+import { views, viewsOf } from '../views/views.js';
+import { isTooSmall, isViewCovered, least, middleRows, resultRows } from './areas.js';
 import { commandLine } from './command-line.js';
-import { footer } from './footer.js';
+import { footer, longError } from './footer.js';
 import { header } from './header.js';
 import { drawHelp } from './help.js';
 import { palette } from './palette.js';
@@ -29,7 +29,7 @@ export function screen(model: Model, ui: Ui, commands: Commands): Line[] {
   }
   const lines = [
     header(model, columns),
-    tabs(ui.view, columns),
+    tabs(model, ui.view, columns),
     ...exactly(middle(model, ui, commands), middleRows(ui), columns),
     commandLine(ui),
     footer(ui, model, commands),
@@ -37,28 +37,45 @@ export function screen(model: Model, ui: Ui, commands: Commands): Line[] {
   return exactly(lines, rows, columns);
 }
 
-/** The view, with a command's result or the completions below it. */
-function middle(model: Model, ui: Ui, commands: Commands): Line[] {
-  const rows = middleRows(ui);
-  if (ui.mode === 'help') return drawHelp(ui, commands.rows, rows);
-  const list = ui.mode === 'command line' ? aboveCommandLine(ui, commands, Math.floor(rows * (2 / 3))) : [];
-  const isListed = list.length > 0;
-  if (!isListed && isViewCovered(ui, model)) return drawResult(ui, model, rows);
-  const bottom = isListed ? list : ui.result ? drawResult(ui, model, resultRows(ui, model)) : [];
-  const room = isListed ? rows - list.length : bodyRows(ui, model);
-  const size = { columns: ui.size.columns, rows: room };
-  const scene = { model, commands: commands.rows };
-  return [...exactly(views[ui.view].draw(scene, ui.views[ui.view], size), room, size.columns), ...bottom];
+/** The data that the view needs from the feed. A covered view asks as if it were not, so that it is ready afterwards. */
+export function wantOf(model: Model, ui: Ui, commands: Commands): Want | undefined {
+  const { scene, size } = divide(model, isViewCovered(ui, model) ? { ...ui, result: undefined } : ui, commands);
+  return views[ui.view].want(model, ui.views[ui.view], size, scene);
 }
 
-/** The completions. If there are none, the whole error of a refused line, where the footer cuts it off. */
-function aboveCommandLine(ui: Ui, commands: Commands, rows: number): Line[] {
-  const completions = palette(ui, commands.rows, rows);
-  if (completions.length > 0 || !ui.isRefused) return completions;
-  const { ok, text } = commands.check(ui.editor.text);
-  const parts = wrap(clean(` ✗ ${text}`), ui.size.columns);
-  if (ok || parts.length === 1) return [];
-  return parts.slice(0, rows).map((part) => line(part, 'bad'));
+/** Everything between the tabs and the command line. */
+function middle(model: Model, ui: Ui, commands: Commands): Line[] {
+  if (ui.mode === 'help') return drawHelp(ui, { model, commands: commands.rows }, middleRows(ui));
+  const { scene, size, below } = divide(model, ui, commands);
+  if (size.rows === 0) return below;
+  const view = views[ui.view];
+  const lines = viewsOf(model).includes(ui.view)
+    ? view.draw(scene, ui.views[ui.view], size)
+    : [line(` This cluster has no ${view.needs}. c goes back.`, 'quiet')];
+  return [...exactly(lines, size.rows, size.columns), ...below];
+}
+
+/** Draws what stands below the view: the completions or a result, and the Next line. `size` is what the view keeps. */
+function divide(model: Model, ui: Ui, commands: Commands): { scene: Scene; size: Size; below: Line[] } {
+  const { columns } = ui.size;
+  let panel = ui.mode === 'command line' ? aboveCommandLine(ui, commands) : [];
+  let command = panel.length > 0 ? ui.editor.text : undefined;
+  if (panel.length === 0 && resultRows(ui, model) > 0) {
+    const rows = resultRows(ui, model);
+    panel = exactly(drawResult(ui, model, rows), rows, columns);
+    command = model.runs.find(({ number }) => number === ui.result?.number)?.line ?? '';
+  }
+  const scene = { model, commands: commands.rows, command };
+  const room = middleRows(ui) - panel.length;
+  const next = ui.view === 'cluster' ? nextLines(scene, { columns, rows: Math.floor(room / 2) }) : [];
+  return { scene, size: { columns, rows: room - next.length }, below: [...panel, ...next] };
+}
+
+/** The error of a refused line if it is too long for the footer, and otherwise the completions. */
+function aboveCommandLine(ui: Ui, commands: Commands): Line[] {
+  const rows = Math.floor(middleRows(ui) * (2 / 3));
+  const error = longError(ui, commands);
+  return error.length > 0 ? error.slice(0, rows) : palette(ui, commands.rows, rows);
 }
 
 /** Cuts or fills lines to exactly this size. */
@@ -67,14 +84,15 @@ export function exactly(lines: readonly Line[], rows: number, columns: number): 
 }
 
 /** The tabs with their letters. The current one is in brackets. */
-function tabs(current: ViewId, columns: number): Line {
-  const long = draw(current, 'title');
-  return fit(lineWidth(long) <= columns ? long : draw(current, 'short'), columns);
+function tabs(model: Model, current: ViewId, columns: number): Line {
+  const long = draw(model, current, 'title');
+  return fit(lineWidth(long) <= columns ? long : draw(model, current, 'short'), columns);
 }
 
-function draw(current: ViewId, name: 'title' | 'short'): Line {
-  return viewIds.flatMap((id) => {
-    const label = join(span(letterOf(id), 'accent'), ` ${views[id][name]}`);
+function draw(model: Model, current: ViewId, name: 'title' | 'short'): Line {
+  return viewsOf(model).flatMap((id) => {
+    const title = id === 'registers' ? registersTitle(model) : views[id][name];
+    const label = join(span(letterOf(id), 'accent'), ` ${title}`);
     return id === current ? inverse(join('[', label, ']')) : join(' ', label, ' ');
   });
 }

@@ -8,6 +8,8 @@ export interface EachServerOptions {
   readonly versionOf: (server: Answering) => string | undefined;
   /** Fetches from the server and delivers the result. */
   readonly fetch: (server: Answering, signal: AbortSignal) => Promise<void>;
+  /** The longest pause between two fetches from one server. */
+  readonly maxRestMs?: number | undefined;
 }
 
 interface Asked {
@@ -58,7 +60,7 @@ export class EachServer implements Fetching {
         // Retry at the next report.
         asked.version = undefined;
       }
-    });
+    }, this.#options.maxRestMs);
     const asked: Asked = { server, version: undefined, refresh, lost };
     this.#asked.set(server.id, asked);
     return asked;

@@ -4,21 +4,23 @@ import type { NodeCell } from '../model/node-cell.js';
 /** Formats a cell for display: a token by name, domain and state, and other values as text if they are UTF-8. */
 export function nodeCellOf({ key, cell: { counter, writer, value } }: KeyedCell): NodeCell {
   const token = tokenIn(key);
-  const show = token === undefined ? showValue : showToken;
-  return { key, token, tag: [counter, writer], value: value && show(value) };
+  const tag = [counter, writer] as const;
+  if (token !== undefined && value) return { key, token, tag, ...describeToken(value) };
+  return { key, token, tag, value: value && showValue(value) };
 }
 
 /** `abc [1, 5, 10)  partial x=4 hash 2207634929195471568` */
-function showToken(value: Uint8Array): string {
+function describeToken(value: Uint8Array): Pick<NodeCell, 'value' | 'written'> {
   try {
     const token = decodeToken(value);
-    if (token.kind === 'created') return 'created, not written';
+    if (token.kind === 'created') return { value: 'created, not written' };
     const { name, domain, partial } = token;
     const state = partial ? `x=${partial.x} hash ${partial.hash}` : 'none';
-    return `${name} [${domain.low}, ${domain.mid}, ${domain.high})  partial ${state}`;
+    const text = `${name} [${domain.low}, ${domain.mid}, ${domain.high})  partial ${state}`;
+    return { value: text, written: { name, domain, partial } };
   } catch (error) {
     if (!(error instanceof SynodError)) throw error;
-    return `unreadable: ${error.message}`;
+    return { value: `unreadable: ${error.message}` };
   }
 }
 

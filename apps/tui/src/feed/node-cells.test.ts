@@ -20,6 +20,12 @@ test('a node that is silent about one token is asked for the others, and is not 
   const news = await new NodeCells(client).read(node, layout, new AbortController().signal);
   const other = { type: 'cells', server: 'S2', cells: news.cells } as const;
   const model = after(tokenCluster(), nodeReport('S2'), silenced, news, other);
-  expect(viewFrame('registers', model)).toMatch(/ t10 .*\(4, S1\) +✓ 2\/2 +∅/);
-  expect(viewFrame('registers', model)).toContain('S3 ? ◐');
+  expect(viewFrame('registers', model)).toMatch(/ t10 .*4@S1 +✓ 2\/2 +∅/);
+  expect(viewFrame('registers', model)).toMatch(/S3 +reader +● up +\? +◐ silent about it/);
+});
+
+test('a node is asked only for those of the wanted keys of which it has a copy', async () => {
+  const node: Answering = { id: 'S1', address: 'S1:1', ledger: undefined, registers: undefined };
+  const news = await new NodeCells(client, ['token/t10', 'config/a']).read(node, layout, new AbortController().signal);
+  expect(news).toMatchObject({ inspected: ['config/a'], cells: [{ key: 'config/a' }] });
 });

@@ -14,10 +14,13 @@ const mostInspected = 1_000;
 /** Reads what register nodes hold. */
 export class NodeCells {
   readonly #client: SynodClient;
+  readonly #keys: readonly string[] | undefined;
   /** The keys that each node held when it was last read. */
   readonly #held = new Map<NodeId, readonly string[]>();
 
-  constructor(client: SynodClient) {
+  /** Reads only `keys`, or everything if they are not given. */
+  constructor(client: SynodClient, keys?: readonly string[]) {
+    this.#keys = keys;
     this.#client = client;
   }
 
@@ -31,6 +34,7 @@ export class NodeCells {
   }
 
   async read(server: Answering, layout: RegisterLayout | undefined, signal: AbortSignal): Promise<CellNews> {
+    if (this.#keys) return this.#inspect(server, layout, signal);
     // A node withholds its whole list if it is silent about one key in it.
     if (hiddenKeys(server).length > 0) return this.#inspect(server, layout, signal);
     const cells: NodeCell[] = [];
@@ -46,7 +50,7 @@ export class NodeCells {
     const hidden = hiddenKeys(server);
     const isSilent = hidden.includes(undefined);
     const tokens = layout?.tokens.map(({ id }) => registerKeyOf(id)) ?? [];
-    const candidates = isSilent ? [] : [...new Set([...tokens, ...this.#knownKeys()])];
+    const candidates = isSilent ? [] : (this.#keys ?? [...new Set([...tokens, ...this.#knownKeys()])]);
     const asked = candidates.filter((key) => !hidden.includes(key) && isReplica(server.id, key, layout));
     const inspected = asked.slice(0, mostInspected);
     const cells: NodeCell[] = [];

@@ -1,18 +1,19 @@
 /** The pause after a request is this multiple of its duration, which bounds the cost of data that keeps changing. */
 const restFactor = 10;
-const minRestMs = 250;
-const maxRestMs = 5_000;
+export const minRestMs = 250;
 
 /** Fetches data again after it has changed, one request at a time and with pauses between them. */
 export class Refresh {
   readonly #fetch: () => Promise<void>;
+  readonly #maxRestMs: number;
   #isBusy = false;
   #isDue = false;
   #isClosed = false;
   #rest: NodeJS.Timeout | undefined;
 
   /** `fetch` must reject only for a bug. */
-  constructor(fetch: () => Promise<void>) {
+  constructor(fetch: () => Promise<void>, maxRestMs = 5_000) {
+    this.#maxRestMs = maxRestMs;
     this.#fetch = fetch;
   }
 
@@ -32,7 +33,7 @@ export class Refresh {
     const began = performance.now();
     await this.#fetch();
     if (this.#isClosed) return;
-    const restMs = Math.min(maxRestMs, Math.max(minRestMs, restFactor * (performance.now() - began)));
+    const restMs = Math.min(this.#maxRestMs, Math.max(minRestMs, restFactor * (performance.now() - began)));
     this.#rest = setTimeout(() => {
       this.#isBusy = false;
       if (this.#isDue) void this.#run();

@@ -6,6 +6,7 @@ import { BlockRange } from './block-range.js';
 import { EachServer } from './each-server.js';
 import type { Answering, Fetching } from './fetching.js';
 import { NodeCells } from './node-cells.js';
+import { minRestMs } from './refresh.js';
 import { shortenBlock, shortenLog, shortenReport, type ShortId } from './short-ids.js';
 
 /** How many of a server's requests are listed individually. */
@@ -97,7 +98,7 @@ export class Wanted {
         return range;
       }
       case 'cells':
-        return this.#beginCells();
+        return this.#beginCells(want.keys);
     }
   }
 
@@ -128,12 +129,14 @@ export class Wanted {
     });
   }
 
-  #beginCells(): Fetching {
+  #beginCells(keys: readonly string[] | undefined): Fetching {
     const { client, layout, send } = this.#around;
-    const cells = new NodeCells(client);
+    const cells = new NodeCells(client, keys);
     return new EachServer({
       versionOf: (server) => cells.versionOf(server),
       fetch: async (server, signal) => send(await cells.read(server, layout(), signal)),
+      // A few keys cost little, and a copy that is fetched late would seem to be behind.
+      maxRestMs: keys && minRestMs,
     });
   }
 }

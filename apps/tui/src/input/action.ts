@@ -1,9 +1,20 @@
 import type { ServerFault } from '../views/cluster/server-commands.js';
+import type { TokenCommand } from '../views/token-commands.js';
 import type { Motion, ViewId } from '../views/view.js';
 import type { Edit } from './line-editor.js';
 
 /** A context in which a key is bound. */
-export type Place = 'everywhere' | 'result' | 'long result' | 'help' | 'command line' | 'filter' | 'message' | ViewId;
+export type Place =
+  | 'everywhere'
+  | 'result'
+  | 'long result'
+  | 'help'
+  | 'command line'
+  | 'filter'
+  | 'message'
+  | 'server'
+  | 'token'
+  | ViewId;
 
 /** What a key does. */
 export type Action =
@@ -17,6 +28,8 @@ export type Action =
   | { readonly type: 'command'; readonly text: string }
   /** Fills in the command for the selected server. */
   | { readonly type: 'fault'; readonly fault: ServerFault }
+  /** Fills in the command for the selected token. */
+  | { readonly type: 'token'; readonly command: TokenCommand }
   | { readonly type: 'help' | 'quit' | 'result' | 'close' }
   | { readonly type: 'scroll'; readonly motion: Motion | 'page-up' | 'page-down' }
   | { readonly type: 'edit'; readonly edit: Edit }
@@ -29,6 +42,8 @@ export interface Binding {
   readonly keys: readonly string[];
   readonly places: readonly Place[];
   readonly action: Action;
+  /** The key is listed only if the cluster can carry out one of these commands. */
+  readonly needs?: readonly string[];
   /** One or two words for the footer. Without it, the key is listed only in the help. */
   readonly hint?: string;
   readonly description: string;

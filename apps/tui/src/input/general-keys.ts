@@ -13,7 +13,7 @@ const letters: Readonly<Record<ViewId, string>> = {
 };
 
 const viewDescriptions: Readonly<Record<ViewId, string>> = {
-  cluster: 'servers, current round and current set',
+  cluster: 'the servers, and what each of them holds',
   ledger: 'every account as every server knows it',
   blocks: 'the chain and the contents of each block',
   log: 'local logs and pending transfers',

@@ -1,3 +1,6 @@
+import { canRun } from '../commands.js';
+import type { Scene } from '../views/view.js';
+import { viewsOf } from '../views/views.js';
 import type { Binding, Place } from './action.js';
 import { generalKeys } from './general-keys.js';
 import { typingKeys } from './typing-keys.js';
@@ -5,6 +8,15 @@ import { viewKeys } from './view-keys.js';
 
 /** All key bindings, for key handling, the help and the footer. Those of single views come first. */
 export const bindings: readonly Binding[] = [...viewKeys, ...typingKeys, ...generalKeys];
+
+/** The bindings that this cluster can serve. The other keys are not listed, and say what is missing when pressed. */
+export function offeredBindings({ model, commands }: Scene): readonly Binding[] {
+  const offeredViews = viewsOf(model);
+  return bindings.filter(({ action, needs }) => {
+    if (action.type === 'view') return offeredViews.includes(action.view);
+    return needs?.some((name) => canRun(name, commands)) ?? true;
+  });
+}
 
 /** What a key does in the first of these places where it does anything. */
 export function bindingFor(key: string, places: readonly Place[]): Binding | undefined {

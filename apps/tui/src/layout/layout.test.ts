@@ -3,7 +3,7 @@ import { histogram } from './histogram.js';
 import { line, textOf } from './line.js';
 import { bar, sparkline } from './sparkline.js';
 import { beside, stack } from './stack.js';
-import { ms, shortBallot } from './text.js';
+import { ms, showBallot } from './text.js';
 import { showWindow, windowAround, windowUpTo } from './window.js';
 import { wrap } from './wrap.js';
 
@@ -108,5 +108,5 @@ test('two blocks stand side by side, also of different heights', () => {
 
 test('figures keep three digits', () => {
   expect([0, 0.123, 1.234, 12.34, 123.4, 12_345].map(ms)).toEqual(['0', '0.12', '1.23', '12.3', '123', '12345']);
-  expect([shortBallot({ round: 0, server: '' }), shortBallot({ round: 3, server: 'S2' })]).toEqual(['–', '3.S2']);
+  expect([showBallot({ round: 0, server: '' }), showBallot({ round: 3, server: 'S2' })]).toEqual(['–', '(3, S2)']);
 });

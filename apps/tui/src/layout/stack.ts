@@ -21,9 +21,8 @@ export function beside(left: readonly Line[], right: readonly Line[], leftColumn
   ]);
 }
 
-/** Puts items side by side, three columns apart, and begins a new line where the next would not fit. */
-export function flow(items: readonly Line[], columns: number): Line[] {
-  const gap = '   ';
+/** Puts items side by side, with a gap between them, and begins a new line where the next would not fit. */
+export function flow(items: readonly Line[], columns: number, gap = '   '): Line[] {
   const lines: Line[] = [];
   for (const item of items) {
     const last = lines.at(-1);

@@ -1,9 +1,10 @@
-import { line, type Line } from './line.js';
+import { blank, line, textOf, type Line, type Size } from './line.js';
 import { fit, lineWidth } from './width.js';
+import { wrap } from './wrap.js';
 
 /** One column of a table. */
 export interface Column {
-  readonly title: string;
+  readonly title: string | Line;
   /** Default: left. */
   readonly align?: 'left' | 'right';
   /**
@@ -22,8 +23,26 @@ const gap = 2;
 
 /** A header and rows, all exactly `width` wide. Column widths depend only on the rows given. */
 export function table(columns: readonly Column[], rows: readonly (readonly Line[])[], width: number): Line[] {
-  const wanted = columns.map(({ title, min = 0, max = Infinity }, i) => {
-    const widest = rows.reduce((most, row) => Math.max(most, lineWidth(row[i] ?? [])), Math.max(title.length, min));
+  const { header, blocks } = wrappingTable(columns, rows, { columns: width, rows: 0 });
+  return [header, ...blocks.flat()];
+}
+
+/**
+ * A table in which each row is a block of lines. A cell that is too long for the growing column continues on further
+ * lines, as long as the table fits into `size.rows`. After that such cells are cut.
+ */
+export function wrappingTable(
+  columns: readonly Column[],
+  rows: readonly (readonly Line[])[],
+  size: Size,
+): { readonly header: Line; readonly blocks: readonly Line[][] } {
+  const width = size.columns;
+  const titles = columns.map(({ title }) => (typeof title === 'string' ? line(title, 'quiet') : title));
+  const wanted = columns.map(({ min = 0, max = Infinity }, i) => {
+    const widest = rows.reduce(
+      (most, row) => Math.max(most, lineWidth(row[i] ?? [])),
+      Math.max(lineWidth(titles[i]!), min),
+    );
     return Math.min(widest, max);
   });
   const shown = chooseColumns(columns, wanted, width);
@@ -37,7 +56,16 @@ export function table(columns: readonly Column[], rows: readonly (readonly Line[
       width,
     );
   };
-  return [draw(columns.map(({ title }) => line(title, 'quiet'))), ...rows.map(draw)];
+  let spareRows = size.rows - 1 - rows.length;
+  const blocks = rows.map((cells) => {
+    if (growing === undefined || spareRows <= 0) return [draw(cells)];
+    const [first = '', ...rest] = wrap(textOf(cells[growing] ?? blank), widths[growing]!);
+    if (rest.length === 0 || rest.length > spareRows) return [draw(cells)];
+    spareRows -= rest.length;
+    const blanks = cells.map(() => blank);
+    return [draw(cells.with(growing, line(first))), ...rest.map((text) => draw(blanks.with(growing, line(text))))];
+  });
+  return { header: draw(titles), blocks };
 }
 
 /** The indexes of the columns that fit. A growing column may also shrink. */

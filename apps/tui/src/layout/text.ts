@@ -22,7 +22,7 @@ export function clock(timeMs: number): string {
   return `${two(time.getHours())}:${two(time.getMinutes())}:${seconds}`;
 }
 
-/** `3.S2`: short enough for a column. */
-export function shortBallot({ round, server }: { readonly round: number; readonly server: string }): string {
-  return round === 0 ? '–' : `${round}.${server}`;
+/** `(3, S2)`, as the servers' events and the menu spell it. */
+export function showBallot({ round, server }: { readonly round: number; readonly server: string }): string {
+  return round === 0 ? '–' : `(${round}, ${server})`;
 }

@@ -1,3 +1,5 @@
+import type { Line } from './line.js';
+import { flow } from './stack.js';
 import { begin } from './width.js';
 
 /** An upper bound on the UTF-16 units in one column, even for composed emoji. */
@@ -18,4 +20,14 @@ export function wrap(text: string, width: number): string[] {
     rest = rest.slice(line.length).trimStart();
   }
   return lines;
+}
+
+/** Wraps a line between its words. A styled piece, such as a command to type, stays together. */
+export function wrapLine(line: Line, width: number): Line[] {
+  const pieces = line.flatMap((span): Line[] => {
+    if (span.style !== undefined) return [[span]];
+    const words = span.text.match(/\s*\S+|\s+/g) ?? [];
+    return words.map((text) => [{ text }]);
+  });
+  return flow(pieces, width, '').map(([first, ...rest]) => [{ ...first, text: first!.text.trimStart() }, ...rest]);
 }

@@ -1,7 +1,7 @@
 import type { NodeId, PerformanceReport, ServerEvent, TracedMessage } from '@synod/kernel';
 import type { SeenBuild } from '@synod/kernel/internal/build-info';
 import type { LedgerBlock, LocalLog, Movement, ServerReport } from '@synod/ledger';
-import type { RegisterLayout, RegisterReport } from '@synod/client';
+import type { RegisterLayout, RegisterReport, TokenRead } from '@synod/client';
 import type { NodeCell } from './node-cell.js';
 import type { BalancePage, Reach } from './server-model.js';
 import type { TransferRow } from './sets.js';
@@ -50,7 +50,7 @@ export type News =
       readonly type: 'cells';
       readonly server: NodeId;
       readonly cells: readonly NodeCell[];
-      /** @internal Set if only these keys could be asked for. */
+      /** @internal Set if only these keys were asked for. */
       readonly inspected?: readonly string[];
     }
   | { readonly type: 'event'; readonly event: ServerEvent; readonly missed: number }
@@ -72,5 +72,7 @@ export type News =
       readonly type: 'command-ended';
       readonly number: number;
       readonly failed: boolean;
+      /** @internal */
+      readonly read?: TokenRead | undefined;
       readonly lines: readonly string[];
     };

@@ -1,5 +1,5 @@
 import type { NodeId } from '@synod/kernel';
-import type { RegisterLayout } from '@synod/client';
+import type { RegisterLayout, TokenRead } from '@synod/client';
 import { emptyChain, type Chain } from './chain.js';
 import type { CommandRun } from './command-runs.js';
 import { emptyEventLog, type EventLog } from './event-log.js';
@@ -7,6 +7,7 @@ import type { News } from './input.js';
 import type { Round } from './rounds.js';
 import type { ServerModel } from './server-model.js';
 import type { Plan, SetModel } from './sets.js';
+import type { TourStage } from './token-tour.js';
 import { emptyTrace, type Trace } from './trace.js';
 
 /**
@@ -32,6 +33,10 @@ export interface Model {
   readonly runs: readonly CommandRun[];
   /** The statement that was read last. */
   readonly statement?: Extract<News, { readonly type: 'statement' }>;
+  /** @internal The last result of `ReadToken` for each token. Only a read finds a final state. */
+  readonly reads?: ReadonlyMap<string, TokenRead>;
+  /** @internal */
+  readonly tour?: TourStage;
 }
 
 export const emptyModel: Model = {
@@ -57,14 +62,26 @@ export function topHeight({ servers, chain }: Model): number {
   return servers.reduce((top, { ledger }) => Math.max(top, ledger?.status.height ?? 0), chain.blocks.length);
 }
 
-/** The servers of the ledger, including those that have not reported what they serve. */
-export function ledgerServers({ servers }: Model): readonly ServerModel[] {
-  return servers.filter(({ ledger, registers }) => ledger !== undefined || registers === undefined);
+/** The servers of the bank, including those that have not reported yet. */
+export function ledgerServers(model: Model): readonly ServerModel[] {
+  return model.servers.filter((server) => server.ledger !== undefined || !isRegisterNode(server, model));
 }
 
-/** The register nodes, including servers that have not reported what they serve. */
-export function registerNodes({ servers }: Model): readonly ServerModel[] {
-  return servers.filter(({ ledger, registers }) => registers !== undefined || ledger === undefined);
+/** The servers of tokens and registers, including those that have not reported yet. */
+export function registerNodes(model: Model): readonly ServerModel[] {
+  return model.servers.filter((server) => isRegisterNode(server, model));
+}
+
+function isRegisterNode({ id, ledger, registers }: ServerModel, model: Model): boolean {
+  if (ledger || registers) return registers !== undefined;
+  // The server has never answered, so go by what the others say.
+  if (model.layout) return model.layout.nodes.some((node) => node.id === id);
+  return servesRegisters(model) && !servesLedger(model);
+}
+
+/** What the screen calls the system of registers. */
+export function registersTitle({ layout }: Model): string {
+  return layout?.tokens.length === 0 ? 'Registers' : 'Tokens';
 }
 
 export function servesLedger({ servers }: Model): boolean {

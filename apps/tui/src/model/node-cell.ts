@@ -1,4 +1,4 @@
-import type { Tag } from '@synod/client';
+import type { Tag, Token } from '@synod/client';
 
 /** What one node holds of one register. */
 export interface NodeCell {
@@ -9,4 +9,6 @@ export interface NodeCell {
   readonly tag: Tag;
   /** For display; undefined if it was deleted. */
   readonly value: string | undefined;
+  /** @internal The parts of `value`, if this is a token that has been written. */
+  readonly written?: Pick<Token, 'name' | 'domain' | 'partial'>;
 }

@@ -8,6 +8,7 @@ import { addRate } from './rates.js';
 import { addToRounds } from './rounds.js';
 import { newServer, stateOf, type ServerModel } from './server-model.js';
 import { beginSet, decide } from './sets.js';
+import { tourStage } from './token-tour.js';
 import { addChange, addMessages } from './trace.js';
 
 /** The model after an input. The cost depends on the change, not on the model's size. Unknown servers are ignored. */
@@ -60,11 +61,13 @@ function apply(model: Model, timeMs: number, news: News): Model {
       return { ...model, chain: addBlocks(model.chain, news.server, news.blocks) };
     case 'layout':
       return { ...model, layout: news.layout };
-    case 'cells':
-      return change(model, news.server, timeMs, () => ({
+    case 'cells': {
+      const changed = change(model, news.server, timeMs, () => ({
         cells: new Map(news.cells.map((cell) => [cell.key, cell])),
         inspected: news.inspected && new Set(news.inspected),
       }));
+      return { ...changed, tour: tourStage(changed) };
+    }
     case 'event':
       return { ...model, eventLog: addEvent(model.eventLog, news.event, news.missed) };
     case 'messages':
@@ -89,8 +92,12 @@ function apply(model: Model, timeMs: number, news: News): Model {
       return model; // the session shows it
     case 'command-began':
       return { ...model, runs: beginRun(model.runs, news.number, news.line) };
-    case 'command-ended':
-      return { ...model, runs: endRun(model.runs, news.number, news.failed ? 'failed' : 'done', news.lines) };
+    case 'command-ended': {
+      const { number, failed, lines, read } = news;
+      const runs = endRun(model.runs, number, failed ? 'failed' : 'done', lines);
+      if (!read) return { ...model, runs };
+      return { ...model, runs, reads: new Map(model.reads).set(read.token.id, read), tour: tourStage(model, read) };
+    }
   }
 }
 

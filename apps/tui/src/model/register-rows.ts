@@ -1,7 +1,7 @@
 import { compareNatural, type NodeId } from '@synod/kernel';
 import { tokenIn, type RegisterLayout, type Tag } from '@synod/client';
 import type { NodeCell } from './node-cell.js';
-import { silencesOf, type ServerModel } from './server-model.js';
+import { silencesOf, stateOf, type ServerModel, type ServerState } from './server-model.js';
 
 /** One register or token, as all nodes hold it. */
 export interface RegisterRow extends RegisterName {
@@ -17,6 +17,7 @@ export interface RegisterRow extends RegisterName {
 
 export interface ReplicaCell {
   readonly server: NodeId;
+  readonly state: ServerState;
   /** Undefined if it holds none, or its cells are unknown. */
   readonly cell: NodeCell | undefined;
   readonly standing: 'newest' | 'behind' | 'empty' | 'unknown';
@@ -75,7 +76,13 @@ export function registerRow(
 
 function toReplica(server: ServerModel, key: string, newest: NodeCell | undefined): ReplicaCell {
   const cell = server.cells?.get(key);
-  return { server: server.id, cell, standing: standingOf(server, key, newest), silent: silentAbout(server, key) };
+  return {
+    server: server.id,
+    state: stateOf(server),
+    cell,
+    standing: standingOf(server, key, newest),
+    silent: silentAbout(server, key),
+  };
 }
 
 function standingOf(

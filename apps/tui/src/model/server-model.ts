@@ -39,7 +39,7 @@ export interface ServerModel {
   readonly log: LocalLog | undefined;
   /** What this server itself holds, by key. */
   readonly cells: ReadonlyMap<string, NodeCell> | undefined;
-  /** @internal Set if `cells` says nothing about any other keys than these, because the node is silent about some. */
+  /** @internal Set if `cells` says nothing about any other keys than these. */
   readonly inspected?: ReadonlySet<string> | undefined;
   /** Transfers and operations per second. */
   readonly rates: Rates;

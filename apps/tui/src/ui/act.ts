@@ -3,12 +3,14 @@ import { editorOf, emptyEditor } from '../input/line-editor.js';
 import { bodyRows, isViewCovered, resultRows } from '../chrome/areas.js';
 import { helpLines } from '../chrome/help.js';
 import { resultLines } from '../chrome/result.js';
-import type { Model } from '../model/model.js';
-import { selectedServer } from '../views/cluster/cluster.js';
+import { ledgerServers, type Model } from '../model/model.js';
+import { registerRow } from '../model/register-rows.js';
+import { selectionOf } from '../views/cluster/selection.js';
 import { commandFor } from '../views/cluster/server-commands.js';
 import { levels } from '../views/event-line.js';
-import { moveCursor, viewIds, type Motion, type Scene, type ViewId, type ViewState } from '../views/view.js';
-import { views } from '../views/views.js';
+import { tokenCommandLine } from '../views/token-commands.js';
+import { moveCursor, type Motion, type Scene, type ViewId, type ViewState } from '../views/view.js';
+import { views, viewsOf } from '../views/views.js';
 import { withView, type Ui } from './ui.js';
 
 /** A side effect that an action requests. */
@@ -33,18 +35,29 @@ export function act(ui: Ui, action: Action, scene: Scene): Acted {
     case 'view':
       return { ui: showView(ui, model, action.view) };
     case 'turn-view': {
+      const viewIds = viewsOf(model);
       const index = viewIds.indexOf(ui.view) + action.by + viewIds.length;
       return { ui: showView(ui, model, viewIds[index % viewIds.length]!) };
     }
-    case 'move':
-      return { ui: withView(ui, views[ui.view].move(model, state, steps(action.motion, viewSize.rows - 3), viewSize)) };
+    case 'move': {
+      const moved = views[ui.view].move(model, state, steps(action.motion, viewSize.rows - 3), viewSize);
+      // A result may hide the pane of the other system, so it is closed when the selection goes there.
+      const changesPane =
+        ui.view === 'cluster' && selectionOf(model, moved).system !== selectionOf(model, state).system;
+      return { ui: withView(changesPane ? { ...ui, result: undefined } : ui, moved) };
+    }
     case 'sideways':
       return { ui: withView(ui, sideways(ui, model, action.by)) };
     case 'open':
       return { ui: open(ui, model) };
     case 'fault': {
-      const server = selectedServer(model, state);
+      const { server } = selectionOf(model, state);
       return { ui: server ? beginLine(ui, commandFor(action.fault, server)) : ui };
+    }
+    case 'token': {
+      const name = views[ui.view].selectedRegister?.(model, state);
+      const row = name && registerRow(name, model.servers, model.layout);
+      return { ui: row ? beginLine(ui, tokenCommandLine(action.command, row)) : ui };
     }
     case 'back':
       return { ui: withView(ui, back(state)) };
@@ -101,7 +114,7 @@ function sideways({ view, views: states }: Ui, model: Model, by: 1 | -1): ViewSt
   const state = states[view];
   const own = views[view].sideways?.(model, state, by);
   if (own) return own;
-  return { ...state, left: moveCursor(state.left, model.servers.length, by) };
+  return { ...state, left: moveCursor(state.left, ledgerServers(model).length, by) };
 }
 
 /** Where there is nothing to open, Enter opens the command line, as in views without rows to open. */
@@ -118,7 +131,8 @@ function back(state: ViewState): ViewState {
 }
 
 /** Cycles through "all" and each server. A view that shows only one server skips "all". */
-function nextServer({ view, views: states }: Ui, { servers }: Model): string | undefined {
+function nextServer({ view, views: states }: Ui, model: Model): string | undefined {
+  const servers = view === 'log' ? ledgerServers(model) : model.servers;
   const ids = servers.map(({ id }) => id);
   const choices = view === 'performance' ? ids : [undefined, ...ids];
   const { server } = states[view];
@@ -129,7 +143,7 @@ function nextServer({ view, views: states }: Ui, { servers }: Model): string | u
 function scroll(ui: Ui, motion: Motion | 'page-up' | 'page-down', { model, commands }: Scene): Ui {
   if (ui.mode === 'help') {
     const page = bodyRows(ui, model) - 1;
-    const most = Math.max(1, helpLines(ui, commands).length - page + 1);
+    const most = Math.max(1, helpLines(ui, { model, commands }).length - page + 1);
     return { ...ui, helpScroll: moveCursor(ui.helpScroll, most, steps(motion, page)) };
   }
   if (!ui.result) return ui;

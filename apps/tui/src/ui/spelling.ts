@@ -33,7 +33,7 @@ export class Spelling {
   /** Takes a letter, and returns the UI with the command line that it spells. Undefined: the key acts as usual. */
   take(text: string, ui: Ui, isKey: boolean, commands: readonly CommandRow[]): Ui | undefined {
     const isTyping = ui.mode === 'command line' || ui.mode === 'filter';
-    if (isTyping && this.#typed === 0) return undefined;
+    if (isTyping && this.#typed === 0) return this.#afterFillingKey(text, ui, commands);
     // A capital letter is never a key, and always the beginning of a word.
     if (!isTyping && text !== text.toLowerCase()) {
       this.end();
@@ -59,6 +59,15 @@ export class Spelling {
     const begun = this.#longest(leastPrefix, (spelled) => words.some((word) => word.startsWith(spelled)));
     const letters = begun ?? this.#letters;
     return beginLine(letters[0]!.before, `${textOf(letters)} `);
+  }
+
+  /** On a token, `w` fills in a command. It is taken back if the next letter shows that `writetoken` is being typed. */
+  #afterFillingKey(text: string, ui: Ui, commands: readonly CommandRow[]): Ui | undefined {
+    const key = this.#letters.at(-1);
+    this.end();
+    if (!key || !commandWords(commands).some((word) => word.startsWith(key.text + text.toLowerCase())))
+      return undefined;
+    return lineOf([key, { text, before: ui }]);
   }
 
   /** Keys alone open the command line only if they spell a whole name, as `all` does in the timeline. */

@@ -1,7 +1,7 @@
 import { showTransfer, type LedgerBlock } from '@synod/ledger';
 import { inverse, join, line, span, type Line, type Size } from '../layout/line.js';
 import { table, type Column } from '../layout/table.js';
-import { count, shortBallot } from '../layout/text.js';
+import { count, showBallot } from '../layout/text.js';
 import { clamp, showWindow, windowAround, windowUpTo, type Window } from '../layout/window.js';
 import type { BlockSummary } from '../model/chain.js';
 import { ledgerServers, topHeight, type Model } from '../model/model.js';
@@ -12,6 +12,7 @@ export const blocksView: View = {
   id: 'blocks',
   title: 'Blocks',
   short: 'Blocks',
+  needs: 'bank',
 
   draw({ model }, state, size): Line[] {
     if (state.isOpen) return drawBlock(model, state, size);
@@ -91,7 +92,7 @@ function drawRow(height: number, block: BlockSummary | undefined, isSelected: bo
   const isEverywhere = holders.length === ledgerServers(model).length;
   return [
     number,
-    line(shortBallot(block.ballot)),
+    line(showBallot(block.ballot)),
     line(block.ballot.server),
     line(block.hash.slice(0, 8), 'quiet'),
     line(block.transfers.toLocaleString('en-US')),
@@ -114,7 +115,7 @@ function drawBlock(model: Model, state: ViewState, size: Size): Line[] {
   const about = [
     join('  hash     ', span(block.hash, 'quiet')),
     join('  previous ', span(block.previous, 'quiet')),
-    join(`  proposed by ${block.ballot.server} under ballot ${shortBallot(block.ballot)}; `, showContributions(block)),
+    join(`  proposed by ${block.ballot.server} under ballot ${showBallot(block.ballot)}; `, showContributions(block)),
     ...(block.change
       ? [join(`  ${block.change.server} replaced: disk ${block.change.disk} at ${block.change.address}`)]
       : []),

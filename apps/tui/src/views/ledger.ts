@@ -5,7 +5,7 @@ import { table, type Column } from '../layout/table.js';
 import { count } from '../layout/text.js';
 import { clamp, showWindow, windowAround } from '../layout/window.js';
 import { latest } from '../model/latest.js';
-import type { Model } from '../model/model.js';
+import { ledgerServers, type Model } from '../model/model.js';
 import type { BalancePage, ServerModel } from '../model/server-model.js';
 import { showServer } from './server-sign.js';
 import { drawStatement, lastScroll } from './statement.js';
@@ -16,6 +16,7 @@ export const ledgerView: View = {
   id: 'ledger',
   title: 'Ledger',
   short: 'Ledger',
+  needs: 'bank',
 
   draw({ model }, state, size: Size): Line[] {
     const { rows, after, cursor, length, total, isLoaded } = listOf(model, state);
@@ -33,7 +34,8 @@ export const ledgerView: View = {
     if (!isLoaded) return [head, line('  Loading balances …', 'quiet')];
     if (rows.length === 0) return [head, line('  No matching accounts. Esc clears the filter.', 'quiet')];
     // Columns that do not fit are dropped from the right. The arrow keys scroll to them.
-    const servers = model.servers.slice(clamp(state.left, 0, model.servers.length - 1));
+    const all = ledgerServers(model);
+    const servers = all.slice(clamp(state.left, 0, all.length - 1));
     const drawn = rows
       .slice(window.from, window.to)
       .map((row, i) => drawRow(row, window.from + i === cursor, model, servers));

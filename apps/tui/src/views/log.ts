@@ -26,6 +26,7 @@ export const logView: View = {
   id: 'log',
   title: 'Log',
   short: 'Log',
+  needs: 'bank',
 
   draw({ model }, state, size): Line[] {
     const rows = rowsOf(model.servers, state);

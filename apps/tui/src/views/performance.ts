@@ -1,7 +1,7 @@
 import type { MethodStats, PerformanceReport } from '@synod/kernel';
 import { join, line, span, type Line, type Size } from '../layout/line.js';
 import { histogram } from '../layout/histogram.js';
-import { bar } from '../layout/sparkline.js';
+import { bar, sparkline } from '../layout/sparkline.js';
 import { beside } from '../layout/stack.js';
 import { table, type Column } from '../layout/table.js';
 import { count, ms, rate } from '../layout/text.js';
@@ -9,7 +9,7 @@ import { padEnd } from '../layout/width.js';
 import { clamp, showWindow, windowAround } from '../layout/window.js';
 import type { Model } from '../model/model.js';
 import type { ServerModel } from '../model/server-model.js';
-import { showState } from './server-sign.js';
+import { showServer, showState } from './server-sign.js';
 import { heading, moveCursor, type View, type ViewState } from './view.js';
 
 /** What one server measured: its RPC methods, its requests, and how long the last ones took. */
@@ -27,7 +27,10 @@ export const performanceView: View = {
       const why = server.reach === 'answers' ? '… loading' : 'No stats: they are not stored on disk.';
       return [heading('Performance', about, '', size), line(`  ${why}`, 'quiet')];
     }
-    return drawStats(performance, state, size, about);
+    // A low terminal has room only for the chosen server.
+    const overview = serverTable(size.rows - model.servers.length >= leastStatsRows ? model.servers : [server], size);
+    const [head = [], ...stats] = drawStats(performance, state, { ...size, rows: size.rows - overview.length }, about);
+    return [head, ...stats, ...overview];
   },
 
   move(model, state, motion) {
@@ -40,6 +43,34 @@ export const performanceView: View = {
     return server && { type: 'performance', server: server.id };
   },
 };
+
+const leastStatsRows = 24;
+
+const serverColumns: readonly Column[] = [
+  { title: '  server' },
+  { title: 'requests/s', align: 'right' },
+  { title: 'p50 ms', align: 'right', priority: 1 },
+  { title: 'p99 ms', align: 'right', priority: 1 },
+  { title: 'fsync p50', align: 'right', priority: 2 },
+  { title: 'fsync p99', align: 'right', priority: 2 },
+  { title: 'linked to', grows: true, min: 14 },
+];
+
+/** Compares the rates, latencies and links of the servers. */
+function serverTable(servers: readonly ServerModel[], { columns: width }: Size): Line[] {
+  const rows = servers.map((server) => {
+    const { ledger, registers, rates, reach } = server;
+    const name = join('  ', showServer(server));
+    const figures = (ledger ?? registers)?.performance;
+    if (!figures || reach !== 'answers') return [name];
+    const perSecond = 'transfersPerSecond' in figures ? figures.transfersPerSecond : figures.operationsPerSecond;
+    const links = ledger?.status.connected ?? registers?.peers.flatMap(({ node, linked }) => (linked ? [node] : []));
+    const times = [figures.p50Ms, figures.p99Ms, figures.writes.p50Ms, figures.writes.p99Ms];
+    const history = join(span(sparkline(rates.values, 20), 'accent'), rate(perSecond).padStart(6));
+    return [name, history, ...times.map((time) => line(ms(time))), line(links?.join(' ') || 'nobody')];
+  });
+  return table(serverColumns, rows, width);
+}
 
 function drawStats(report: PerformanceReport, state: ViewState, size: Size, about: Line): Line[] {
   const { requests, writes, loopDelayMs } = report;
@@ -114,9 +145,16 @@ function drawHistogram({ requests: { recent } }: PerformanceReport, columns: num
   ];
 }
 
+/**
+ * The streams through which this UI follows a server. Their duration is no latency, and those that a server refuses
+ * while it starts are no failures of its work.
+ */
+const ownStreams = /\/Watch(Status|Events|Messages)$/;
+
 /** The methods that were called, by descending total time. */
 function methodsOf(report: PerformanceReport | undefined): readonly MethodStats[] {
-  return (report?.methods ?? []).filter(({ count: calls }) => calls > 0).sort((a, b) => b.totalMs - a.totalMs);
+  const called = (report?.methods ?? []).filter(({ method, count: calls }) => calls > 0 && !ownStreams.test(method));
+  return called.sort((a, b) => b.totalMs - a.totalMs);
 }
 
 function serverIn({ servers }: Model, { server }: ViewState): ServerModel | undefined {

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { after } from '../../test/bank.js';
 import { viewFrame } from '../../test/frame.js';
-import { cell, nodeReport, tokenCluster } from '../../test/tokens.js';
+import { bothSystems, cell, copies, nodeReport, readOf, tokenCluster } from '../../test/tokens.js';
 import type { News } from '../model/input.js';
 import { emptyModel } from '../model/model.js';
 
@@ -15,7 +15,10 @@ test('at 80 columns, every replica that is named by its address is shown whole',
     { type: 'layout', layout: { nodes, registers: [], tokens: [{ id: '101', writer, replicas }] } },
     ...replicas.map((server): News => ({ type: 'cells', server, cells: [cell('token/101', [1, writer])] })),
   );
-  for (const replica of replicas) expect(viewFrame('registers', model)).toContain(`${replica} ✓ (1, ${writer})`);
+  for (const replica of replicas)
+    expect(viewFrame('registers', model)).toContain(
+      `${replica}  ${replica === writer ? 'writer' : 'reader'}  ○ starting  ✓ 1@${writer}`,
+    );
 });
 
 test('a silence marks its token even if that was never written, and ends with the process', () => {
@@ -28,4 +31,18 @@ test('a silence marks its token even if that was never written, and ends with th
   const killed = after(silenced, { type: 'reach', server: 'S2', reach: 'down', reason: 'killed' });
   expect(viewFrame('registers', killed)).not.toContain('◐');
   expect(viewFrame('cluster', killed)).not.toContain('token/t10');
+});
+
+test('the final state is shown once a read has returned it, and only for the version that was read', () => {
+  const model = after(emptyModel, ...bothSystems(), ...copies({ T1: 1, T2: 1, T3: 1 }));
+  expect(viewFrame('registers', model)).toMatch(/partial +x=4 .*\n final +unknown/);
+  expect(viewFrame('registers', after(model, ...readOf(1)))).toMatch(/final +x=70/);
+  expect(viewFrame('registers', after(model, ...readOf(1), ...copies({ T1: 2 })))).toMatch(/final +unknown/);
+});
+
+test.each(['cluster', 'registers'] as const)('the view %s cuts no value while it has empty rows', (view) => {
+  const name = 'a name that is far longer than the column in which it stands';
+  const drawn = viewFrame(view, after(emptyModel, ...bothSystems(), ...copies({ T1: 1 }, name)));
+  expect(drawn).not.toContain('…');
+  expect(drawn).toContain('100)');
 });

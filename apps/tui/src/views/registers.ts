@@ -1,7 +1,9 @@
-import { inverse, join, line, span, type Line } from '../layout/line.js';
-import { flow } from '../layout/stack.js';
-import { table, type Column } from '../layout/table.js';
+import type { Hashed } from '@synod/client';
+import { clean } from '../layout/clean.js';
+import { blank, inverse, join, line, span, type Line } from '../layout/line.js';
+import { table, wrappingTable, type Column } from '../layout/table.js';
 import { count } from '../layout/text.js';
+import { rule } from '../layout/width.js';
 import { clamp, showWindow, windowAround } from '../layout/window.js';
 import {
   registerNames,
@@ -12,42 +14,42 @@ import {
 } from '../model/register-rows.js';
 import { wrap } from '../layout/wrap.js';
 import { latest } from '../model/latest.js';
-import { servesRegisters, type Model } from '../model/model.js';
+import { registersTitle, serverOf, type Model } from '../model/model.js';
+import { showDomain, showValue } from './register-value.js';
+import { showState } from './server-sign.js';
 import { heading, matches, moveCursor, pointer, showFilter, type View, type ViewState } from './view.js';
 
 /** Every token and register: what it holds, since when, and which replicas agree. */
 export const registersView: View = {
   id: 'registers',
-  title: 'Registers',
-  short: 'Regs',
+  title: 'Tokens',
+  short: 'Tokens',
+  needs: 'tokens',
 
   draw({ model }, state, size): Line[] {
     const names = namesOf(model, state);
     const cursor = clamp(state.cursor ?? 0, 0, Math.max(0, names.length - 1));
     const selected = names[cursor];
-    const detail = selected ? drawDetail(registerRow(selected, model.servers, model.layout), size.columns) : [];
+    const detail = selected ? drawDetail(registerRow(selected, model.servers, model.layout), model, size.columns) : [];
     const window = windowAround(cursor, names.length, Math.max(1, size.rows - 2 - detail.length));
     const tokens = names.filter(({ token }) => token !== undefined).length;
     const about = `${count(tokens, 'token')}, ${count(names.length - tokens, 'register')}${showFilter(state)}`;
-    const head = heading('Tokens and registers', about, showWindow(window, names.length), size);
-    if (names.length === 0) {
-      const why = servesRegisters(model) ? 'Nothing to show.' : 'This cluster serves no registers.';
-      return [head, line(`  ${why}`, 'quiet')];
-    }
+    const head = heading(registersTitle(model), about, showWindow(window, names.length), size);
+    if (names.length === 0) return [head, line('  Nothing to show.', 'quiet')];
     const rows = names.slice(window.from, window.to).map((name) => registerRow(name, model.servers, model.layout));
-    const lines = table(
-      columns,
-      rows.map((row, i) => drawRow(row, window.from + i === cursor)),
-      size.columns,
-    );
-    return [head, ...lines.map((one, i) => (i === cursor - window.from + 1 ? inverse(one) : one)), ...detail].slice(
-      0,
-      size.rows,
-    );
+    const cells = rows.map((row, i) => drawRow(row, window.from + i === cursor));
+    const { header, blocks } = wrappingTable(columns, cells, { ...size, rows: size.rows - 1 - detail.length });
+    const lines = blocks.flatMap((block, i) => (window.from + i === cursor ? block.map(inverse) : block));
+    return [head, header, ...lines, ...detail].slice(0, size.rows);
   },
 
   move(model, state, motion) {
     return { ...state, cursor: moveCursor(state.cursor ?? 0, namesOf(model, state).length, motion) };
+  },
+
+  selectedRegister(model, state) {
+    const names = namesOf(model, state);
+    return names[clamp(state.cursor ?? 0, 0, names.length - 1)];
   },
 
   want: () => ({ type: 'cells' }),
@@ -56,19 +58,20 @@ export const registersView: View = {
 const columns: readonly Column[] = [
   { title: ' name', min: 10, max: 30 },
   { title: 'kind', min: 8 },
-  { title: 'written', min: 8 },
+  { title: 'tag', min: 8 },
   { title: 'replicas' },
   { title: 'value', grows: true, min: 14 },
 ];
 
-function drawRow({ key, token, newest, replicas, agreeing }: RegisterRow, isSelected: boolean): Line[] {
+function drawRow(row: RegisterRow, isSelected: boolean): Line[] {
+  const { key, token, newest, replicas, agreeing } = row;
   const silent = replicas.some((replica) => replica.silent !== undefined);
   return [
     line(`${pointer(isSelected)}${token ?? key}`),
     line(token === undefined ? 'register' : 'token', 'quiet'),
-    newest ? line(showTag(newest.tag)) : line('never', 'quiet'),
+    newest ? line(showTag(newest.tag)) : line('–', 'quiet'),
     join(newest ? showAgreement(replicas, agreeing) : '–', silent ? span(' ◐', 'warn') : ''),
-    showValue(newest),
+    showValue(row),
   ];
 }
 
@@ -80,45 +83,72 @@ function showAgreement(replicas: readonly ReplicaCell[], agreeing: number): Line
   return line(`${isBehind ? '≠' : '?'} ${share}`, 'warn');
 }
 
-function showValue(newest: RegisterRow['newest']): Line {
-  if (!newest) return line('');
-  return newest.value === undefined ? line('∅ deleted', 'quiet') : line(newest.value);
+/** The selected token or register: its parts, and then a row for each of its servers. */
+function drawDetail(row: RegisterRow, model: Model, width: number): Line[] {
+  const { key, token, writer, replicas } = row;
+  const title = join(span('─ ', 'quiet'), span(token === undefined ? key : `token ${token}`, 'strong'), ' ');
+  const labelWidth = ' partial  '.length;
+  const parts = partsOf(row, model).flatMap(([label, text]) => {
+    return wrap(clean(text), width - labelWidth).map((part, i) => {
+      return join(span(` ${i === 0 ? label : ''}`.padEnd(labelWidth), 'quiet'), part);
+    });
+  });
+  const cells = replicas.map((replica) => [
+    line(` ${replica.server}`),
+    line(roleOf(replica, writer)),
+    showState(serverOf(model, replica.server)!),
+    join(showCopy(replica), showSilence(replica)),
+  ]);
+  return [blank, rule(title, '', width), ...parts, ...table(replicaColumns, cells, width)];
 }
 
-/** The selected register, replica by replica. */
-function drawDetail({ key, token, writer, replicas }: RegisterRow, width: number): Line[] {
-  const name = token === undefined ? key : `token ${token}`;
-  const who = writer === undefined ? '' : writer === 'any' ? '  written by any replica' : `  written by ${writer}`;
-  const silences = replicas.flatMap(({ server, silent }) => {
-    return silent ? [`${server} ${silent === 'both' ? 'in both phases' : `in the ${silent} phase`}`] : [];
-  });
-  const note = silences.length > 0 ? wrap(`◐ silent about it: ${silences.join(', ')}`, width - gap.length) : [''];
+const replicaColumns: readonly Column[] = [
+  { title: ' server' },
+  { title: 'role' },
+  { title: 'state' },
+  { title: 'copy', grows: true },
+];
+
+/** The parts of a token. Drawing starts no search, so the final state is known only after a read of this version. */
+function partsOf({ token = '', newest }: RegisterRow, { reads }: Model): [label: string, text: string][] {
+  if (!newest?.written) return [];
+  const { name, domain, partial } = newest.written;
+  const read = reads?.get(token);
+  const final = read && showTag(read.tag) === showTag(newest.tag) ? read.token.final : undefined;
   return [
-    join(span(name, 'strong'), span(who, 'quiet')),
-    ...flow(replicas.map(drawReplica), width - gap.length).map((one) => join(gap, one)),
-    ...note.map((text) => line(gap + text, 'warn')),
+    ['name', name],
+    ['domain', showDomain(domain)],
+    ['partial', partial ? showSearch(partial, domain.mid) : 'none'],
+    ['final', final ? showSearch(final, domain.high) : 'unknown until the token is read'],
+    ['tag', showTag(newest.tag)],
   ];
 }
 
-const gap = '   ';
-
-function drawReplica({ server, cell, standing, silent }: ReplicaCell): Line {
-  const mark = silent ? ' ◐' : '';
-  switch (standing) {
-    case 'newest':
-      return [span(`${server} ✓ ${showTag(cell!.tag)}${mark}`, 'good')];
-    case 'behind':
-      return [span(`${server} ≠ ${cell ? showTag(cell.tag) : 'empty'}${mark}`, 'warn')];
-    case 'empty':
-      return [span(`${server} empty${mark}`, 'quiet')];
-    case 'unknown':
-      return [span(`${server} ?${mark}`, 'quiet')];
-  }
+function showSearch({ x, hash }: Hashed, end: bigint): string {
+  return `x=${x} (hash ${hash}), the least hash below ${end}`;
 }
 
-/** `(3, S2)` */
+function roleOf({ server }: ReplicaCell, writer: string | undefined): string {
+  if (writer === undefined) return '?';
+  return writer === server || writer === 'any' ? 'writer' : 'reader';
+}
+
+function showCopy({ cell, standing, state }: ReplicaCell): Line {
+  if (standing === 'unknown') return line('?', 'quiet');
+  const copy = cell ? showTag(cell.tag) : 'empty';
+  if (state === 'down') return line(`${copy} when last seen`, 'quiet');
+  if (standing === 'behind') return line(`≠ ${copy} behind`, 'warn');
+  return cell ? line(`✓ ${copy}`, 'good') : line(copy, 'quiet');
+}
+
+function showSilence({ silent, state }: ReplicaCell): Line {
+  if (!silent || state === 'silent') return blank;
+  return line(`  ◐ silent ${silent === 'both' ? 'about it' : `in the ${silent} phase`}`, 'warn');
+}
+
+/** `3@S2`, as the commands print it. */
 function showTag([counter, writer]: readonly [number, string]): string {
-  return `(${counter}, ${writer})`;
+  return `${counter}@${writer}`;
 }
 
 function namesOf({ servers, layout }: Model, { filter }: ViewState): readonly RegisterName[] {

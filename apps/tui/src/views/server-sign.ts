@@ -1,5 +1,5 @@
 import { span, type Line, type Style } from '../layout/line.js';
-import { stateOf, type ServerModel, type ServerState } from '../model/server-model.js';
+import { silencesOf, stateOf, type ServerModel, type ServerState } from '../model/server-model.js';
 
 /** Each state has its own symbol, so that colour is not needed. */
 export const stateSigns: Readonly<Record<ServerState, { readonly sign: string; readonly style: Style }>> = {
@@ -23,4 +23,12 @@ export function showServer(server: ServerModel): Line {
   const state = stateOf(server);
   const { sign, style } = stateSigns[state];
   return state === 'up' ? [span(server.id)] : [span(`${server.id} ${sign}`, style)];
+}
+
+/** `silent about token/101 (read); everything, later`, or nothing. */
+export function showSilences(server: ServerModel): Line {
+  const silences = silencesOf(server).map(({ key, phase, active }) => {
+    return `${key ?? 'everything'}${phase ? ` (${phase})` : ''}${active ? '' : ', later'}`;
+  });
+  return silences.length === 0 ? [] : [span(`silent about ${silences.join('; ')}`, 'warn')];
 }

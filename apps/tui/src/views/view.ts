@@ -3,7 +3,9 @@ import type { CommandRow } from '../commands.js';
 import { clamp } from '../layout/window.js';
 import { fitBoth } from '../layout/width.js';
 import { join, line, span, type Line, type Size } from '../layout/line.js';
-import type { Model } from '../model/model.js';
+import { commandNamed } from '../input/completion.js';
+import { registerNodes, type Model } from '../model/model.js';
+import type { RegisterName } from '../model/register-rows.js';
 import type { Want } from '../feed.js';
 
 export const viewIds = [
@@ -57,6 +59,19 @@ export const freshView: ViewState = {
 export interface Scene {
   readonly model: Model;
   readonly commands: readonly CommandRow[];
+  /** The command line whose result or completions are shown below the view; undefined if nothing is. */
+  readonly command?: string | undefined;
+}
+
+export type System = 'bank' | 'tokens';
+
+/** The system that a command line is about; undefined if the line names no command. */
+export function systemOfCommand(text: string, model: Model, commands: readonly CommandRow[]): System | undefined {
+  const [word = '', ...values] = text.trim().toLowerCase().split(/\s+/);
+  const command = commandNamed(word, commands);
+  if (!command) return undefined;
+  const namesTokenServer = registerNodes(model).some(({ id }) => values.includes(id.toLowerCase()));
+  return namesTokenServer || command.name.includes('Token') ? 'tokens' : 'bank';
 }
 
 /** Rows up or down, or to an end. */
@@ -67,6 +82,8 @@ export interface View {
   readonly title: string;
   /** For narrow terminals. */
   readonly short: string;
+  /** The system without which the view has nothing to show. */
+  readonly needs?: System;
   /** At most `size.rows` lines. */
   draw(scene: Scene, state: ViewState, size: Size): Line[];
   /** The state after a motion. */
@@ -75,8 +92,10 @@ export interface View {
   open?(model: Model, state: ViewState): ViewState | undefined;
   /** The state after a key to the left or right. Default: the columns of the servers scroll. */
   sideways?(model: Model, state: ViewState, by: 1 | -1): ViewState;
+  /** The token or register that is selected, in a view that lists them. */
+  selectedRegister?(model: Model, state: ViewState): RegisterName | undefined;
   /** The extra data that the feed should deliver for this view. */
-  want(model: Model, state: ViewState, size: Size): Want | undefined;
+  want(model: Model, state: ViewState, size: Size, scene?: Scene): Want | undefined;
 }
 
 /** The first line of a view: what it shows, and at its end how much of that is on the screen. */

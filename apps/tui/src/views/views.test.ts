@@ -131,7 +131,7 @@ describe('Registers', () => {
   test.each([1, 2, 3])('the replicas of row %i', (cursor) =>
     expect(show('registers', tokenCluster(), { cursor })).toMatchSnapshot(),
   );
-  test('none here', () => expect(show('registers', played())).toContain('serves no registers'));
+  test('none here', () => expect(show('registers', played())).toContain('Nothing to show'));
 });
 
 describe('Performance', () => {
@@ -234,7 +234,7 @@ describe('nine servers and 10,000 blocks', () => {
   });
 
   test('the newest are on the screen', () => {
-    expect(viewFrame('blocks', model, {}, body)).toContain('10000  10000.S1');
+    expect(viewFrame('blocks', model, {}, body)).toContain('10000  (10000, S1)');
     expect(viewFrame('blocks', model, { cursor: 5_000 }, body)).toMatchSnapshot();
   });
 });

@@ -1,3 +1,4 @@
+import { ledgerServers, registerNodes, type Model } from '../model/model.js';
 import { blocksView } from './blocks.js';
 import { clusterView } from './cluster/cluster.js';
 import { eventsView } from './events.js';
@@ -6,7 +7,7 @@ import { logView } from './log.js';
 import { performanceView } from './performance.js';
 import { registersView } from './registers.js';
 import { timelineView } from './timeline/timeline.js';
-import type { View, ViewId } from './view.js';
+import { viewIds, type View, type ViewId } from './view.js';
 
 /** All views, by id, in the order of their tabs. */
 export const views: Readonly<Record<ViewId, View>> = {
@@ -19,3 +20,9 @@ export const views: Readonly<Record<ViewId, View>> = {
   events: eventsView,
   timeline: timelineView,
 };
+
+/** The views that this cluster can fill. */
+export function viewsOf(model: Model): readonly ViewId[] {
+  const has = { bank: ledgerServers(model).length > 0, tokens: registerNodes(model).length > 0 };
+  return viewIds.filter((id) => views[id].needs === undefined || has[views[id].needs]);
+}

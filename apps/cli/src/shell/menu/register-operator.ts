@@ -85,6 +85,7 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
     const { token, tag } = await (reader === undefined
       ? search('read', reading(this.#cluster.client.token(id)), control)
       : this.#readAt(id, reader, control));
+    control?.onRead?.({ token, tag });
     return { kind: 'token', ...tokenAnswer(token, tag) };
   }
 

@@ -30,11 +30,13 @@ export class TerminalCommands implements Commands {
 
   async run(line: string, search?: SearchControl): Promise<CommandOutcome> {
     const output: (readonly string[])[] = [];
-    const failed = await this.#take(line, (lines) => output.push(lines), search);
+    let read: CommandOutcome['read'];
+    const control: SearchControl | undefined = search && { ...search, onRead: (result) => (read = result) };
+    const failed = await this.#take(line, (lines) => output.push(lines), control);
     const lines = output.flat().map(escapeControls);
     // Log in one write, so that the output of concurrent commands does not interleave.
     this.#screen.log([`> ${line}`, ...lines].join('\n'));
-    return { failed, lines };
+    return { failed, lines, read };
   }
 
   async #take(line: string, print: PrintLines, search: SearchControl | undefined): Promise<boolean> {

@@ -1,103 +1,146 @@
-import { blank, line, type Line, type Size } from '../../layout/line.js';
-import { beside, stack } from '../../layout/stack.js';
-import { wrap } from '../../layout/wrap.js';
-import { clamp } from '../../layout/window.js';
-import { ledgerServers, servesLedger, servesRegisters, type Model } from '../../model/model.js';
-import type { ServerModel } from '../../model/server-model.js';
+// The first view has a pane for the bank, one for the tokens, and the menu. This file shares out the room between them.
+import { commandNamed } from '../../input/completion.js';
+import { join, type Line, type Size } from '../../layout/line.js';
+import { borderSizes, drawPane, insideOf, type Border, type Pane } from '../../layout/pane.js';
+import { beside } from '../../layout/stack.js';
+import { ledgerServers, registerNodes, type Model } from '../../model/model.js';
 import { eventLine, isRoutineCall } from '../event-line.js';
-import { freshView, moveCursor, type Scene, type View, type ViewState } from '../view.js';
-import { timelineView } from '../timeline/timeline.js';
-import { menuLines } from './menu.js';
-import { explanation, nextStep } from './next-step.js';
-import { roundLines } from './round-lines.js';
-import { serverDetail } from './server-detail.js';
-import { ledgerTable, registerTable } from './server-table.js';
-import { transferLines, noFile, planHead, setHead } from './set-lines.js';
+import { moveCursor, systemOfCommand, type Scene, type System, type View } from '../view.js';
+import { bankPane } from './bank-pane.js';
+import { roundVotes } from './last-round.js';
+import { menuPane } from './menu.js';
+import { selectionOf, type Selection } from './selection.js';
+import { planHead, setHead, transferLines } from './set-lines.js';
+import { tokenPane, visibleKeys } from './token-pane.js';
 
-/** The state of all servers, the current round and set, and a hint on what to do next. */
+/** From this width on, two panes stand side by side. */
+const wideColumns = 140;
+/** A pane that scrolls needs this many rows to be of use, and so do the set and the events. */
+const leastRows = 6;
+
+const panes = { bank: bankPane, tokens: tokenPane };
+
 export const clusterView: View = {
   id: 'cluster',
   title: 'Cluster',
   short: 'Cluster',
 
-  draw({ model, commands }: Scene, state: ViewState, { columns, rows }: Size): Line[] {
-    const selected = cursorOf(model, state);
-    const server = model.servers[selected];
-    const isLedger = servesLedger(model);
-    const isRegisters = servesRegisters(model);
-    const next = [nextStep(model, commands), ...menuLines(commands, columns)];
-    const detail = server ? serverDetail(server, ledgerServers(model).length) : [];
-    const top = isLedger || !isRegisters ? ledgerTable(model.servers, selected, columns) : [];
-    const nodes = isRegisters ? registerTable(model.servers, selected, columns) : [];
-    const round = isLedger ? roundLines(model) : [];
-    const least = topLines(model, columns).length + Math.min(leastTransfers, model.set?.fates.length ?? 0);
-    const lengths = (...sections: readonly Line[][]) => sections.reduce((sum, lines) => sum + lines.length, 0);
-    // The second table is omitted if it would crowd out the other sections.
-    const hasBoth = lengths(top, nodes, detail, round, next) + least <= rows;
-    const fixed = [top, ...(top.length === 0 || hasBoth ? [nodes] : []), detail, round];
-    const used = lengths(...fixed, next);
-    const gaps = clamp(rows - used - least, 0, fixed.length + 1);
-    const room = Math.max(0, rows - used - gaps);
-    const middle = middleLines(model, { columns, rows: room });
-    // Padded, so that the hint always stays in the same place.
-    const filled = Array.from({ length: room }, (_, i) => middle[i] ?? blank);
-    return stack([...fixed, filled, next], rows);
+  draw(scene, state, size): Line[] {
+    const { model, commands } = scene;
+    const selection = selectionOf(model, state);
+    const { border, places, menuRows } = arrange(scene, selection, size);
+    const drawn = places.map(({ system, size: own }) => {
+      return drawPane(panes[system](model, selection, insideOf(own, border)), border, own);
+    });
+    const [first = [], second = []] = drawn;
+    const firstColumns = places[0]?.size.columns ?? size.columns;
+    const top = firstColumns < size.columns ? beside(first, second, firstColumns) : [...first, ...second];
+    const menu = menuPane(commands, insideOf(size, border).columns);
+    return [
+      ...top,
+      ...drawActivity(scene, { ...size, rows: size.rows - top.length - menuRows }),
+      ...(menuRows > 0 ? drawPane(menu, border, { ...size, rows: menuRows }) : []),
+    ];
   },
 
   move(model, state, motion) {
-    return { ...state, cursor: moveCursor(cursorOf(model, state), model.servers.length, motion) };
+    const { cursor, length } = selectionOf(model, state);
+    return { ...state, cursor: moveCursor(cursor, length, motion) };
   },
 
-  want: () => undefined,
+  selectedRegister: (model, state) => selectionOf(model, state).token,
+
+  want(model, state, size, scene = { model, commands: [] }) {
+    const selection = selectionOf(model, state);
+    const { border, places } = arrange(scene, selection, size);
+    const place = places.find(({ system }) => system === 'tokens');
+    const keys = place ? visibleKeys(model, selection, insideOf(place.size, border)) : [];
+    return keys.length > 0 ? { type: 'cells', keys } : undefined;
+  },
 };
 
-export function selectedServer(model: Model, state: ViewState): ServerModel | undefined {
-  return model.servers[cursorOf(model, state)];
+interface Arrangement {
+  readonly border: Border;
+  readonly places: readonly { readonly system: System; readonly size: Size }[];
+  /** 0 if the menu is left out. */
+  readonly menuRows: number;
+  /** Whether every pane shows all its rows. */
+  readonly isWhole: boolean;
 }
 
-function cursorOf({ servers }: Model, { cursor = 0 }: ViewState): number {
-  return clamp(cursor, 0, Math.max(0, servers.length - 1));
+/**
+ * A command's result takes the room of the menu first, and then that of the system which the command is not about.
+ * Without a result, a lack of room costs the frames first. Then the panes scroll, and at last only the selected is left.
+ */
+function arrange({ model, commands, command }: Scene, selection: Selection, size: Size): Arrangement {
+  const systems: System[] = [];
+  if (ledgerServers(model).length > 0) systems.push('bank');
+  if (registerNodes(model).length > 0) systems.push('tokens');
+  const focus = systemOfCommand(command ?? '', model, commands) ?? selection.system;
+  const focused = systems.length > 1 ? [focus] : systems;
+
+  const attempt = (shown: readonly System[], border: Border): Arrangement => {
+    const menuLines = command === undefined ? menuPane(commands, insideOf(size, border).columns).lines.length : 0;
+    const wanted = menuLines + borderSizes[border].rows;
+    const menuRows = menuLines > 0 && size.rows - wanted >= leastRows ? wanted : 0;
+    return { border, menuRows, ...share(model, selection, shown, border, { ...size, rows: size.rows - menuRows }) };
+  };
+
+  const framed = attempt(systems, 'frame');
+  if (framed.isWhole) return framed;
+  if (command !== undefined) return attempt(focused, size.rows > 2 ? 'frame' : 'rule');
+  const unframed = attempt(systems, 'rule');
+  const hasRoomForBoth = unframed.isWhole || size.rows - unframed.menuRows >= 2 * leastRows;
+  return hasRoomForBoth ? unframed : attempt(focused, 'rule');
 }
 
-/** How many transfers are shown even at the cost of the blank lines between sections. */
-const leastTransfers = 4;
+/** Gives each system the rows that it needs. If there are too few, each gets at least half of them. */
+function share(
+  model: Model,
+  selection: Selection,
+  systems: readonly System[],
+  border: Border,
+  { columns, rows }: Size,
+): Pick<Arrangement, 'places' | 'isWhole'> {
+  const isSideBySide = systems.length > 1 && columns >= wideColumns;
+  const widths = isSideBySide ? [Math.floor(columns / 2), Math.ceil(columns / 2)] : [columns, columns];
+  const [first = 0, second = 0] = systems.map((system, i) => {
+    // A pane is measured in more room than there is, so that it does not shrink to fit.
+    const ample = insideOf({ columns: widths[i]!, rows: rows + 2 * leastRows }, border);
+    return panes[system](model, selection, ample).lines.length + borderSizes[border].rows;
+  });
+  const needed = isSideBySide ? Math.max(first, second) : first + second;
+  // Rows that are too few for the set and the events go to the last pane.
+  const used = rows - needed < leastRows ? rows : needed;
+  const upper = Math.min(first, Math.max(used - second, Math.ceil(used / 2) + 1));
+  const heights = isSideBySide || systems.length === 1 ? [used, used] : [upper, used - upper];
+  const places = systems.map((system, i) => ({ system, size: { columns: widths[i]!, rows: heights[i]! } }));
+  return { places, isWhole: needed <= rows };
+}
 
-/** The heading of the set. Before the first set, an introduction and the progress through the file. */
-function topLines(model: Model, columns: number): Line[] {
+/** Fills the rows that are left with the set and the newest events. */
+function drawActivity({ model, commands, command = '' }: Scene, size: Size): Line[] {
+  if (size.rows < leastRows) return [];
+  // The result of this command shows the set already.
+  const isSetInResult = commandNamed(command.split(' ')[0]!, commands)?.name === 'NextIteration';
+  const set = isSetInResult ? undefined : setPane(model, insideOf(size, 'frame'));
+  const needed = set ? set.lines.length + borderSizes.frame.rows : 0;
+  if (set && size.rows - needed < leastRows) return drawPane(set, 'frame', size);
+  const rest = { ...size, rows: size.rows - needed };
+  const events = drawPane(eventPane(model, insideOf(rest, 'frame')), 'frame', rest);
+  return set ? [...drawPane(set, 'frame', { ...size, rows: needed }), ...events] : events;
+}
+
+/** The set that was played last, or before the first one the file. Undefined if there is no file. */
+function setPane(model: Model, { columns, rows }: Size): Pane | undefined {
   const { set, plan } = model;
-  if (set) return [setHead(set, plan)];
-  const about = explanation(model).flatMap((text) => wrap(text, columns));
-  return [...about.map((text) => line(text)), ...(plan ? [planHead(plan)] : servesLedger(model) ? [noFile] : [])];
+  const title = 'Transfers';
+  if (!set) return plan && { title, lines: [join(' ', planHead(plan))] };
+  const votes = roundVotes(model);
+  return { title, lines: [join(' ', setHead(set)), ...transferLines(set, rows - 1 - votes.length, columns), ...votes] };
 }
 
-/** The set, its transfers and the events. A large terminal also shows the messages of the last rounds. */
-function middleLines(model: Model, { columns, rows }: Size): Line[] {
-  const top = topLines(model, columns);
-  const room = Math.max(0, rows - top.length);
-  const { set } = model;
-  if (columns < wide) {
-    const fates = set ? transferLines(set, room, columns) : [];
-    return [...top, ...fates, ...eventLines(model, room - fates.length, columns)];
-  }
-  const half = Math.floor(columns / 2);
-  const hasTimeline = rows >= timelineRows * 2 && model.trace.messages.length > 0;
-  const diagram = hasTimeline ? drawTimeline(model, { columns: half, rows: timelineRows }) : [];
-  const right = [...diagram, ...eventLines(model, room - diagram.length, half)];
-  const left = set ? transferLines(set, room, half - 2) : [];
-  return [...top, ...beside(left, right, columns - half)];
-}
-
-const wide = 150;
-const timelineRows = 16;
-
-function drawTimeline(model: Model, size: Size): Line[] {
-  return timelineView.draw({ model, commands: [] }, freshView, size);
-}
-
-/** The newest events, under a title of their own. */
-function eventLines({ eventLog }: Model, rows: number, columns: number): Line[] {
-  if (rows < 4) return [];
-  const newest = [...eventLog.events].filter((event) => !isRoutineCall(event)).slice(2 - rows);
-  if (newest.length === 0) return [];
-  return [blank, line('Events', 'strong'), ...newest.map((event) => eventLine(event, columns))];
+function eventPane({ eventLog }: Model, { columns, rows }: Size): Pane {
+  const newest = [...eventLog.events].filter((event) => event.level !== 'debug' && !isRoutineCall(event)).slice(-rows);
+  return { title: 'Events', lines: newest.map((event) => join(' ', eventLine(event, columns - 1))) };
 }

@@ -1,35 +1,77 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { textOf } from '../../layout/line.js';
 import { after, five, freshBank, playing, report } from '../../../test/bank.js';
-import { rows } from '../../../test/commands.js';
-import { nodeReport, tokenCluster } from '../../../test/tokens.js';
-import type { Model } from '../../model/model.js';
-import { explanation, nextStep } from './next-step.js';
+import { rows, rowsWithTokens } from '../../../test/commands.js';
+import { bothSystems, copies, nodeReport, readOf, tokenCluster } from '../../../test/tokens.js';
+import { emptyModel, type Model } from '../../model/model.js';
+import { nextStep } from './next-step.js';
 
-const step = (model: Model): string => textOf(nextStep(model, rows)).replace('Next  ', '');
+const step = (model: Model, commands = rows): string => {
+  const { why = '', action } = nextStep({ model, commands });
+  return `${why} ${textOf(action)}`.trim();
+};
 const without = (model: Model, ...down: string[]): Model =>
   after(model, ...down.map((server) => ({ type: 'reach', server, reach: 'down', reason: 'killed' }) as const));
 
-test('of two kinds of servers each is counted by itself', () => {
-  const nodes = ['R1', 'R2', 'R3'];
-  const servers = [...five, ...nodes].map((id) => ({ id, address: `${id}:1` }));
-  const both = after(freshBank(), { type: 'cluster', cluster: 'both', servers }, ...nodes.map((id) => nodeReport(id)));
-  expect(explanation(both).map((text) => text.split('.')[0])).toEqual([
-    'This is a bank on 5 servers',
-    'These are registers on 3 nodes',
-  ]);
+describe('the tour of the tokens', () => {
+  const ran = (line: string) =>
+    [
+      { type: 'command-began', number: 1, line },
+      { type: 'command-ended', number: 1, failed: false, lines: [] },
+    ] as const;
+  const fresh = after(emptyModel, ...bothSystems(), ...copies({ T1: 'none', T2: 'none', T3: 'none' }));
+  const written = after(fresh, ...ran('WriteToken 101'), ...copies({ T1: 1, T2: 1, T3: 1 }));
+  const crashed = without(after(written, ...ran('6 T3')), 'T3');
+  const missed = after(crashed, ...ran('WriteToken 101'), ...copies({ T1: 2, T2: 2 }));
+  const restarted = after(missed, ...ran('RestartServer T3'), nodeReport('T3'));
+  const repaired = after(restarted, ...readOf(2), ...copies({ T3: 2 }));
+  const silences = [{ key: undefined, phase: undefined, active: true }];
+  const silenced = after(repaired, nodeReport('T3', { silences }));
+  const answered = after(silenced, ...readOf(2));
+
+  test.each([
+    ['WriteToken 101 abc 0 10 100', fresh],
+    ['CrashServer T3', written],
+    ['WriteToken 101 xyz 0 10 100', crashed],
+    ['RestartServer T3', missed],
+    ['ReadToken 101 T3', restarted],
+    ['Silence T3', repaired],
+    ['ReadToken 101 T1', silenced],
+    ['Unsilence T3', answered],
+  ])('comes to %s in its turn', (command, model) => {
+    expect(step(model, rowsWithTokens)).toContain(`type ${command} `);
+  });
+
+  test('does not begin again once it is over', () => {
+    expect(step(after(answered, nodeReport('T3')), rowsWithTokens)).not.toContain('type');
+  });
+
+  test('does not credit a read with what a write has repaired', () => {
+    const rewritten = after(restarted, ...ran('WriteToken 101'), ...copies({ T1: 3, T2: 3, T3: 3 }));
+    expect(step(rewritten, rowsWithTokens)).toContain('type CrashServer T3');
+  });
+
+  test('advises no write without the writer, or without a majority', () => {
+    expect(step(without(written, 'T1'), rowsWithTokens)).toContain('RestartServer T1 restarts it');
+    expect(step(without(crashed, 'T2'), rowsWithTokens)).toContain('no majority is left');
+  });
+
+  test('is not offered on servers that were started elsewhere', () => {
+    const remote = rowsWithTokens.filter(({ name }) => name !== 'CrashServer');
+    expect(step(fresh, remote)).not.toContain('WriteToken');
+  });
 });
 
 test('while a majority is left the others go on; without one it says what waits', () => {
   expect(step(without(freshBank(), 'S3'))).toMatch(/^S3 is down; the others continue\. /);
   expect(step(without(freshBank(), 'S3', 'S4', 'S5'))).toMatch(
-    /^S3, S4, S5 are down, no majority is left: transfers without funds wait\. : RestartServer S3 restarts it/,
+    /^S3, S4, S5 are down, no majority is left: transfers without funds wait\. RestartServer S3 restarts it/,
   );
 });
 
 test('servers without links make no majority, and none of them is blamed for the others', () => {
   const cut = after(freshBank(), ...['S4', 'S5'].map((id) => report(id, { status: { connected: [] } })));
-  expect(step(cut)).toMatch(/^S4, S5 have no links\. : Connect <server>/);
+  expect(step(cut)).toMatch(/^S4, S5 have no links\. Connect <server>/);
   expect(step(without(cut, 'S1'))).toMatch(/^S1 is down, no majority is left/);
 });
 
@@ -45,18 +87,16 @@ test('who has no link is to be joined again, unless the set leaves it out', () =
       report('S5', { status: { connected: [] } }),
     );
   };
-  expect(step(cutOff(five))).toBe('S5 has no link. : Connect S5 reconnects it');
+  expect(step(cutOff(five))).toBe('S5 has no link. Connect S5 reconnects it');
   expect(step(cutOff(['S1', 'S2', 'S3']))).toMatch(/^5 Enter plays set 2 of 2/);
 });
 
 test('a set that is played says for whom it may wait, and one that stopped, why', () => {
-  expect(step(without(playing(), 'S2'))).toMatch(
-    /^the set may have to wait for S2, which is down\. : RestartServer S2/,
-  );
+  expect(step(without(playing(), 'S2'))).toMatch(/^The set may have to wait for S2, which is down\. RestartServer S2/);
   const plan = { type: 'plan', source: 'test.csv', sets: 2, begun: 0 } as const;
   const stopped = after(playing(), { type: 'set-ended', stopped: 'set 1 stopped: S2 cannot be reached' }, plan);
-  expect(step(stopped)).toBe('5 Enter resumes the set: set 1 stopped: S2 cannot be reached');
-  expect(step(without(stopped, 'S2'))).toBe('set 1 stopped: S2 cannot be reached. : RestartServer S2 restarts it');
+  expect(step(stopped)).toBe('set 1 stopped: S2 cannot be reached 5 Enter resumes the set');
+  expect(step(without(stopped, 'S2'))).toBe('set 1 stopped: S2 cannot be reached RestartServer S2 restarts it');
 });
 
 test('a token waits when its own replicas lack a majority, even if all nodes have one', () => {
@@ -72,5 +112,5 @@ test('pending transfers are pointed out only while the servers hold some', () =>
 
 test('a lost majority is named although no server is down', () => {
   const cut = after(freshBank(), ...['S3', 'S4', 'S5'].map((id) => report(id, { status: { connected: [] } })));
-  expect(step(cut)).toMatch(/^no majority\. S3, S4, S5 have no links/);
+  expect(step(cut)).toMatch(/^S3, S4, S5 have no links, so no majority is left/);
 });

@@ -1,78 +1,108 @@
 import { quorumSize } from '@synod/kernel';
-import { join, span, type Line } from '../../layout/line.js';
+import { canRun, type CommandRow } from '../../commands.js';
+import { quoted } from '../../input/completion.js';
+import { join, line, span, type Line, type Size } from '../../layout/line.js';
+import { wrapLine } from '../../layout/wrap.js';
+import { latest } from '../../model/latest.js';
 import { ledgerServers, registerNodes, servesLedger, servesRegisters, type Model } from '../../model/model.js';
 import { silencesOf, stateOf, type ServerModel } from '../../model/server-model.js';
-import type { CommandRow } from '../../commands.js';
+import type { SetModel } from '../../model/sets.js';
+import { systemOfCommand, type Scene } from '../view.js';
+import { key, type Step } from './step.js';
+import { tokenStep } from './token-step.js';
 
-/** An introduction for a new user, with one paragraph for each system. */
-export function explanation(model: Model): readonly string[] {
-  const lines: string[] = [];
-  if (servesLedger(model)) {
-    lines.push(
-      `This is a bank on ${ledgerServers(model).length} servers. Each is the home of some accounts and pays from them locally. ` +
-        'When funds run short, it leads a Paxos round that commits all earlier transfers in one block.',
-    );
-  }
-  if (servesRegisters(model)) {
-    lines.push(
-      `These are registers on ${registerNodes(model).length} nodes. Every write and read reaches a majority of a register's replicas, ` +
-        'so a read sees the latest write even if a minority is down.',
-    );
-  }
-  return lines;
+/** The Next line, with its explanation above it. A sentence that does not fit is left out, and never cut. */
+export function nextLines(scene: Scene, { columns, rows }: Size): Line[] {
+  const label = span(' Next  ', 'strong');
+  const indent = ' '.repeat(label.text.length);
+  const { why = '', action } = nextStep(scene);
+  const actionLines = wrapLine(action, columns - indent.length).map((part, i) => join(i === 0 ? label : indent, part));
+  const whyLines = wrapLine(line(why), columns - 1).map((part) => join(' ', part));
+  if (whyLines.length + actionLines.length <= rows) return [...whyLines, ...actionLines];
+  return actionLines.length <= rows ? actionLines : [];
 }
 
-/** The most useful next step, in one line. */
-export function nextStep(model: Model, commands: readonly CommandRow[]): Line {
-  return join(span('Next  ', 'strong'), ...stepFor(model, commands));
+/** The most useful next step. It stays with the system that the last command was about. */
+export function nextStep(scene: Scene): Step {
+  const { model, commands } = scene;
+  const { servers, set, runs } = model;
+  if (servers.every((server) => stateOf(server) === 'starting')) return { action: line('waiting for the servers …') };
+  if (servers.every(isDown)) return { why: 'No server is responding.', action: restart(servers[0]!.id, commands) };
+  if (set && !set.isDone) return stepDuringSet(set, scene);
+
+  const last = runs.at(-1);
+  const isAtTokens = !servesLedger(model) || systemOfCommand(last?.line ?? '', model, commands) === 'tokens';
+  if (isAtTokens && last?.state === 'running') return { action: line('wait for the result …') };
+  const tour = tokenStep(scene);
+  if (tour && isAtTokens) return tour;
+  return stepAfterFault(scene) ?? stepThroughSets(scene, tour, isAtTokens);
 }
 
-function stepFor(model: Model, commands: readonly CommandRow[]): readonly (string | Line)[] {
+function stepDuringSet({ live }: SetModel, { model, commands }: Scene): Step {
+  const awaited = model.servers.find((server) => isDown(server) && live.includes(server.id));
+  if (!awaited) return { action: join(key('t'), ' shows the messages of the set, ', key('e'), ' the events') };
+  return { why: `The set may have to wait for ${awaited.id}, which is down.`, action: restart(awaited.id, commands) };
+}
+
+/** How to undo a crash, a disconnection or a silence; undefined if there is none. */
+function stepAfterFault(scene: Scene): Step | undefined {
+  const { model, commands } = scene;
   const { servers, set } = model;
-  if (servers.length === 0 || servers.every((server) => stateOf(server) === 'starting'))
-    return ['waiting for the servers …'];
-  if (servers.every((server) => stateOf(server) === 'down')) {
-    return ['no server is responding. ', restart(servers[0]!.id, commands) ?? 'Restart them where they were started.'];
-  }
   const down = servers.filter(isDown);
-  const awaited = set && !set.isDone ? down.find(({ id }) => set.live.includes(id)) : undefined;
-  if (awaited)
-    return [`the set may have to wait for ${awaited.id}, which is down. `, ...startAgain(awaited.id, commands)];
-  if (set && !set.isDone)
-    return ['the set is being played; ', key('t'), ' shows the messages, ', key('e'), ' the events'];
-  const stopped = set ? set.stopped : '';
-  if (down.length > 0) {
-    return [stopped === '' ? whatIsLeft(model, down) : `${stopped}. `, ...startAgain(down[0]!.id, commands)];
-  }
-  const waits = whatWaits(model);
-  const step = stepWhileAllRun(model, commands);
-  return waits.length === 0 ? step : [[span('no majority. ', 'bad')], ...step];
-}
+  if (down[0]) return { why: whyStopped(scene) ?? whatIsLeft(model, down), action: restart(down[0].id, commands) };
 
-function stepWhileAllRun(model: Model, commands: readonly CommandRow[]): readonly (string | Line)[] {
-  const { servers, plan, set } = model;
-  const stopped = set ? set.stopped : '';
+  const loss = whatWaits(model).length > 0 ? ', so no majority is left' : '';
   const cut = servers.filter((server) => stateOf(server) === 'disconnected' && !isLeftOut(server, set));
-  if (cut.length === 1) return [`${cut[0]!.id} has no link. `, key(`: Connect ${cut[0]!.id}`), ' reconnects it'];
+  if (cut.length === 1) {
+    const { id } = cut[0]!;
+    return { why: `${id} has no link${loss}.`, action: join(key(`Connect ${quoted(id)}`), ' reconnects it') };
+  }
   // A server also loses its last link when only its peers were disconnected, and no report tells which it was.
   if (cut.length > 1) {
-    const names = cut.map(({ id }) => id).join(', ');
-    return [`${names} have no links. `, key(': Connect <server>'), ' reconnects one that was disconnected'];
+    const why = `${cut.map(({ id }) => id).join(', ')} have no links${loss}.`;
+    return { why, action: join(key('Connect <server>'), ' reconnects one that was disconnected') };
   }
   const muted = servers.find((server) => silencesOf(server).some(({ active }) => active));
-  if (muted) return [`${muted.id} has a silence. `, key(`: Unsilence ${muted.id}`), ' lifts it'];
-  const iterate = commands.find(({ name }) => name === 'NextIteration');
-  if (plan && iterate && !iterate.unavailable && plan.begun < plan.sets) {
-    const enter = key(`${iterate.number ?? ':'} Enter`);
-    if (stopped !== '') return [enter, ` resumes the set: ${stopped}`];
-    return [enter, ` plays set ${plan.begun + 1} of ${plan.sets}`, ...more(model)];
-  }
-  if (plan && plan.begun === plan.sets) return ['all sets have been played', ...more(model)];
-  if (commands.some(({ name }) => name === 'WriteToken')) {
-    return [key(': Tokens'), ' lists the tokens, ', key(':'), ' runs any command, ', key('?'), ' shows every key'];
-  }
-  return [key(':'), ' runs a command, ', key('?'), ' shows every key'];
+  return (
+    muted && { why: `${muted.id} has a silence.`, action: join(key(`Unsilence ${quoted(muted.id)}`), ' lifts it') }
+  );
 }
+
+/** Leads through the transaction file. Once the bank has been seen, it offers the `tour` of the tokens too. */
+function stepThroughSets(scene: Scene, tour: Step | undefined, isAtTokens: boolean): Step {
+  const { model, commands } = scene;
+  const { plan, set } = model;
+  const why = isAtTokens ? undefined : explainBank(model);
+  if (!plan || !canRun('NextIteration', commands)) {
+    return tour ?? { why, action: join(key(':'), ' lists the commands, ', key('?'), ' shows every key') };
+  }
+  if (set?.stopped) return { why: whyStopped(scene), action: join(key('5 Enter'), ' resumes the set') };
+  const play =
+    plan.begun < plan.sets
+      ? join(key('5 Enter'), ` plays set ${plan.begun + 1} of ${plan.sets}`)
+      : 'all sets have been played';
+  if (!set) return { why, action: join(play, plan.sets > 0 ? ' from the file of transfers' : '') };
+  return { why, action: tour ? join(tour.action, '; ', play) : join(play, otherViews(model)) };
+}
+
+/** Why the set ended early; undefined if it did not, or if an open result may be saying that already. */
+function whyStopped({ model, command }: Scene): string | undefined {
+  return command === undefined && model.set?.stopped ? model.set.stopped : undefined;
+}
+
+function explainBank(model: Model): string | undefined {
+  const { set } = model;
+  if (!set) return 'Each server pays from its own accounts, and asks the others only if it must.';
+  if (lacksMajority(ledgerServers(model)))
+    return 'This set has connected no majority, so transfers without funds wait.';
+  const short = lastShortage(set);
+  return short && `${short} was short of money, so a round of Paxos collected the payments.`;
+}
+
+/** The last transfer of a set that needed consensus. */
+const lastShortage = latest(({ fates }: SetModel): string | undefined => {
+  return [...fates].findLast(({ fate }) => fate === 'consensus')?.transfer;
+});
 
 function isDown(server: ServerModel): boolean {
   return stateOf(server) === 'down';
@@ -87,9 +117,7 @@ function isLeftOut({ id, ledger }: ServerModel, set: Model['set']): boolean {
 function whatIsLeft(model: Model, down: readonly ServerModel[]): string {
   const names = `${down.map(({ id }) => id).join(', ')} ${down.length === 1 ? 'is' : 'are'} down`;
   const waits = whatWaits(model);
-  return waits.length === 0
-    ? `${names}; the others continue. `
-    : `${names}, no majority is left: ${waits.join(', ')}. `;
+  return waits.length === 0 ? `${names}; the others continue.` : `${names}, no majority is left: ${waits.join(', ')}.`;
 }
 
 /** What cannot go on for lack of a majority. */
@@ -120,25 +148,13 @@ function registerWaits(model: Model): string[] {
   return [stuck.length === 1 ? `${name} waits` : `${name} and ${stuck.length - 1} more wait`];
 }
 
-/** Hints at other views. */
-function more({ set, rounds, servers }: Model): readonly (string | Line)[] {
-  if (!set) return ['; ', key('?'), ' shows every key'];
+function otherViews({ rounds, servers }: Model): Line {
   const waits = servers.some(({ ledger }) => (ledger?.status.pending ?? 0) > 0);
-  const look = waits ? ['; ', key('g'), ' shows pending transfers'] : ['; ', key('l'), ' shows the balances'];
-  return rounds.length > 0 ? [...look, ', ', key('t'), ' the last round'] : look;
+  const look = waits ? join('; ', key('g'), ' shows pending transfers') : join('; ', key('l'), ' shows the balances');
+  return rounds.length > 0 ? join(look, ', ', key('t'), ' the last round') : look;
 }
 
-function startAgain(server: string, commands: readonly CommandRow[]): readonly (string | Line)[] {
-  return [restart(server, commands) ?? 'Restart it where it was started, or replace it.'];
-}
-
-/** Undefined if servers cannot be restarted from here. */
-function restart(server: string, commands: readonly CommandRow[]): Line | undefined {
-  const command = commands.find(({ name }) => name === 'RestartServer');
-  if (!command || command.unavailable) return undefined;
-  return join(key(`: RestartServer ${server}`), ' restarts it');
-}
-
-function key(text: string): Line {
-  return [span(text, 'accent')];
+function restart(server: string, commands: readonly CommandRow[]): Line {
+  if (!canRun('RestartServer', commands)) return line(`restart ${server} where it was started, or replace it`);
+  return join(key(`RestartServer ${quoted(server)}`), ' restarts it');
 }

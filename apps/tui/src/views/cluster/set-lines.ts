@@ -1,4 +1,4 @@
-import { join, line, span, type Line, type Span, type Style } from '../../layout/line.js';
+import { join, span, type Line, type Span, type Style } from '../../layout/line.js';
 import { bar } from '../../layout/sparkline.js';
 import { count } from '../../layout/text.js';
 import { cut, padEnd } from '../../layout/width.js';
@@ -17,7 +17,7 @@ const dispositionSigns: Readonly<Record<TransferDisposition, { readonly sign: st
 const barWidth = 12;
 
 /** How far the set is, and what became of its transfers so far. */
-export function setHead(set: SetModel, plan: Plan | undefined): Line {
+export function setHead(set: SetModel): Line {
   const { name, total, fates, counts, isDone, stopped } = set;
   const done = fates.length;
   const ending = stopped === '' ? span('done  ', 'good') : span('stopped  ', 'bad');
@@ -26,9 +26,8 @@ export function setHead(set: SetModel, plan: Plan | undefined): Line {
     const { sign, style } = dispositionSigns[fate as TransferDisposition];
     return [span('  '), span(`${sign} ${n} ${fate}`, style)];
   });
-  const where = plan ? ` (${plan.begun} of ${plan.sets})` : '';
   const decided = isDone && stopped === '' ? count(done, 'transfer') : `${done} of ${count(total, 'transfer')}`;
-  return join(span(`Set ${name}`, 'strong'), `${where}  `, progress, decided, summary);
+  return join(span(`Set ${name}`, 'strong'), '  ', progress, decided, summary);
 }
 
 /**
@@ -78,5 +77,3 @@ export function planHead({ source, sets, begun }: Plan): Line {
     span(`  ${left === sets ? count(sets, 'set') : `${left} of ${sets} sets left`}`, 'quiet'),
   );
 }
-
-export const noFile: Line = line('No transaction file: transfers come from clients.', 'quiet');

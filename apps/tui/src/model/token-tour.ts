@@ -1,0 +1,36 @@
+import type { TokenRead } from '@synod/client';
+import type { Model } from './model.js';
+import { registerKeyOf, registerRow, type RegisterRow } from './register-rows.js';
+
+/** What the user has seen of the token manager so far. The Next line leads through these stages in order. */
+export type TourStage =
+  | 'begun'
+  /** A server was down during a write. */
+  | 'missed a write'
+  /** That server has returned, and a read has brought its copy up to date. */
+  | 'repaired by a read'
+  /** The token was read although a server was silent. */
+  | 'finished';
+
+/** The token of the tour: the first that still has a majority when one of its servers is down. */
+export function tourToken({ layout, servers }: Model): RegisterRow | undefined {
+  const token = layout?.tokens.find(({ replicas }) => replicas.length >= 3);
+  return token && registerRow({ key: registerKeyOf(token.id), token: token.id }, servers, layout);
+}
+
+/** The stage after a server's copies have been fetched, or after a command has ended with this `read`. */
+export function tourStage(model: Model, read?: TokenRead): TourStage {
+  const stage = model.tour ?? 'begun';
+  const row = tourToken(model);
+  if (!row) return stage;
+  const wasRead = read?.token.id === row.token;
+  const behind = row.replicas.filter(({ standing }) => standing === 'behind');
+  if (stage === 'begun' && behind.some(({ state }) => state === 'down')) return 'missed a write';
+  const isRepaired = row.agreeing === row.replicas.length;
+  if (stage === 'missed a write' && isRepaired) {
+    // A new write repairs the copy too, but then the user has yet to see a read do it.
+    return /^ReadToken/i.test(model.runs.at(-1)?.line ?? '') ? 'repaired by a read' : 'begun';
+  }
+  if (wasRead && row.replicas.some(({ silent }) => silent !== undefined)) return 'finished';
+  return stage;
+}

@@ -1,0 +1,110 @@
+import { inverse, join, line, span, type Line, type Size } from '../../layout/line.js';
+import type { Pane } from '../../layout/pane.js';
+import { bar } from '../../layout/sparkline.js';
+import { flow } from '../../layout/stack.js';
+import { table, type Column } from '../../layout/table.js';
+import { showWindow, windowAround } from '../../layout/window.js';
+import { wrap } from '../../layout/wrap.js';
+import { ledgerServers, type Model } from '../../model/model.js';
+import { fundsOf, type ServerModel } from '../../model/server-model.js';
+import { showServer, showState } from '../server-sign.js';
+import { pointer } from '../view.js';
+import { lastRound } from './last-round.js';
+import { selectionRemark, type Selection } from './selection.js';
+
+const barWidth = 8;
+/** A table that could show fewer servers gives way to a plain list of the balances. */
+const leastTableRows = 3;
+
+/** The bank's servers with their money, and below them the sum of all money. */
+export function bankPane(model: Model, selection: Selection, size: Size): Pane {
+  const servers = ledgerServers(model);
+  const pane = {
+    title: 'Bank',
+    about: 'consensus only when money is short',
+    remark: selectionRemark(selection, 'bank'),
+  };
+  const money = wrap(whereTheMoneyIs(servers), size.columns - 1).map((text) => line(` ${text}`));
+  const tableRows = size.rows - 1 - money.length;
+  if (tableRows < Math.min(leastTableRows, servers.length)) {
+    const balances = servers.map((one) =>
+      join(pointer(one === selection.server), showServer(one), ' ', spendableOf(one)),
+    );
+    const lines = flow(balances, size.columns);
+    return { ...pane, lines: lines.length + money.length <= size.rows ? [...lines, ...money] : lines };
+  }
+
+  const window = windowAround(selection.cursor, servers.length, tableRows);
+  const shown = servers.slice(window.from, window.to);
+  const most = Math.max(...servers.map((server) => Number(fundsOf(server).spendable)));
+  const cells = shown.map((server) => [
+    line(`${pointer(server === selection.server)}${server.id}`),
+    showState(server),
+    spendableOf(server),
+    ...figuresOf(server, model, most),
+  ]);
+  const rows = table(columnsFor(servers), cells, size.columns);
+  const lines = rows.map((row, i) => (i > 0 && shown[i - 1] === selection.server ? inverse(row) : row));
+  return { ...pane, position: showWindow(window, servers.length), lines: [...lines, ...money] };
+}
+
+function columnsFor(servers: readonly ServerModel[]): Column[] {
+  const hasPending = servers.some(({ ledger }) => (ledger?.status.pending ?? 0) > 0);
+  return [
+    { title: ' server' },
+    { title: 'state' },
+    { title: 'spendable', align: 'right' },
+    { title: '', min: barWidth, priority: 3 },
+    { title: 'log', align: 'right', priority: 1 },
+    { title: 'pending', align: 'right', priority: hasPending ? 1 : 4 },
+    { title: 'blocks', align: 'right', priority: 1 },
+    { title: 'last round', min: '(1, S1) committed'.length, priority: 2 },
+  ];
+}
+
+function isKnown({ reach, ledger }: ServerModel): boolean {
+  return reach === 'answers' && ledger !== undefined;
+}
+
+function spendableOf(server: ServerModel): Line {
+  return isKnown(server) ? line(String(fundsOf(server).spendable), 'strong') : line('?', 'quiet');
+}
+
+/** The cells after the balance. The bar is full at `most`. */
+function figuresOf(server: ServerModel, model: Model, most: number): Line[] {
+  if (!server.ledger || !isKnown(server)) return [];
+  const { logLength, pending, height } = server.ledger.status;
+  return [
+    [span(bar(Number(fundsOf(server).spendable), most, barWidth), 'accent')],
+    line(String(logLength)),
+    line(String(pending), pending > 0 ? 'warn' : undefined),
+    line(String(height)),
+    lastRound(server, model),
+  ];
+}
+
+/**
+ * Money that has been paid stays in the log of the payer's server, until a block credits it to the payee. The balances
+ * and the logs add up to all money only if every server answers, and all have the same blocks.
+ */
+function whereTheMoneyIs(servers: readonly ServerModel[]): string {
+  const known = servers.filter(isKnown);
+  const unknown = servers.filter((server) => !isKnown(server));
+  if (known.length === 0) return 'The money is unknown until a server answers.';
+  const committed = known.reduce((sum, server) => sum + fundsOf(server).committed, 0n);
+  const spendable = known.reduce((sum, server) => sum + fundsOf(server).spendable, 0n);
+  const paid = committed - spendable;
+  const parts = `${spendable} spendable${paid > 0n ? ` + ${paid} in no block yet` : ''}`;
+  if (unknown.length > 0) return `${parts}; the money of ${namesOf(unknown)} is unknown`;
+
+  const top = Math.max(...known.map(({ ledger }) => ledger!.status.height));
+  const behind = known.filter(({ ledger }) => ledger!.status.height < top);
+  if (behind.length > 0) return `${parts}; no sum, as blocks are missing at ${namesOf(behind)}`;
+  if (paid === 0n) return `${committed} in all, and all of it is spendable`;
+  const payers = known.filter((server) => fundsOf(server).spendable < fundsOf(server).committed);
+  return `${committed} = ${spendable} spendable + ${paid} paid by ${namesOf(payers)}, in no block yet`;
+}
+
+function namesOf(servers: readonly ServerModel[]): string {
+  return servers.length > 3 ? `${servers.length} servers` : servers.map(({ id }) => id).join(', ');
+}

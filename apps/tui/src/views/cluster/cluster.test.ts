@@ -1,0 +1,99 @@
+import { describe, expect, test } from '@jest/globals';
+import { after, failover, freshBank, played, playing, report } from '../../../test/bank.js';
+import { NotedCommands, rowsWithTokens } from '../../../test/commands.js';
+import { small } from '../../../test/frame.js';
+import { performanceOf } from '../../../test/performance.js';
+import { bothSystems, copies, tokenCluster } from '../../../test/tokens.js';
+import { screen, wantOf } from '../../chrome/screen.js';
+import { textOf } from '../../layout/line.js';
+import { emptyModel, type Model } from '../../model/model.js';
+import { newUi, withView, type Ui } from '../../ui/ui.js';
+import { freshView } from '../view.js';
+
+const commands = new NotedCommands(rowsWithTokens);
+const wide = { columns: 140, rows: 39 };
+const both = after(emptyModel, ...bothSystems(), ...copies({ T1: 2, T2: 2, T3: 1 }));
+const result = { number: 1, scroll: 0 };
+
+function draw(model: Model, changes: Partial<Ui> = {}, offered = commands): string {
+  const lines = screen(model, { ...newUi(small), ...changes }, offered);
+  return lines.map((line) => textOf(line).trimEnd()).join('\n');
+}
+
+test.each([small, wide, { columns: 60, rows: 17 }])('shares a screen of $columns×$rows between its panes', (size) => {
+  expect(draw(both, { size })).toMatchSnapshot();
+});
+
+test('counts the servers of each system by themselves, also one that has never answered', () => {
+  const news = bothSystems().filter((one) => one.type !== 'register-report' || one.report.node !== 'T3');
+  expect(draw(after(emptyModel, ...news))).toContain('bank ● 5 of 5 up   tokens ● 2 of 3 up');
+});
+
+describe('the sum of the money', () => {
+  test('includes what is in no block yet', () => {
+    expect(draw(played())).toContain('500 = 425 spendable + 75 paid by S1, in no block yet');
+  });
+
+  test('is not claimed while a server is down, or lacks blocks', () => {
+    expect(draw(failover())).toContain('the money of S1 is unknown');
+    expect(draw(after(played(), report('S5')))).toContain('no sum, as blocks are missing at S5');
+  });
+});
+
+test.each([
+  ['PrintLog S1', 2, ['Bank', 'Tokens']],
+  ['PrintLog S1', 6, ['Bank']],
+  ['6 T3', 10, ['Tokens']],
+])('the result of %s with %d lines leaves the panes %j', (line, length, titles) => {
+  const model = after(
+    both,
+    { type: 'command-began', number: 1, line },
+    { type: 'command-ended', number: 1, failed: false, lines: Array<string>(length).fill('output') },
+  );
+  expect(draw(model, { result }).match(/(?<=╭─ )\w+/g)).toEqual(titles);
+});
+
+describe.each([
+  ['short names', ['T1', 'T2', 'T3']],
+  ['addresses', [1, 2, 3, 4, 5].map((n) => `host.example:${n}`)],
+])('of 800 tokens on servers with %s', (_, servers) => {
+  const model = after(emptyModel, ...bothSystems(800, servers));
+
+  test.each([0, 400, 1000])('exactly the shown ones are fetched, with the cursor at %d', (cursor) => {
+    const ui = withView(newUi(small), { ...freshView, cursor });
+    const shown = draw(model, ui).match(/(?<=^.)\d{3}(?= +\?)/gm)!;
+    expect(wantOf(model, ui, commands)).toEqual({ type: 'cells', keys: shown.map((id) => `token/${id}`) });
+  });
+});
+
+test('a bank that is longer than the screen scrolls to the selected server', () => {
+  const model = freshBank(Array.from({ length: 25 }, (_, i) => `S${i + 1}`));
+  expect(draw(model, withView(newUi(small), { ...freshView, cursor: 24 }))).toMatch(/Bank: \d+–25 of 25[^]*>S25 /);
+});
+
+test('a cluster without a bank offers none of its views', () => {
+  expect(draw(tokenCluster())).not.toMatch(/Ledger|Blocks|Bank/);
+  expect(draw(tokenCluster(), { view: 'ledger' })).toContain('This cluster has no bank');
+});
+
+test('servers that were started elsewhere are offered no crash and no restart', () => {
+  const remote = rowsWithTokens.map((row) =>
+    row.name.endsWith('Server') ? { ...row, unavailable: 'elsewhere' } : row,
+  );
+  expect(draw(both, {}, new NotedCommands(remote))).not.toMatch(/crash|restart/i);
+});
+
+test('a running set and a long error are each shown once', () => {
+  const running = after(playing(), { type: 'command-began', number: 1, line: '5' });
+  expect(draw(running, { size: wide, result }).match(/Set 1/g)).toHaveLength(1);
+  const text = 'x'.repeat(60);
+  const refused = draw(both, { mode: 'command line', editor: { text, cursor: 0 }, typed: text, isRefused: true });
+  expect(refused.match(/unknown command/g)).toHaveLength(1);
+});
+
+test("the UI's own streams are not among the calls of the Performance view", () => {
+  const performance = performanceOf('S1');
+  const method = { ...performance.methods[0]!, method: 'synod.ledger.v1.LedgerService/WatchStatus', failed: 7 };
+  const model = after(both, { type: 'performance', report: { ...performance, methods: [method] } });
+  expect(draw(model, { view: 'performance' })).toContain('No calls yet');
+});
