@@ -85,6 +85,12 @@ test('`synod --help` loads at most 150 modules', () => {
   expect(loaded.length).toBeLessThanOrEqual(150);
 });
 
+test('the code of the shell completion is not loaded for another command', () => {
+  const loaded = loadedFor("await (await import('./apps/cli/dist/main.js')).main(['version'])");
+  expect(loaded).toContain('apps/cli/dist/main.js');
+  expect(loaded.filter((file) => file.includes('/completion/'))).toEqual([]);
+});
+
 test('a process that does not own a shared store loads no server', async () => {
   const options = { dataDirectory: mkdtempSync(join(tmpdir(), 'synod-footprint-')), shared: true };
   const owner = await openKv(options);

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { Command, CommanderError } from 'commander';
+import { Argument, Command, CommanderError } from 'commander';
 import { SynodError } from '@synod/kernel';
 import { commandGroups, type CommandGroup } from './commands/command-groups.js';
 import { exitCodeHelp, exitCodeOf, exitCodes, type ExitCode } from './exit-codes.js';
@@ -7,15 +7,17 @@ import { isFailure, printFailure, writeFailure } from './failure.js';
 import { usualArguments } from './commands/one-dash.js';
 import { addTlsFlags } from './commands/tls-flags.js';
 import { writeErr, writeOut } from './commands/write-out.js';
+import type { Shell } from './completion/script.js';
+import { helpWithExamples, introduction, withNestedHelp } from './help/help.js';
 
 /** Runs the `synod` command and returns its exit code. Expected errors go to stderr, without stack traces. */
 export async function main(args: readonly string[]): Promise<ExitCode> {
   const program = new Command('synod')
-    .description('Consensus you can embed, run and watch: start, drive and inspect clusters.')
+    .description(introduction)
     .version(ownVersion())
     .exitOverride()
     // By default, descriptions are not wrapped at all beside a long flag.
-    .configureHelp({ minWidthToWrap: 20 })
+    .configureHelp({ minWidthToWrap: 20, formatHelp: helpWithExamples })
     .configureOutput({
       // A broken pipe is not an error here, as in `synod --help | head -1`.
       writeOut: (text) => void writeOut(text).catch(() => {}),
@@ -34,7 +36,8 @@ export async function main(args: readonly string[]): Promise<ExitCode> {
     listCommands(program);
   }
   try {
-    await program.parseAsync(usualArguments(program, args), { from: 'user' });
+    const usual = usualArguments(program, args);
+    await program.parseAsync(withNestedHelp(program, usual), { from: 'user' });
     return code;
   } catch (error) {
     if (error instanceof CommanderError) return refuseUsage(error, wantsJson(args));
@@ -52,7 +55,7 @@ function groupOf(args: readonly string[]): CommandGroup | undefined {
 
 /** Adds every command without its flags and its action, for the help and for the advice after a mistyped one. */
 function listCommands(program: Command): void {
-  const terms = new Map([['help', 'help [command]']]);
+  const terms = new Map([['help', 'help [command...]']]);
   for (const { heading, commands } of commandGroups) {
     for (const { name, usage, description } of commands) {
       program.command(name).description(description).helpGroup(heading);
@@ -65,7 +68,22 @@ function listCommands(program: Command): void {
     .description('output the version number')
     .action(() => writeOut(`${ownVersion()}\n`));
   terms.set('version', 'version');
+  addCompletion(program);
+  terms.set('completion', 'completion <shell>');
   program.configureHelp({ ...program.configureHelp(), subcommandTerm: (command) => terms.get(command.name())! });
+}
+
+/** `synod completion`. Its code is loaded only when it runs. */
+function addCompletion(program: Command): void {
+  const shells: readonly Shell[] = ['bash', 'zsh', 'fish'];
+  program
+    .command('completion')
+    .description('print a script that lets a shell complete commands and flags with Tab')
+    .addArgument(new Argument('<shell>', 'shell that will run the script').choices(shells))
+    .action(async (shell: Shell) => {
+      const { completionScript } = await import('./completion/script.js');
+      await writeOut(await completionScript(program, shell));
+    });
 }
 
 function ownVersion(): string {
