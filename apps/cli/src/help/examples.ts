@@ -9,11 +9,14 @@ export interface Example {
 /** The examples of each command, by its full name. A test parses them all, and fails if a command has none. */
 export const examples: Readonly<Record<string, readonly Example[]>> = {
   synod: [
-    { purpose: 'Start a bank, and watch it', line: 'synod up' },
+    { purpose: 'Start a bank and token servers, and watch them', line: 'synod up --tokens' },
     { purpose: 'Show the flags and examples of a command', line: 'synod help token write' },
   ],
   'synod up': [
-    { purpose: 'Start a bank, and play your own transaction file', line: 'synod up transfers.csv' },
+    {
+      purpose: 'Play your own transaction file, with token servers beside the bank',
+      line: 'synod up --tokens transfers.csv',
+    },
     { purpose: 'Start a key-value store, and keep its data', line: 'synod up --kv --data data' },
   ],
   'synod run': [
