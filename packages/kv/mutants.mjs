@@ -18,17 +18,17 @@ const coordination = (test) => ({ file: 'src/client/locks/coordination.slow.test
 const waiters = (test) => ({ file: 'src/client/locks/waiters.slow.test.ts', test });
 const spares = (test) => ({ file: 'src/client/leases/spare-leases.test.ts', test });
 const job = (test) => ({ file: 'src/define-job.slow.test.ts', test });
-const attempts = (test) => ({ file: 'src/jobs/once-attempts.test.ts', test });
+const attempts = (test) => ({ file: 'src/jobs/once-attempts.slow.test.ts', test });
 const upkeep = (test) => ({ file: 'src/node/upkeep.slow.test.ts', test });
 const importing = (test) => ({ file: 'src/import.slow.test.ts', test });
 const once = (test) => ({ file: 'src/run-once.slow.test.ts', test });
 const releases = (test) => ({ file: 'src/client/etcd-releases.slow.test.ts', test });
-const errors = (test) => ({ file: 'src/errors.test.ts', test });
+const errors = (test) => ({ file: 'src/errors.slow.test.ts', test });
 const quiet = (test) => ({ file: 'src/client/remote/quiet-watches.test.ts', test });
-const quota = (test) => ({ file: 'src/node/quota.test.ts', test });
+const quota = (test) => ({ file: 'src/node/quota.slow.test.ts', test });
 const heapLimit = (test) => ({ file: 'src/node/heap-limit.test.ts', test });
-const lockCommands = (test) => ({ file: 'src/store/lock-commands.test.ts', test });
-const joining = (test) => ({ file: 'src/client/locks/join-and-leave.test.ts', test });
+const lockCommands = (test) => ({ file: 'src/store/lock-commands.slow.test.ts', test });
+const joining = (test) => ({ file: 'src/client/locks/join-and-leave.slow.test.ts', test });
 const randomRuns = { file: 'src/simulation.slow.test.ts', test: 'no call of a random run fails' };
 /** Random runs must kill these as well as their tests, or they could pass by doing nothing. */
 const inRandomRunsToo = (mutant) => [
@@ -353,7 +353,7 @@ export const mutants = [
     file: 'src/node/kv-node.ts',
     find: '    this.#isDropped = true;\n',
     replace: '',
-    killedBy: { file: 'src/node/dropped-store.test.ts', test: 'stale reads wait' },
+    killedBy: { file: 'src/node/dropped-store.slow.test.ts', test: 'stale reads wait' },
   },
   {
     name: 'a watch of a dropped store',
@@ -361,7 +361,7 @@ export const mutants = [
     file: 'src/node/watch-index.ts',
     find: '    this.isSuspended = true;\n',
     replace: '',
-    killedBy: { file: 'src/node/dropped-store.test.ts', test: 'misses no event' },
+    killedBy: { file: 'src/node/dropped-store.slow.test.ts', test: 'misses no event' },
   },
   {
     name: 'a compaction that halves the history only once',
@@ -1722,7 +1722,7 @@ export const mutants = [
     file: 'src/jobs/attempt.ts',
     find: '    contender.keepRenewingInDoubt();\n',
     replace: '',
-    killedBy: { file: 'src/jobs/outages.test.ts', test: 'keeps its lock through an outage' },
+    killedBy: { file: 'src/jobs/outages.slow.test.ts', test: 'keeps its lock through an outage' },
   },
   {
     name: 'a hung leader that renews in doubt',
@@ -1730,7 +1730,7 @@ export const mutants = [
     file: 'src/client/leases/lease.ts',
     find: 'renewsInDoubt = false;',
     replace: 'renewsInDoubt = true;',
-    killedBy: { file: 'src/jobs/outages.test.ts', test: 'gives way after an outage' },
+    killedBy: { file: 'src/jobs/outages.slow.test.ts', test: 'gives way after an outage' },
   },
   {
     name: 'a lease in doubt whose signal does not fire',
@@ -1738,7 +1738,7 @@ export const mutants = [
     file: 'src/client/leases/lease.ts',
     find: '    this.#cancelDeadline();\n    this.#fireSignal(why);',
     replace: '    this.#cancelDeadline();',
-    killedBy: { file: 'src/jobs/outages.test.ts', test: 'gets its signal at the deadline' },
+    killedBy: { file: 'src/jobs/outages.slow.test.ts', test: 'gets its signal at the deadline' },
   },
   {
     name: 'a run that is done although a call was refused',
@@ -1770,7 +1770,7 @@ export const mutants = [
     file: 'src/jobs/run-call.ts',
     find: 'conditions: [isPreviousQueued],',
     replace: 'conditions: [isPreviousQueued].slice(1),',
-    killedBy: { file: 'src/jobs/outages.test.ts', test: 'run in their order' },
+    killedBy: { file: 'src/jobs/outages.slow.test.ts', test: 'run in their order' },
   },
   {
     name: 'a stalled store that spares its own leases',
@@ -1786,7 +1786,7 @@ export const mutants = [
     file: 'src/node/backlog-room.ts',
     find: 'if (!isUnderJobLock || !isRecord) return 0;',
     replace: 'if (!isUnderJobLock || (!isRecord && puts.length === 0)) return 0;',
-    killedBy: { file: 'src/node/backlog-room.test.ts', test: 'neither for new runs' },
+    killedBy: { file: 'src/node/backlog-room.slow.test.ts', test: 'neither for new runs' },
   },
   {
     name: 'runs in the order of their ids',
@@ -2043,7 +2043,10 @@ export const mutants = [
     file: 'src/client/remote/remote-watch.ts',
     find: 'compacted > max(this.#next, reported)',
     replace: 'compacted > 0n || compacted > reported',
-    killedBy: { file: 'src/client/remote/moving-on.test.ts', test: 'that has missed nothing survives a compaction' },
+    killedBy: {
+      file: 'src/client/remote/moving-on.slow.test.ts',
+      test: 'that has missed nothing survives a compaction',
+    },
   },
   {
     name: 'a watch that has failed and still takes events from another stream',
@@ -2067,7 +2070,7 @@ export const mutants = [
     file: 'src/node/kv-node.ts',
     find: "    if (method !== 'status') this.#refuseIfDiverged();\n",
     replace: '',
-    killedBy: { file: 'src/divergence.test.ts', test: 'refuses its own clients' },
+    killedBy: { file: 'src/divergence.slow.test.ts', test: 'refuses its own clients' },
   },
   {
     name: 'a checksum that keeps replaced values',
@@ -2075,7 +2078,7 @@ export const mutants = [
     file: 'src/store/revisions.ts',
     find: '    if (last?.version) this.#checksum = (this.#checksum - checksumOf(last)) | 0;\n',
     replace: '',
-    killedBy: { file: 'src/divergence.test.ts', test: 'has the digest of its source' },
+    killedBy: { file: 'src/divergence.slow.test.ts', test: 'has the digest of its source' },
   },
   {
     name: 'missed ticks that are dropped silently',
@@ -2187,7 +2190,7 @@ export const mutants = [
     file: 'src/updates/key-queue.ts',
     find: "if (hadNoEffect && hasCode(error, 'unknown_lease')) return;",
     replace: 'if (!hadNoEffect) return;',
-    killedBy: { file: 'src/updates/updates.test.ts', test: 'an unknown outcome rejects all calls' },
+    killedBy: { file: 'src/updates/updates.slow.test.ts', test: 'an unknown outcome rejects all calls' },
   },
   {
     name: 'an update that times out in its write, and claims no effect',
@@ -2203,7 +2206,7 @@ export const mutants = [
     file: 'src/updates/shared-write.ts',
     find: 'const ignoreLease = this.#stored !== undefined;',
     replace: 'const ignoreLease = false;',
-    killedBy: { file: 'src/updates/updates.test.ts', test: 'gives a fixed window' },
+    killedBy: { file: 'src/updates/updates.slow.test.ts', test: 'gives a fixed window' },
   },
   {
     name: 'a write that overtakes an update of its key',
@@ -2211,7 +2214,7 @@ export const mutants = [
     file: 'src/updates/updates.ts',
     find: 'return queue ? [queue] : [];',
     replace: 'return [];',
-    killedBy: { file: 'src/updates/updates.test.ts', test: 'keeps its place among the writes' },
+    killedBy: { file: 'src/updates/updates.slow.test.ts', test: 'keeps its place among the writes' },
   },
   {
     name: 'a server that never gives way',
@@ -2219,6 +2222,6 @@ export const mutants = [
     file: 'src/node/increments.ts',
     find: 'maxPauses: 4,',
     replace: 'maxPauses: 0,',
-    killedBy: { file: 'src/updates/updates.test.ts', test: 'does not starve slower ones' },
+    killedBy: { file: 'src/updates/updates.slow.test.ts', test: 'does not starve slower ones' },
   },
 ];

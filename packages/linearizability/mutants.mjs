@@ -3,7 +3,7 @@
 
 const agreement = 'src/agreement.slow.test.ts';
 const check = 'src/check-history.test.ts';
-const packed = 'src/packed-history.test.ts';
+const packed = 'src/packed-history.slow.test.ts';
 const scanner = 'src/event-scanner.slow.test.ts';
 const tags = 'src/check-tags.test.ts';
 

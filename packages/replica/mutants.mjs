@@ -4,10 +4,10 @@
 const multi = (file) => `../paxos/src/multi/${file}.ts`;
 const discovery = (file) => `../server/src/internal/discovery/${file}.ts`;
 const discovering = (test) => ({ file: 'src/rules/discovery.slow.test.ts', test });
-const leader = (test) => ({ file: 'src/tests/leader.test.ts', test });
-const failover = (test) => ({ file: 'src/tests/failover.test.ts', test });
+const leader = (test) => ({ file: 'src/tests/leader.slow.test.ts', test });
+const failover = (test) => ({ file: 'src/tests/failover.slow.test.ts', test });
 const membership = (test) => ({ file: 'src/tests/membership.test.ts', test });
-const snapshots = (test) => ({ file: 'src/tests/snapshots.test.ts', test });
+const snapshots = (test) => ({ file: 'src/tests/snapshots.slow.test.ts', test });
 const voting = (test) => ({ file: 'src/rules/voting.test.ts', test });
 const members = (test) => ({ file: 'src/rules/members.test.ts', test });
 const compaction = (test) => ({ file: 'src/rules/compaction.test.ts', test });
@@ -15,8 +15,8 @@ const applying = (test) => ({ file: 'src/rules/applying.test.ts', test });
 const lifecycle = (test) => ({ file: 'src/rules/lifecycle.test.ts', test });
 const instances = (test) => ({ file: 'src/rules/instances.slow.test.ts', test });
 const rejoining = (test) => ({ file: 'src/rules/rejoining.slow.test.ts', test });
-const divergence = (test) => ({ file: 'src/rules/divergence.test.ts', test });
-const versions = (test) => ({ file: 'src/rules/versions.test.ts', test });
+const divergence = (test) => ({ file: 'src/rules/divergence.slow.test.ts', test });
+const versions = (test) => ({ file: 'src/rules/versions.slow.test.ts', test });
 const erring = { file: 'src/tests/lifecycle-simulation.slow.test.ts', test: 'no history loses a word' };
 const options = (test) => ({ file: 'src/tests/options.slow.test.ts', test });
 
@@ -1844,7 +1844,7 @@ export const mutants = [
     file: 'src/apply/applier.ts',
     find: '    if (this.#snapshots.countsLog) return next;\n',
     replace: '',
-    killedBy: { file: 'src/rules/redeploys.test.ts', test: 'the size of its log' },
+    killedBy: { file: 'src/rules/redeploys.slow.test.ts', test: 'the size of its log' },
   },
   {
     name: 'a state that passes for one with the last command of a snapshot',
@@ -1852,7 +1852,7 @@ export const mutants = [
     file: 'src/apply/restorer.ts',
     find: 'return height > 0 ? height : head.height;',
     replace: 'return height > 0 ? height - 1 : head.height;',
-    killedBy: { file: 'src/rules/redeploys.test.ts', test: 'lacks the last command' },
+    killedBy: { file: 'src/rules/redeploys.slow.test.ts', test: 'lacks the last command' },
   },
   {
     name: 'a difference that outlives the own digest',
@@ -1860,7 +1860,7 @@ export const mutants = [
     file: 'src/comparison/comparison.ts',
     find: '    if (!self.hasDigests) this.#withdrawDigests();\n',
     replace: '',
-    killedBy: { file: 'src/rules/alarms.test.ts', test: 'is rolled back' },
+    killedBy: { file: 'src/rules/alarms.slow.test.ts', test: 'is rolled back' },
   },
   {
     name: 'a difference that outlives the digest of a peer',
@@ -1868,7 +1868,7 @@ export const mutants = [
     file: 'src/comparison/comparison.ts',
     find: 'isOver || isWithdrawn',
     replace: 'isOver',
-    killedBy: { file: 'src/rules/alarms.test.ts', test: 'keeps its `digest`' },
+    killedBy: { file: 'src/rules/alarms.slow.test.ts', test: 'keeps its `digest`' },
   },
   {
     name: 'a disputed state that joins afresh',
@@ -1876,7 +1876,7 @@ export const mutants = [
     file: 'src/node/driver.ts',
     find: ' && !node.isStateInDoubt;',
     replace: ';',
-    killedBy: { file: 'src/rules/alarms.test.ts', test: 'does not take its state along' },
+    killedBy: { file: 'src/rules/alarms.slow.test.ts', test: 'does not take its state along' },
   },
   {
     name: 'periods that end only by the times of blocks',
@@ -1884,7 +1884,7 @@ export const mutants = [
     file: 'src/comparison/periods.ts',
     find: 'isLaterSecond || this.#isOverdueAt(height)',
     replace: 'isLaterSecond',
-    killedBy: { file: 'src/rules/alarms.test.ts', test: 'a wrong state is found' },
+    killedBy: { file: 'src/rules/alarms.slow.test.ts', test: 'a wrong state is found' },
   },
   {
     name: 'a command for a skipped version that the old one applies',

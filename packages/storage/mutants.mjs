@@ -2,9 +2,9 @@
 // tools/mutants/mutants.mjs.
 
 const commitQueue = 'src/commit-queue.test.ts';
-const damage = 'src/damage.test.ts';
-const failingDisk = 'src/failing-disk.test.ts';
-const fileDamage = 'src/file-damage.test.ts';
+const damage = 'src/damage.slow.test.ts';
+const failingDisk = 'src/failing-disk.slow.test.ts';
+const fileDamage = 'src/file-damage.slow.test.ts';
 const formats = 'src/files/formats.test.ts';
 
 export const mutants = [
@@ -142,7 +142,7 @@ export const mutants = [
     file: 'src/files/misplaced-keys.ts',
     find: 'if (newest === served && !isSplit)',
     replace: 'if (newest === served && (!isSplit || newest.sequence > 0))',
-    killedBy: { file: 'src/mending.test.ts', test: 'an open makes such split versions harmless' },
+    killedBy: { file: 'src/mending.slow.test.ts', test: 'an open makes such split versions harmless' },
   },
   {
     name: 'a mend that undoes a write in the log',
@@ -150,6 +150,6 @@ export const mutants = [
     file: 'src/files/misplaced-keys.ts',
     find: 'misplaced.delete(key);',
     replace: 'misplaced.has(key);',
-    killedBy: { file: 'src/mending.test.ts', test: 'a write that follows the hidden one is not undone' },
+    killedBy: { file: 'src/mending.slow.test.ts', test: 'a write that follows the hidden one is not undone' },
   },
 ];

@@ -52,33 +52,33 @@
   tests:
     - file: packages/replica/src/tests/replica.slow.test.ts
       name: 'a server that was away has all that was answered meanwhile'
-    - file: packages/replica/src/tests/leader.test.ts
+    - file: packages/replica/src/tests/leader.slow.test.ts
       name: 'at a deposed leader whose clock stands still returns nothing stale'
-    - file: packages/replica/src/tests/leader.test.ts
+    - file: packages/replica/src/tests/leader.slow.test.ts
       name: 'at a new leader waits for the block that the old one has answered'
 - guarantee: 'At most once.'
   tests:
-    - file: packages/replica/src/tests/leader.test.ts
+    - file: packages/replica/src/tests/leader.slow.test.ts
       name: 'is applied once if the leader crashes'
     - file: packages/replica/src/tests/options.slow.test.ts
       name: 'with an id applies once, and a repeat gets the first result or error'
-    - file: packages/replica/src/tests/snapshots.test.ts
+    - file: packages/replica/src/tests/snapshots.slow.test.ts
       name: 'an id is remembered across a snapshot'
     - file: packages/replica/src/tests/options.slow.test.ts
       name: 'remembers the last 100,000 ids'
 - guarantee: 'Stable leader.'
   tests:
-    - file: packages/replica/src/tests/leader.test.ts
+    - file: packages/replica/src/tests/leader.slow.test.ts
       name: 'goes at the speed of the quickest majority'
-    - file: packages/replica/src/tests/leader.test.ts
+    - file: packages/replica/src/tests/leader.slow.test.ts
       name: 'is not deposed by a server that was away'
 - guarantee: 'Partial partitions.'
   tests:
-    - file: packages/replica/src/tests/leader.test.ts
+    - file: packages/replica/src/tests/leader.slow.test.ts
       name: 'quorum loss: the one server that reaches all takes over'
-    - file: packages/replica/src/tests/leader.test.ts
+    - file: packages/replica/src/tests/leader.slow.test.ts
       name: 'constrained election: that server wins although its log is behind'
-    - file: packages/replica/src/tests/leader.test.ts
+    - file: packages/replica/src/tests/leader.slow.test.ts
       name: 'chained: the leader stays'
 - guarantee: 'Restarts.'
   tests:
@@ -98,15 +98,15 @@
       name: 'a server that comes back with an empty disk ends'
 - guarantee: 'Divergence.'
   tests:
-    - file: packages/replica/src/rules/divergence.test.ts
+    - file: packages/replica/src/rules/divergence.slow.test.ts
       name: 'refuses calls with the height and the remedy'
-    - file: packages/replica/src/rules/divergence.test.ts
+    - file: packages/replica/src/rules/divergence.slow.test.ts
       name: 'a copy of the wrong state does not outvote the right server'
 - guarantee: 'Version changes.'
   tests:
-    - file: packages/replica/src/rules/versions.test.ts
+    - file: packages/replica/src/rules/versions.slow.test.ts
       name: 'comes at one height once the last connected member is new'
-    - file: packages/replica/src/rules/versions.test.ts
+    - file: packages/replica/src/rules/versions.slow.test.ts
       name: 'a deploy can be rolled back'
     - file: packages/replica/src/tests/options.slow.test.ts
       name: 'a server with another `version` is refused'
@@ -142,11 +142,11 @@
       name: 'writes of any size keep their order'
 - guarantee: 'No lost updates.'
   tests:
-    - file: packages/kv/src/updates/updates.test.ts
+    - file: packages/kv/src/updates/updates.slow.test.ts
       name: 'after a conflict the functions run again'
-    - file: packages/kv/src/updates/updates.test.ts
+    - file: packages/kv/src/updates/updates.slow.test.ts
       name: 'an unknown outcome rejects all calls of its write, and is not repeated'
-    - file: packages/kv/src/updates/updates.test.ts
+    - file: packages/kv/src/updates/updates.slow.test.ts
       name: 'a server shares writes among its clients'
 - guarantee: 'Leases.'
   tests:
@@ -224,9 +224,9 @@
       name: 'whichever majorities the two had'
     - file: packages/register/src/atomicity.test.ts
       name: 'a value that was read once is read by all who read later'
-    - file: packages/register/src/layout/layouts.test.ts
+    - file: packages/register/src/layout/layouts.slow.test.ts
       name: 'are copied from a majority of the old set'
-    - file: packages/register/src/layout/layouts.test.ts
+    - file: packages/register/src/layout/layouts.slow.test.ts
       name: 'goes to one of two commands'
 - guarantee: 'Rising tags.'
   tests:
@@ -278,7 +278,7 @@
       name: 'after a drop of unknown outcome a write asks again'
 - guarantee: 'One chain.'
   tests:
-    - file: packages/paxos/src/simulation.test.ts
+    - file: packages/paxos/src/simulation.slow.test.ts
       name: 'keep one chain and every acknowledged entry, and agree after healing'
     - file: packages/paxos/src/paxos-made-simple.test.ts
       name: 'only a single value is chosen, in any order of messages'
@@ -298,7 +298,7 @@
       name: 'transfers that are covered are executed locally, without a block'
 - guarantee: 'Durable transfers.'
   tests:
-    - file: packages/ledger/src/crash.test.ts
+    - file: packages/ledger/src/crash.slow.test.ts
       name: 'after the answers: all are told the same again'
     - file: apps/paxos-server/e2e/process.processes.test.ts
       name: 'SIGKILL loses no executed, pending or decided transfer'
@@ -346,11 +346,11 @@
       name: 'a server that was only cut off is turned away for good when it comes back'
 - guarantee: 'Timely answers.'
   tests:
-    - file: packages/ledger/src/crash.test.ts
+    - file: packages/ledger/src/crash.slow.test.ts
       name: 'answers everybody within 3 s, and pays when the majority is back'
 - guarantee: 'Safe retries.'
   tests:
-    - file: packages/client/src/failures.test.ts
+    - file: packages/client/src/failures.slow.test.ts
       name: 'it is repeated under its id and applied once'
     - file: packages/client/src/register-failures.slow.test.ts
       name: 'the write is of unknown outcome at once'
@@ -358,7 +358,7 @@
   tests:
     - file: packages/storage/src/crash.test.ts
       name: 'after kill -9 all that was acknowledged is there'
-    - file: packages/storage/src/damage.test.ts
+    - file: packages/storage/src/damage.slow.test.ts
       name: 'a torn end costs the entry it tears'
 - guarantee: 'Failed writes.'
   tests:
@@ -368,13 +368,13 @@
       name: 'a disk that fails ends the server'
 - guarantee: 'Damaged files.'
   tests:
-    - file: packages/storage/src/damage.test.ts
+    - file: packages/storage/src/damage.slow.test.ts
       name: 'a bit flipped in the middle of the journal is damage'
-    - file: packages/storage/src/damage.test.ts
+    - file: packages/storage/src/damage.slow.test.ts
       name: 'which LevelDB skips over without a word, is damage'
-    - file: packages/storage/src/file-damage.test.ts
+    - file: packages/storage/src/file-damage.slow.test.ts
       name: 'each one by itself is refused with its name'
-    - file: packages/storage/src/damage.test.ts
+    - file: packages/storage/src/damage.slow.test.ts
       name: 'is damage, at every open'
 - guarantee: 'One owner.'
   tests:
@@ -384,7 +384,7 @@
       name: 'a store that another process has open is refused'
 - guarantee: 'Old copies.'
   tests:
-    - file: packages/register/src/lying-disk.test.ts
+    - file: packages/register/src/lying-disk.slow.test.ts
       name: 'they refuse the node, which starts empty and copies all of them'
     - file: packages/ledger/src/lying-disk.test.ts
       name: 'they refuse the server, which serves no more'
@@ -402,9 +402,9 @@
       name: 'a copy of a running server is refused before it serves'
 - guarantee: 'Superseded disks.'
   tests:
-    - file: packages/register/src/returning-disk.test.ts
+    - file: packages/register/src/returning-disk.slow.test.ts
       name: 'a disk that returns after another one has recovered in its place is refused'
-    - file: packages/register/src/returning-disk.test.ts
+    - file: packages/register/src/returning-disk.slow.test.ts
       name: 'a superseded disk stops at a peer that has never met it'
     - file: packages/register/src/earlier-recovery.test.ts
       name: 'counts only the reply of its successor'
@@ -478,7 +478,7 @@
       name: 'what a lost disk answered and no block holds is lost'
 - guarantee: 'Undetectable data loss.'
   tests:
-    - file: packages/register/src/lying-disk.test.ts
+    - file: packages/register/src/lying-disk.slow.test.ts
       name: 'the replica answers with less than it acknowledged'
     - file: packages/ledger/src/lying-disk.test.ts
       name: 'the home can not account for its own transfer'
