@@ -22,14 +22,20 @@ export function buildRelease(commit) {
     ...process.env,
     npm_config_local_prefix: undefined,
     NODE_EXTRA_CA_CERTS: process.env['CA_CERTS_FOR_NPM'],
+    NX_WORKSPACE_ROOT_PATH: folder,
   };
   const npm = (/** @type {string[]} */ ...args) => execFileSync('npm', args, { cwd: folder, env, stdio: 'pipe' });
   npm('ci', '--prefer-offline');
-  npm('run', 'codegen', '--workspaces', '--if-present');
-  npm('exec', '--', 'tsc', '-b', '--noCheck');
-  // Releases up to 0.6.0 lack this step.
-  const joinModules = join(folder, 'tools', 'build', 'join-modules.mjs');
-  if (existsSync(joinModules)) execFileSync(process.execPath, [joinModules]);
+  // Releases up to 0.7.0 have one TypeScript project at the root. Later ones build only with Nx.
+  if (existsSync(join(folder, 'tsconfig.json'))) {
+    npm('run', 'codegen', '--workspaces', '--if-present');
+    npm('exec', '--', 'tsc', '-b', '--noCheck');
+    // Releases up to 0.6.0 lack this step.
+    const joinModules = join(folder, 'tools', 'build', 'join-modules.mjs');
+    if (existsSync(joinModules)) execFileSync(process.execPath, [joinModules]);
+  } else {
+    npm('run', 'build');
+  }
   writeFileSync(stamp, '');
   return folder;
 }

@@ -112,8 +112,7 @@ async function bootstrap({ program, initFlag, words, groups = 1 }) {
   await operator.follow(forAllServers([`${renew} --host db.test`]));
   operator.installed = release;
   await operator.follow(forAllServers(commandsIn('backups', 'Backups')));
-  // The previous release calls separate groups degraded, until its last server is upgraded.
-  if (groups === 1) await operator.repeat(status);
+  await operator.repeat(status);
   const tls = () => ({ ca: readPem('ca.pem'), cert: readPem('admin.pem'), key: readPem('admin.key') });
   writer = new CheckingWriter(() => words({ peers, clients, tls }));
 }
@@ -125,8 +124,7 @@ async function upgrade(system) {
     // A ledger's account cannot pay while its home is down.
     if (system !== 'ledger') await writer.progress();
     operator.startAgain(id);
-    const isReady = `${status} | grep "${id} .* ready"`;
-    await operator.repeat(ids.length === 3 || id === ids.at(-1) ? status : isReady);
+    await operator.repeat(status);
   }
   if (system.startsWith('registers')) await operator.follow([repair]);
 }

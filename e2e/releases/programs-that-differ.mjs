@@ -52,6 +52,12 @@ const moneyCommands = [
 ];
 
 /** Shared by the releases from 5a8709b2 on. */
+const ownVersion = {
+  file: 'packages/kernel/src/build-info.test.ts',
+  reason: "Each release reports its own version, which this test compares with the earlier release's manifests.",
+  tests: ['the reported version is that of ../package.json', 'the reported version is that of ../../../package.json'],
+};
+
 const unknownMethod = {
   file: 'packages/rpc/src/errors/wire-errors.test.ts',
   reason: 'Added: the internal field `isUnknownMethod`, by which commands recognize a client port.',
@@ -552,15 +558,9 @@ export const differences = {
       // The last one is skipped without etcd.
       isRace: true,
     },
-    {
-      file: 'packages/kernel/src/build-info.test.ts',
-      reason: "Each release reports its own version, which this test compares with the earlier release's manifests.",
-      tests: [
-        'the reported version is that of ../package.json',
-        'the reported version is that of ../../../package.json',
-      ],
-    },
+    ownVersion,
   ],
+  c9be9e24: [ownVersion],
 };
 
 /**

@@ -143,4 +143,5 @@ export const reviewedTypeChanges = {
   '08a39da3': [addedToOurValues],
   '732965d9': [addedToOurValues],
   '87e3de1f': [],
+  c9be9e24: [],
 };

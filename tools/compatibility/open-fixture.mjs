@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
 import { ids, restore, startCluster, synod, unpack } from './cluster.mjs';
-import { plain, systems, untilLatestTickIsDone, yearly } from './systems.mjs';
+import { jobsCommand, plain, systems, untilLatestTickIsDone, yearly } from './systems.mjs';
 
 /**
  * What the writer of a fixture has noted about it.
@@ -170,6 +170,14 @@ const continueWith = {
     await call('S3', 'backdateSchedule', { job: 'first-new', lastTick: Date.UTC(2020, 0) });
     await call('S3', 'schedule', { job: 'first-new', pattern: yearly });
     await untilLatestTickIsDone(call, 'first-new');
+  },
+  async pauses(cluster) {
+    const job = 'first-paused';
+    expect(await jobsCommand(cluster, 'resume', job)).toMatchObject({ wasPaused: true });
+    await cluster.call('S3', 'runJob', { job, id: 'held-back' });
+    const heldBack = (/** @type {string} */ state) => expect.objectContaining({ id: 'held-back', state });
+    expect(await cluster.call('S3', 'runsOf', job)).toContainEqual(heldBack('done'));
+    expect(await cluster.call('S3', 'runsOf', 'second-paused')).toContainEqual(heldBack('waiting'));
   },
 };
 

@@ -299,19 +299,47 @@ export const systems = {
       await call('S2', 'schedule', { job, pattern: yearly });
       await untilLatestTickIsDone(call, job);
     },
-    async observe({ call, synod }) {
-      const address = String(await call('S1', 'clientAddress'));
+    async observe(cluster) {
       /** @type {{ schedules: { job: string, pattern: string, timeZone: string, dropped?: object }[] }} */
-      const { schedules } = JSON.parse(await synod('kv', 'jobs', '--json', '--connect', address));
+      const { schedules } = await jobsCommand(cluster);
       const jobs = phases.flatMap((phase) => [`${phase}-new`, `${phase}-late`]);
       return {
         // The other fields depend on today's date.
         schedules: schedules.map(({ job, pattern, timeZone, dropped }) => ({ job, pattern, timeZone, dropped })),
-        runs: await each(jobs, (job) => agreed((id) => call(id, 'runsOf', job))),
+        runs: await each(jobs, (job) => agreed((id) => cluster.call(id, 'runsOf', job))),
       };
     },
   },
+  /** The key-value store, with jobs that an operator has paused. Each has a run that is done, and one that waits. */
+  pauses: {
+    runsOn: 'kv',
+    files: leases.files,
+    async write(cluster, phase) {
+      const job = `${phase}-paused`;
+      await cluster.call('S1', 'runJob', { job, id: 'before' });
+      await jobsCommand(cluster, 'pause', job);
+      await jobsCommand(cluster, 'run', job, 'held-back');
+    },
+    async observe(cluster) {
+      const jobs = phases.map((phase) => `${phase}-paused`);
+      // Asking for the runs starts a worker at each server, which must obey the pause.
+      const runs = await each(jobs, (job) => agreed((id) => cluster.call(id, 'runsOf', job)));
+      const { paused } = await jobsCommand(cluster);
+      return { paused, runs };
+    },
+  },
 };
+
+/**
+ * Runs `synod kv jobs` on a cluster, and resolves to its JSON output.
+ *
+ * @param {import('./cluster.mjs').Cluster} cluster
+ * @param {string[]} words
+ */
+export async function jobsCommand({ call, synod }, ...words) {
+  const address = String(await call('S1', 'clientAddress'));
+  return JSON.parse(await synod('kv', 'jobs', ...words, '--json', '--connect', address));
+}
 
 /**
  * Waits until a job with the pattern `yearly` has run this year's tick.

@@ -1,4 +1,4 @@
-// The methods with which the systems `workers` and `schedules` run jobs and hold locks in a key-value server's process.
+// The methods with which `workers`, `schedules` and `pauses` run jobs and hold locks in a key-value server's process.
 import { once } from 'node:events';
 import { until } from '@synod/kernel/testing';
 
