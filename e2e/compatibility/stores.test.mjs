@@ -1,7 +1,7 @@
 // Stored data opens: today's build starts on clusters that earlier builds wrote (tools/compatibility/make-stores.mjs).
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from '@jest/globals';
 import { releases } from '../releases/releases.mjs';
@@ -21,10 +21,10 @@ afterEach(async () => {
   directory = cluster = undefined;
 });
 
-const released = fixtures.filter((name) => releases.includes(dirname(name)));
-const betweenReleases = fixtures.filter((name) => !released.includes(name));
-test.each(released)('%s opens, holds everything, and takes new writes', expectWhole);
-test.each(betweenReleases)('%s opens, holds everything, and takes new writes (large)', expectWhole);
+const forEveryChange = fixtures.filter(isOpenedForEveryChange);
+const forLongTier = fixtures.filter((name) => !forEveryChange.includes(name));
+test.each(forEveryChange)('%s opens, holds everything, and takes new writes', expectWhole);
+test.each(forLongTier)('%s opens, holds everything, and takes new writes (large)', expectWhole);
 
 test.each(fixtures.filter((name) => name.includes('-replaced')))(
   '%s can be verified and recovered (large)',
@@ -49,3 +49,20 @@ test.each(fixtures.filter((name) => name.includes('-replaced')))(
     expect(transfersIn(restored)).toEqual(transfersIn([...contents.blocks, ...Object.values(contents.logs)]));
   },
 );
+
+/**
+ * Whether `.ci/run` opens a fixture. It opens what the last release has written, and each system as its oldest release
+ * has written it, which includes everything of the first release.
+ *
+ * @param {string} name
+ */
+function isOpenedForEveryChange(name) {
+  const ofSameSystem = fixtures.filter((other) => systemOf(other) === systemOf(name));
+  const oldest = releases.find((release) => ofSameSystem.some((other) => dirname(other) === release));
+  return [oldest, releases.at(-1)].includes(dirname(name));
+}
+
+/** @param {string} name such as `d69f717/ledger-killed.data.gz` */
+function systemOf(name) {
+  return basename(name).split('-')[0];
+}
