@@ -9,7 +9,7 @@ import { filesOf, namesOf, suiteOf, tiers } from '../jest/suites.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
-test('what is generated from proto/ is there before anything builds, lints or type-checks that rests on it', () => {
+test('what is generated from proto/ is there before anything builds, lints or type-checks that rests on it (large)', () => {
   const { graph, tasks } = plan('run-many', '-t', 'build', 'lint', 'typecheck');
   const imported = (name) => graph.dependencies[name].map(({ target }) => target);
   const restsOnWire = Object.values(tasks.tasks).filter(({ target }) =>
@@ -23,7 +23,7 @@ test('what is generated from proto/ is there before anything builds, lints or ty
   expect(early.map(({ id }) => id)).toEqual([]);
 });
 
-test('the tests of a package wait for its build and those of its imports, each of which owns its dist', () => {
+test('the tests of a package wait for its build and those of its imports, each of which owns its dist (large)', () => {
   const { tasks } = plan('run', '@synod/cluster:test').tasks;
   expect(Object.fromEntries(Object.values(tasks).map(({ id, outputs }) => [id, outputs]))).toEqual({
     '@synod/cluster:test': ['.nx/results/@synod/cluster.json'],
@@ -35,7 +35,7 @@ test('the tests of a package wait for its build and those of its imports, each o
 test.each([
   ['packages/kv/src/index.ts', ['cli', 'kv', 'kv-server', 'lab']],
   ['apps/playground/src/main.tsx', ['cli', 'playground']],
-])('a change of %s affects only the packages %j', (file, packages) => {
+])('a change of %s affects only the packages %j (large)', (file, packages) => {
   const affected = JSON.parse(nx('show', 'projects', '--affected', `--files=${file}`, '--json'));
   const expected = [...packages.map((name) => `@synod/${name}`), 'e2e', 'synod', 'tools'];
   expect(affected.toSorted()).toEqual(expected.toSorted());

@@ -48,7 +48,7 @@ test('a call that could not have happened, and never returned, did not', () => {
   expect(search(queue, [put('a', 0, 1), take('a', 2, 3), lost])).toBe('linearizable');
 });
 
-test('what was visited is not visited again: 16 alike at a time take few steps', () => {
+test('what was visited is not visited again: 16 alike at a time take few steps (large)', () => {
   const alike = Array.from({ length: 16 }, () => put('a', 0, 9));
   // 16! orders, but 2^16 sets of what has been placed.
   expect(search(queue, [...alike, take('b', 10, 11)], { maxSteps: 2 ** 16 * 17 * 2 })).toBe('violated');

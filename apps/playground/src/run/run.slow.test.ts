@@ -199,7 +199,7 @@ describe('a disk that lies', () => {
 });
 
 describe('a run that is too long', () => {
-  test('ends at the limit of events, where it can still be shared', async () => {
+  test('ends at the limit of events, where it can still be shared (large)', async () => {
     const run = start('multi-paxos', 7);
     await run.advance(1e12);
     expect(run.events - limits.events).toBeLessThan(10);

@@ -31,7 +31,7 @@ async function fullOfRuns(hasLockCalls = true) {
 }
 
 test.each([true, false])(
-  'a store that runs have filled works its way out (lock commands: %p)',
+  'a store that runs have filled works its way out (lock commands: %p) (large)',
   async (hasLockCalls) => {
     const { clock, node, kv, runs } = await fullOfRuns(hasLockCalls);
     let mostBytes = 0;

@@ -72,7 +72,7 @@ describe('Waiting', () => {
   });
 
   // As below: half an hour if each were looked for from the front.
-  test('lets the newest leave first in linear time', () => {
+  test('lets the newest leave first in linear time (large)', () => {
     const waiting = new Waiting();
     for (let i = 0; i < 300_000; i++) waiting.push(item(`t${i}`));
     for (let i = 300_000 - 1; i >= 0; i--) waiting.take('S1', `t${i}`);
