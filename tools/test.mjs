@@ -46,7 +46,7 @@ async function runQuick(options) {
 async function projectsToTest(options) {
   const planFile = join(repository, '.nx/plan.json');
   rmSync(planFile, { force: true });
-  await runNode([nx, 'run-many', '-t', 'test', `--graph=${planFile}`, ...options], 'ignore');
+  await runNode([nx, 'run-many', '-t', 'test', `--graph=${planFile}`, ...options], { stdout: 'ignore' });
   const targets = Object.values(readJson(planFile)?.tasks.tasks ?? {}).map(({ target }) => target);
   return targets.filter(({ target }) => target === 'test').map(({ project }) => project);
 }
@@ -119,12 +119,14 @@ function runJest(suite, ...options) {
 }
 
 function runNx(...args) {
-  return runNode([nx, ...args, '--outputStyle=static-failures-only']);
+  // These tasks download nothing. They start Node a hundred times, and each start would read the certificates.
+  const env = { ...process.env, NODE_EXTRA_CA_CERTS: undefined };
+  return runNode([nx, ...args, '--outputStyle=static-failures-only'], { env });
 }
 
 /** Resolves to the exit code, or to null after a signal. */
-async function runNode(args, stdout = 'inherit') {
-  const child = spawn(process.execPath, args, { cwd: repository, stdio: ['ignore', stdout, 'inherit'] });
+async function runNode(args, { stdout = 'inherit', env = process.env } = {}) {
+  const child = spawn(process.execPath, args, { cwd: repository, env, stdio: ['ignore', stdout, 'inherit'] });
   const [exitCode] = await once(child, 'exit');
   return exitCode;
 }
