@@ -21,6 +21,7 @@ afterEach(async () => {
   directory = cluster = undefined;
 });
 
+const releasedOldestFirst = releases.flatMap((release) => fixtures.filter((name) => dirname(name) === release).sort());
 const forEveryChange = fixtures.filter(isOpenedForEveryChange);
 const forLongTier = fixtures.filter((name) => !forEveryChange.includes(name));
 test.each(forEveryChange)('%s opens, holds everything, and takes new writes', expectWhole);
@@ -51,15 +52,13 @@ test.each(fixtures.filter((name) => name.includes('-replaced')))(
 );
 
 /**
- * Whether `.ci/run` opens a fixture. It opens what the last release has written, and each system as its oldest release
- * has written it, which includes everything of the first release.
+ * Whether `.ci/run` opens a fixture. It opens those of the first and the last release, and the oldest of each system.
  *
  * @param {string} name
  */
 function isOpenedForEveryChange(name) {
-  const ofSameSystem = fixtures.filter((other) => systemOf(other) === systemOf(name));
-  const oldest = releases.find((release) => ofSameSystem.some((other) => dirname(other) === release));
-  return [oldest, releases.at(-1)].includes(dirname(name));
+  if ([releases[0], releases.at(-1)].includes(dirname(name))) return true;
+  return name === releasedOldestFirst.find((other) => systemOf(other) === systemOf(name));
 }
 
 /** @param {string} name such as `d69f717/ledger-killed.data.gz` */
