@@ -25,7 +25,7 @@ test('the notes on its files are on the screen of synod up, and on that of synod
   const node = `127.0.0.1:${port}`;
   await bench.write('tokens.yaml', `token: 1\nwriter: ${node}\nreaders: ${node}\nstate: none\n`);
   const owner = bench.openOn(small, 'up', '--servers', '2', '--registers', 'tokens.yaml', '--data', 'data', 'file.csv');
-  await owner.shows('3 of 3 up');
+  await owner.shows('bank ● 2 of 2 up   tokens ● 1 of 1 up');
   expect(textOn(owner)).toContain(columnsNote);
   expect(textOn(owner)).toContain(schemeNote);
 
