@@ -59,7 +59,7 @@ test(
     }
     const [, lastCommand, value] = steps.at(-1);
     await enter(lastCommand, value);
-    await terminal.shows('wrote the newer copy back');
+    await terminal.shows('writes the newer copy back');
     terminal.press(quit);
     expect(await terminal.exit).toMatchObject({ exitCode: 0 });
   },

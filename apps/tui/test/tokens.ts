@@ -90,7 +90,7 @@ export function bothSystems(tokenCount = 1, replicas = ['T1', 'T2', 'T3']): News
   ];
 }
 
-export const written = { name: 'abc', domain: { low: 0n, mid: 10n, high: 100n }, partial: { x: 4n, hash: 22n } };
+const written = { name: 'abc', domain: { low: 0n, mid: 10n, high: 100n }, partial: { x: 4n, hash: 22n } };
 
 /** The news that these servers hold these versions of token 101. */
 export function copies(versions: Record<NodeId, number | 'none'>, name = written.name): News[] {

@@ -58,8 +58,10 @@ export function registerRow(
 ): RegisterRow {
   const place = placeOf(key, layout);
   const holders = servers.filter(({ id, cells }) => place?.replicas.includes(id) ?? cells?.has(key) ?? false);
+  // A server that is down may hold a failed write, which no read finds. Its copy counts only if all are down.
+  const running = holders.filter((server) => stateOf(server) !== 'down');
   let newest: NodeCell | undefined;
-  for (const { cells } of holders) {
+  for (const { cells } of running.length > 0 ? running : holders) {
     const cell = cells?.get(key);
     if (cell && (!newest || compareTags(cell.tag, newest.tag) > 0)) newest = cell;
   }
@@ -92,7 +94,9 @@ function standingOf(
 ): ReplicaCell['standing'] {
   if (!cells || inspected?.has(key) === false) return 'unknown';
   const cell = cells.get(key);
-  if (!newest || !cell) return newest ? 'behind' : 'empty';
+  if (!cell) return newest ? 'behind' : 'empty';
+  // Only a server that is down can be ahead of the newest copy.
+  if (!newest || compareTags(cell.tag, newest.tag) > 0) return 'unknown';
   return compareTags(cell.tag, newest.tag) === 0 ? 'newest' : 'behind';
 }
 

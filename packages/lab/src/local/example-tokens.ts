@@ -55,7 +55,7 @@ export async function startWithTokens(
   const tokens = await startingTokens;
   clearTimeout(timer);
   if (!(tokens instanceof LocalRegisters)) {
-    const advice = `Their logs and data are in ${directory}. Without that folder, the next start makes new ones.`;
+    const advice = `Each has a folder in ${directory}. If one is damaged, move only that one aside and start again: the others refill it.`;
     const whyNoTokens = [`The bank runs without the token servers: ${tokens.message}`, advice];
     return { ledger, registers: undefined, whyNoTokens, stop: () => ledger.stop() };
   }

@@ -14,7 +14,7 @@ import { selectionRemark, type Selection } from './selection.js';
 
 const barWidth = 8;
 /** A table that could show fewer servers gives way to a plain list of the balances. */
-const leastTableRows = 3;
+const leastTableRows = 5;
 
 /** The bank's servers with their money, and below them the sum of all money. */
 export function bankPane(model: Model, selection: Selection, size: Size): Pane {
@@ -99,7 +99,7 @@ function whereTheMoneyIs(servers: readonly ServerModel[]): string {
 
   const top = Math.max(...known.map(({ ledger }) => ledger!.status.height));
   const behind = known.filter(({ ledger }) => ledger!.status.height < top);
-  if (behind.length > 0) return `${parts}; no sum, as blocks are missing at ${namesOf(behind)}`;
+  if (behind.length > 0) return `${parts}; blocks are missing at ${namesOf(behind)}`;
   if (paid === 0n) return `${committed} in all, and all of it is spendable`;
   const payers = known.filter((server) => fundsOf(server).spendable < fundsOf(server).committed);
   return `${committed} = ${spendable} spendable + ${paid} paid by ${namesOf(payers)}, in no block yet`;

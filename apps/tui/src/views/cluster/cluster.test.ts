@@ -36,7 +36,7 @@ describe('the sum of the money', () => {
 
   test('is not claimed while a server is down, or lacks blocks', () => {
     expect(draw(failover())).toContain('the money of S1 is unknown');
-    expect(draw(after(played(), report('S5')))).toContain('no sum, as blocks are missing at S5');
+    expect(draw(after(played(), report('S5')))).toContain('in no block yet; blocks are missing at S5');
   });
 });
 
@@ -69,6 +69,12 @@ describe.each([
 test('a bank that is longer than the screen scrolls to the selected server', () => {
   const model = freshBank(Array.from({ length: 25 }, (_, i) => `S${i + 1}`));
   expect(draw(model, withView(newUi(small), { ...freshView, cursor: 24 }))).toMatch(/Bank: \d+–25 of 25[^]*>S25 /);
+});
+
+test('a failed write that only a dead server holds is not shown as the value', () => {
+  const killed = { type: 'reach', server: 'T1', reach: 'down', reason: 'killed' } as const;
+  const model = after(both, ...copies({ T3: 2 }), ...copies({ T1: 3 }, 'failed'), killed);
+  expect(draw(model)).toMatch(/101 +abc .* \? +tag 2 +tag 2 /);
 });
 
 test('a cluster without a bank offers none of its views', () => {

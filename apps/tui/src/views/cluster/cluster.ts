@@ -88,7 +88,10 @@ function arrange({ model, commands, command }: Scene, selection: Selection, size
 
   const framed = attempt(systems, 'frame');
   if (framed.isWhole) return framed;
-  if (command !== undefined) return attempt(focused, size.rows > 2 ? 'frame' : 'rule');
+  if (command !== undefined) {
+    const places = focused.map((system) => ({ system, size }));
+    return { border: size.rows > 2 ? 'frame' : 'rule', places, menuRows: 0, isWhole: false };
+  }
   const unframed = attempt(systems, 'rule');
   const hasRoomForBoth = unframed.isWhole || size.rows - unframed.menuRows >= 2 * leastRows;
   return hasRoomForBoth ? unframed : attempt(focused, 'rule');

@@ -52,7 +52,7 @@ describe('the tour of the tokens', () => {
   });
 
   test('advises no write without the writer, or without a majority', () => {
-    expect(step(without(written, 'T1'), rowsWithTokens)).toContain('RestartServer T1 restarts it');
+    expect(step(without(written, 'T1'), rowsWithTokens)).toContain('can be read, but not written. RestartServer T1');
     expect(step(without(crashed, 'T2'), rowsWithTokens)).toContain('no majority is left');
   });
 

@@ -4,7 +4,14 @@ import { quoted } from '../../input/completion.js';
 import { join, line, span, type Line, type Size } from '../../layout/line.js';
 import { wrapLine } from '../../layout/wrap.js';
 import { latest } from '../../model/latest.js';
-import { ledgerServers, registerNodes, servesLedger, servesRegisters, type Model } from '../../model/model.js';
+import {
+  ledgerServers,
+  registerNodes,
+  registersTitle,
+  servesLedger,
+  servesRegisters,
+  type Model,
+} from '../../model/model.js';
 import { silencesOf, stateOf, type ServerModel } from '../../model/server-model.js';
 import type { SetModel } from '../../model/sets.js';
 import { systemOfCommand, type Scene } from '../view.js';
@@ -94,7 +101,7 @@ function explainBank(model: Model): string | undefined {
   const { set } = model;
   if (!set) return 'Each server pays from its own accounts, and asks the others only if it must.';
   if (lacksMajority(ledgerServers(model)))
-    return 'This set has connected no majority, so transfers without funds wait.';
+    return 'The file lists too few live servers for this set, so no round can succeed.';
   const short = lastShortage(set);
   return short && `${short} was short of money, so a round of Paxos collected the payments.`;
 }
@@ -117,6 +124,8 @@ function isLeftOut({ id, ledger }: ServerModel, set: Model['set']): boolean {
 function whatIsLeft(model: Model, down: readonly ServerModel[]): string {
   const names = `${down.map(({ id }) => id).join(', ')} ${down.length === 1 ? 'is' : 'are'} down`;
   const waits = whatWaits(model);
+  const unwritable = model.layout?.tokens.find(({ writer }) => down.some(({ id }) => id === writer));
+  if (waits.length === 0 && unwritable) return `${names}, so token ${unwritable.id} can be read, but not written.`;
   return waits.length === 0 ? `${names}; the others continue.` : `${names}, no majority is left: ${waits.join(', ')}.`;
 }
 
@@ -136,7 +145,7 @@ function lacksMajority(all: readonly ServerModel[]): boolean {
 /** Each token and register needs a majority of its own replicas. Without a layout, all nodes count as replicas. */
 function registerWaits(model: Model): string[] {
   if (!servesRegisters(model)) return [];
-  const all = ['registers cannot be read or written'];
+  const all = [`${registersTitle(model).toLowerCase()} cannot be read or written`];
   const { layout, servers } = model;
   if (!layout) return lacksMajority(registerNodes(model)) ? all : [];
   const places = [...layout.tokens, ...layout.registers];

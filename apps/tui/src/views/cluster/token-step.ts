@@ -52,7 +52,7 @@ export function tokenStep({ model, commands }: Scene): Step | undefined {
   }
   const reader = quoted(replicas.findLast(({ server }) => server !== writer)!.server);
   if (model.tour === 'repaired by a read') {
-    const why = 'The read asked a majority, saw two tags, and wrote the newer copy back.';
+    const why = 'A read asks a majority, and writes the newer copy back if the tags differ.';
     return step(why, `Silence ${reader}`, 'to make a server stop answering');
   }
   const why = `A majority has stored the value. Its tag, ${newest.tag[0]}, is its version.`;
