@@ -452,9 +452,9 @@
       name: 'during a backup leaves only the old one'
 - guarantee: 'Tokens after a restore.'
   tests:
-    - file: apps/cli/src/backup/kv-backup.slow.test.ts
+    - file: apps/cli/src/backup/kv-backup.processes.test.ts
       name: 'keeps keys and leases, raises tokens and ends older watches'
-    - file: apps/cli/src/backup/kv-backup.slow.test.ts
+    - file: apps/cli/src/backup/kv-backup.processes.test.ts
       name: 'refuse a server with another bump'
 - guarantee: 'Bounded load.'
   tests:
