@@ -40,6 +40,15 @@ describe('a node that was missing when it was added', () => {
   });
 });
 
+test.each(['A0 B0 C2', 'A0 B0'])(
+  'a node that recovered, lost its keys and then its disk gets keys again from %s',
+  (running) => {
+    const bound: Bound = { founders: ['A', 'B', 'C'], disks: { C: ['empty', 'empty'] }, changes: ['AB,C', 'CAB'] };
+    const path = ['A0 B0 C1', 'A0 B0 C1 apply AB,C', 'A0 B0 C2', `${running} apply CAB`, 'A0 B0 C2', 'A0 B0 C2 heal'];
+    expect(new DiskSearch(registerSubject(), bound).follow(path).changed).toBe(2);
+  },
+);
+
 test('a replacement whose node has lost its keys copies when a later layout gives them back', () => {
   const disks: Bound['disks'] = { A: ['replacement'], D: ['empty'] };
   const bound: Bound = { founders: ['A', 'B', 'C'], disks, changes: ['BD,AC', 'ABD,C'], brokenLinks: 1 };

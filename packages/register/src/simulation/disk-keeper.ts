@@ -61,7 +61,16 @@ export class DiskKeeper {
   /** Whether the disk at this place has been a member, and another one has claimed its node's place. */
   isSuperseded(place: Place): boolean {
     const latest = this.#replacements.of(nodeAt(place));
-    return latest?.isClaim === true && this.#isMember(place) && latest.disk !== this.#identityAt(place);
+    if (!latest?.isClaim || !this.#isMember(place) || latest.disk === this.#identityAt(place)) return false;
+    // A member that has stored that claim itself has come after it: it is the empty disk of a node without keys. Nobody
+    // refuses such a disk, and the manual says to leave it running.
+    return this.#replacingDiskAt(place) !== latest.disk;
+  }
+
+  /** The disk that has last taken its node's place, as far as the disk at this place knows. */
+  #replacingDiskAt(place: Place): string | undefined {
+    const record = this.#record(place, registerKeys.replacement(nodeAt(place)));
+    return record?.kind === 'replacement' ? record.disk : undefined;
   }
 
   /** Whether these peers know that a replacement or recovery of the node has begun, and none knows that it has ended. */
@@ -138,7 +147,7 @@ export class DiskKeeper {
     if (!this.#isMember(place) || (layout && !isInHistory)) return true;
     const disk = this.#cluster.simulation.durable(place);
     const isKnown = nodes.every((other) => other === node || disk.has(registerKeys.known(other)));
-    return !isKnown && !this.#cluster.wasReplaced(node) && !disk.has(registerKeys.replacement(node));
+    return !isKnown && !this.#cluster.wasReplaced(node) && this.#replacingDiskAt(place) !== this.#identityAt(place);
   }
 }
 
