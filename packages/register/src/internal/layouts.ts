@@ -5,4 +5,5 @@ export { isSameSet, movesBetween, nodesIn, numberOf, patternsIn, setsIn, stageOf
 export { readdressed, successorOf, tokenPrefix, validateLayout } from '../layout/layout.js';
 export type { Layout, LayoutNode, LayoutPattern, Placement } from '../layout/layout.js';
 export type { CopyProgress, Poll, Polls } from '../layout/polls.js';
+export { locateScheme } from '../layout/scheme-addresses.js';
 export type { LayoutCommand, LayoutReport } from '../protocol.js';

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { NodeId } from '@synod/kernel';
 import type { Replication } from '@synod/register';
 import { changeLayout, isSameSet, latestLayout, movesBetween, numberOf } from '@synod/register/internal/layouts';
-import { successorOf, tokenPrefix, type Layout, type Target } from '@synod/register/internal/layouts';
+import { locateScheme, successorOf, tokenPrefix, type Layout, type Target } from '@synod/register/internal/layouts';
 import { registerFingerprint, type RegisterConfig } from '@synod/tokens';
 import { placementOf } from '@synod/tokens/internal/layouts';
 import { LayoutNodes, type ApplyProgress } from './layout-nodes.js';
@@ -53,10 +53,17 @@ export interface AppliedLayout {
 export async function applyLayout(order: ApplyOrder): Promise<AppliedLayout> {
   const { config, ask, timeoutMs, allowsMissing, confirm, signal, onProgress } = order;
   const placement = placementOf(config);
-  const nodes = new LayoutNodes({ cluster: config.id, wanted: placement.nodes, timeoutMs, signal, onProgress });
+  const nodes = new LayoutNodes({ cluster: config.id, timeoutMs, signal, onProgress });
   try {
     const { layout: known, maxRange } = await nodes.first(ask);
-    const target = { ...placement, fingerprint: registerFingerprint(config, maxRange), allowsMissing };
+    const isScheme = placement.nodes.every(({ id, address }) => id === address);
+    nodes.wanted = isScheme ? await nodes.run(locateScheme(known, placement.nodes)) : placement.nodes;
+    const target = {
+      ...placement,
+      nodes: nodes.wanted,
+      fingerprint: registerFingerprint(config, maxRange),
+      allowsMissing,
+    };
     const latest = await nodes.run(latestLayout(known, target));
     const isConfirmed = await confirm(planOf(latest, target));
     const layout = isConfirmed ? await nodes.run(changeLayout(latest, target, randomUUID())) : latest;

@@ -8,6 +8,8 @@ type LayoutState = Awaited<ReturnType<ServerConnection['registers']['changeLayou
 
 /** A node that does not answer in this time counts as down for one step. */
 const pollMs = 2_000;
+/** The first question is not repeated, so a busy node gets longer for it. */
+const firstAnswerMs = 10_000;
 const pauseMs = 200;
 /** The least time before a report of progress, and between two. */
 const reportMs = 2_000;
@@ -25,8 +27,6 @@ export interface ApplyProgress {
 
 interface LayoutNodesOptions {
   readonly cluster: string;
-  /** The nodes of the new configuration, which may have corrected addresses. */
-  readonly wanted: readonly LayoutNode[];
   /** How long to keep trying without progress. */
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
@@ -37,6 +37,8 @@ interface LayoutNodesOptions {
 export class LayoutNodes {
   /** The nodes that did not answer the last step. */
   silent: readonly NodeId[] = [];
+  /** The nodes of the new configuration, which may have corrected addresses. Empty until those are known. */
+  wanted: readonly LayoutNode[] = [];
   readonly #options: LayoutNodesOptions;
   readonly #connections = new Map<string, ServerConnection>();
   /** The node that was found first. All others must be of its generation. */
@@ -57,8 +59,9 @@ export class LayoutNodes {
 
   /** The state of the first of these addresses at which a member answers. */
   async first(addresses: readonly string[]): Promise<LayoutState> {
+    const timeoutMs = Math.max(pollMs, Math.min(firstAnswerMs, this.#options.timeoutMs));
     const askAll = (asked: readonly string[]): Promise<(LayoutState | SynodError)[]> =>
-      Promise.all(asked.map((address) => this.#ask(address, {})));
+      Promise.all(asked.map((address) => this.#ask(address, {}, timeoutMs)));
     const answers = await askAll(addresses);
     let states = answers.filter(isState);
     // Only a node without keys is ready on an empty disk. It has no cluster id, but it knows the other nodes.
@@ -153,23 +156,23 @@ export class LayoutNodes {
 
   /** A node whose address is being corrected may answer only at the new one. */
   async #askNode({ id, address }: LayoutNode, request: Poll['request']): Promise<LayoutState | undefined> {
-    const wanted = this.#options.wanted.find((node) => node.id === id)?.address ?? address;
+    const wanted = this.wanted.find((node) => node.id === id)?.address ?? address;
     const addresses = wanted === address ? [address] : [wanted, address];
     const answers = await Promise.all(addresses.map((one) => this.#ask(one, request)));
     return answers.find((one): one is LayoutState => !(one instanceof SynodError) && one.node === id);
   }
 
   /** Resolves to the error if the node is down. Rejects if trying again cannot help. */
-  async #ask(address: string, request: Poll['request']): Promise<LayoutState | SynodError> {
+  async #ask(address: string, request: Poll['request'], timeoutMs = pollMs): Promise<LayoutState | SynodError> {
     const { cluster } = this.#options;
     const connection = this.#connections.get(address) ?? new ServerConnection(address, { cluster });
     this.#connections.set(address, connection);
     const refusal = (code: ErrorCode, why: string): SynodError =>
       new SynodError(code, `${address}: ${why}`, { definite: !this.#mayHaveChanged });
-    const state = await connection.registers.changeLayout(request, { timeoutMs: pollMs }).catch((error: unknown) => {
+    const state = await connection.registers.changeLayout(request, { timeoutMs }).catch((error: unknown) => {
       if (!(error instanceof SynodError)) throw error;
       // A mistyped address that is being corrected may lead to any other server.
-      const isGivenUp = this.#first !== undefined && !this.#options.wanted.some((node) => node.address === address);
+      const isGivenUp = this.#first !== undefined && !this.wanted.some((node) => node.address === address);
       const isOld = (error.cause as { code?: number } | undefined)?.code === unimplemented;
       if (passing.includes(error.code) || (isGivenUp && !isOld)) return refusal(error.code, error.message);
       const why = 'it holds no registers, or its release cannot change layouts: upgrade all servers first';
