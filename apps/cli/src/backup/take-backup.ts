@@ -20,14 +20,16 @@ export interface TakenBackup extends BackupReport {
  * and writes no file, unless they hold all that a majority had acknowledged before the call.
  *
  * @param timeoutMs - How long a server may be silent.
+ * @param ids - The id of the server at each address, as far as the caller knows it.
  */
 export function takeBackup(
   addresses: readonly string[],
   path: string,
   timeoutMs: number,
   expectedCluster?: string,
+  ids?: ReadonlyMap<string, NodeId>,
 ): Promise<TakenBackup> {
-  const copier = new Copier(timeoutMs);
+  const copier = new Copier(timeoutMs, ids);
   const write = async (file: string): Promise<void> => {
     await writeFrames(file, (add) => copier.copyCluster(addresses, add));
     if (!copier.needsClientPorts) return;
@@ -48,19 +50,25 @@ class Copier {
   readonly clientPorts: string[] = [];
   readonly #timeoutMs: number;
   readonly #copied = new Map<NodeId, StoreDescription>();
-  readonly #failures: SynodError[] = [];
+  /** By address. */
+  readonly #failures = new Map<string, SynodError>();
+  /** The server that is said to be at each address. A server that was replaced may be named for two. */
+  readonly #ids: Map<string, NodeId>;
   #first: StoreDescription | undefined;
   /** Ledger servers have the same blocks, so those up to this height are not copied again. Their keys sort first. */
   #height = 0;
   /** A store was begun and not finished. */
   #isCopying = false;
 
-  constructor(timeoutMs: number) {
+  constructor(timeoutMs: number, ids: ReadonlyMap<string, NodeId> | undefined) {
+    this.#ids = new Map(ids);
     this.#timeoutMs = timeoutMs;
   }
 
   get skipped(): string[] {
-    return this.#failures.map(({ message }) => message);
+    // In a token scheme, a server's first address is its id.
+    const ofUncopied = [...this.#failures].filter(([address]) => !this.#copied.has(this.#ids.get(address) ?? address));
+    return ofUncopied.map(([, { message }]) => message);
   }
 
   get needsClientPorts(): boolean {
@@ -75,6 +83,7 @@ class Copier {
       await reachServer({ address, timeoutMs: this.#timeoutMs }, async (calls, options) => {
         const { cluster: name, server, servers } = await calls.node.describe(options);
         if (name !== (cluster ??= name)) throw new SynodError('refused', `it belongs to cluster '${name}'`);
+        for (const peer of servers) this.#ids.set(peer.address, peer.id);
         for (const peer of servers) if (peer.id !== server && !this.#copied.has(peer.id)) addresses.add(peer.address);
         if (!this.#copied.has(server)) await this.#copy(calls, add);
       }).catch((error: unknown) => {
@@ -82,13 +91,13 @@ class Copier {
         if (connectionErrors.of(error).isUnknownMethod) return void this.clientPorts.push(address);
         // A server's own text may name its address already, and no field says so.
         const message = error.message.includes(address) ? error.message : `${address}: ${error.message}`;
-        this.#failures.push(new SynodError(error.code, message));
+        this.#failures.set(address, new SynodError(error.code, message));
       });
     }
     if (this.needsClientPorts) return;
     const reasons = this.skipped.join('; ') || 'no server holds keys';
-    if (!this.#first)
-      throw new SynodError(this.#failures[0]?.code ?? 'unavailable', `no backup was written: ${reasons}`);
+    const [firstFailure] = this.#failures.values();
+    if (!this.#first) throw new SynodError(firstFailure?.code ?? 'unavailable', `no backup was written: ${reasons}`);
     for (const { servers } of this.#first.replicaSets) {
       if (servers.filter((server) => this.#copied.has(server)).length >= quorumSize(servers.length)) continue;
       throw new SynodError(

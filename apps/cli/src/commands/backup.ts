@@ -139,8 +139,8 @@ async function backUp({ connect, config, data, out, timeout }: BackupChoices): P
   if (data !== undefined) return backUpDirectory(data, out);
   if (connect !== undefined) return takeBackup(addressesOrUrlsIn(connect), out, timeout);
   if (config !== undefined) {
-    const { addresses, cluster } = await namedIn({ connect, config }, 'backup');
-    return takeBackup(addresses, out, timeout, cluster);
+    const { addresses, cluster, ids } = await namedIn({ connect, config }, 'backup');
+    return takeBackup(addresses, out, timeout, cluster, ids);
   }
   throw new SynodError(
     'invalid_argument',

@@ -111,7 +111,8 @@ export async function namedIn({ connect, config }: ClusterChoices, command: stri
   // A ledger's cluster.yaml has no registers, and a scheme is no cluster.yaml. The second reader reports what is wrong.
   const read = await loadCluster(config).catch(() => loadRegisterConfig(config));
   const notes = 'notes' in read ? read.notes : undefined;
-  return { addresses: read.servers.map(({ address }) => address), cluster: read.id, notes };
+  const ids = new Map(read.servers.map(({ address, id }) => [address, id]));
+  return { addresses: [...ids.keys()], ids, cluster: read.id, notes };
 }
 
 /** Parses the value of `--connect`. Throws `SynodError` `invalid_argument`. */

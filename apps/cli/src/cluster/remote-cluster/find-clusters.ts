@@ -10,6 +10,8 @@ export interface NamedServers {
   /** `host:port` */
   readonly addresses: readonly string[];
   readonly cluster?: string;
+  /** The id of the server at each address, if they come from a file. */
+  readonly ids?: ReadonlyMap<string, string>;
   /** What the reader of their file has ignored. */
   readonly notes?: readonly string[] | undefined;
 }
