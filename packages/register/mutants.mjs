@@ -17,6 +17,7 @@ const returningDisk = 'src/returning-disk.slow.test.ts';
 const scenarios = 'src/scenarios.test.ts';
 const simulation = 'src/simulation.slow.test.ts';
 const slowLinks = 'src/slow-links.test.ts';
+const stagedStarts = 'src/staged-starts.slow.test.ts';
 const timestamp = 'src/timestamp.test.ts';
 const unfinishedReplacement = 'src/unfinished-replacement.test.ts';
 
@@ -785,6 +786,70 @@ const directed = [
     killedBy: { file: layouts, test: 'is finished by the next command' },
   },
   {
+    name: 'an id from the disks of the peers alone',
+    rule: 'one group has one cluster id',
+    file: 'src/membership/standing.ts',
+    find: 'listed, group, vacant',
+    replace: 'listed, group: group && undefined, vacant',
+    killedBy: { file: stagedStarts, test: 'both ends of a chain' },
+  },
+  {
+    name: 'an id from half of a group',
+    rule: 'one group has one cluster id',
+    file: '../kernel/src/disk/group-bootstrap.ts',
+    find: 'quorumSize(this.#groupSize)',
+    replace: 'quorumSize(this.#groupSize - 1)',
+    killedBy: { file: stagedStarts, test: 'half of a group waits' },
+  },
+  {
+    name: 'a replacement by a minority without an id',
+    rule: 'one group has one cluster id',
+    file: 'src/membership/standing.ts',
+    find: '    if (this.idSource?.isIdAvailable(true) === false) return false;\n',
+    replace: '',
+    killedBy: { file: stagedStarts, test: 'begins no replacement' },
+  },
+  {
+    name: 'an only replica that serves without an id',
+    rule: 'nobody acknowledges a write without a cluster id',
+    file: 'src/membership/standing.ts',
+    find: '    if (set.others.length === 0 && this.#group && !this.hasHistory) return false;\n',
+    replace: '',
+    killedBy: { file: stagedStarts, test: 'A/ABC/CD/D gets one id' },
+  },
+  {
+    name: 'an id from any server of the group',
+    rule: 'a group that has bootstrapped again is refused',
+    file: '../kernel/src/disk/group-bootstrap.ts',
+    find: 'return giver?.founding;',
+    replace: 'return (giver ?? withId[0])?.founding;',
+    killedBy: { file: stagedStarts, test: 'does not pass for the old one' },
+  },
+  {
+    name: 'a new id that names an old disk',
+    rule: 'a group that has bootstrapped again is refused',
+    file: '../kernel/src/disk/group-bootstrap.ts',
+    find: 'founding.length === 0 && view',
+    replace: 'founding.length >= 0 && view',
+    killedBy: { file: stagedStarts, test: 'bootstraps again gets another id' },
+  },
+  {
+    name: 'a scheme that moves a server back to its former disk',
+    rule: 'a member keeps its present address',
+    file: 'src/layout/scheme-addresses.ts',
+    find: 'answer?.disk === replacement.disk',
+    replace: 'answer',
+    killedBy: { file: 'src/layout/scheme-addresses.test.ts', test: 'its former disk answers' },
+  },
+  {
+    name: 'an operator who wipes the new disk of a node without keys',
+    rule: 'such a node needs only an empty directory',
+    file: 'src/simulation/disk-keeper.ts',
+    find: 'return this.#replacingDiskAt(place) !== latest.disk;',
+    replace: 'return true;',
+    killedBy: { file: simulation, test: 'empty disk of a node without keys' },
+  },
+  {
     name: 'an empty disk that begins a replacement',
     rule: 'the successor of a lost disk founds no cluster of its own',
     file: 'src/membership/standing.ts',
@@ -1010,6 +1075,8 @@ export const mutants = [
   bySearch('a new disk that takes the cluster id of any sender', 'two groups, of which one gains a node'),
   bySearch('a new disk that supersedes the lost one before it can recover', 'two nodes with further empty disks'),
   bySearch('a missing node that is admitted by a first meeting', 'a missing node, and two replacements'),
+  bySearch('an id from the disks of the peers alone', 'with the sets AB/BC/CD'),
+  byChance('an id from the disks of the peers alone', 'starts in stages'),
   byChance('a deletion that is always refused', '3 nodes'),
   byChance('a read phase that never asks beyond its first quorum', '3 nodes'),
   byChance('calls without a quorum that are never answered', '3 nodes'),

@@ -178,6 +178,7 @@ export class NodeLoop<P extends Protocol> {
     const onStop = (error: SynodError): void => this.#condemn(error);
     const history = (this.#history =
       view && new ClusterGuard({ ...options, detector, machine, view, onChange, onStop }));
+    if (history) machine.useIdSource?.(history);
     this.#peerDisks = new PeerDisks({ ...options, detector, history, machine, write: () => this.#writeMemory() });
     this.#peerDisks.rememberSoon();
     this.#transport.start({

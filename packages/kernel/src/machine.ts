@@ -35,10 +35,20 @@ export interface ClusterView {
   readonly voters: readonly NodeId[];
   /** @internal Further servers of its configuration. They are not its members, but what they claim must not be forgotten. */
   readonly listed?: readonly NodeId[];
+  /** @internal The servers that must come to have one cluster id, if they may be more than its members. */
+  readonly group?: ReadonlySet<NodeId> | undefined;
   /** The founders of which this node knows no disk, so that it would record the first one that it meets. */
   readonly vacant: readonly NodeId[];
   /** The name of the history that this node has just founded, if the founders have agreed on one. */
   readonly founding?: readonly string[];
+}
+
+/** @internal Tells a machine whose view has a `group` what its present step may do. See `disk/group-bootstrap.ts`. */
+export interface ClusterIdSource {
+  /** Whether the disk has a cluster id, or would get a safe one if this step gave the machine a history. */
+  isIdAvailable(isReplacing?: boolean): boolean;
+  /** Whether the sender of this step's message is known to have the id of this disk's group. */
+  readonly isSenderOfGroup: boolean;
 }
 
 /** Milliseconds on the node's monotonic clock. Only differences are meaningful. */
@@ -171,6 +181,8 @@ export interface Machine<P extends Protocol> {
   readonly hasHistory?: boolean;
   /** What it knows about its cluster, and which peers have recorded this disk as a founder's. */
   clusterView?(): ClusterView & { readonly admittedBy: readonly NodeId[] };
+  /** @internal Is called once, before the first step. */
+  useIdSource?(source: ClusterIdSource): void;
 }
 
 /** The shared empty list, which is never modified. It is not frozen, because that would slow down iteration. */

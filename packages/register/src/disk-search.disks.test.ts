@@ -3,7 +3,7 @@ import { describe, expect, test } from '@jest/globals';
 import { DiskSearch, type Bound } from '@synod/simulator/internal/testing/disk-search';
 import { fileOf } from '../test/disk-search/files.js';
 import type { Starts } from '../test/disk-search/register-servers.js';
-import { registerSubject } from '../test/disk-search/register-subject.js';
+import { bootstrapSubject, registerSubject } from '../test/disk-search/register-subject.js';
 
 type Search = Omit<Bound, 'founders'> & Starts;
 
@@ -145,6 +145,19 @@ describe('no sequence of starts on several replica sets loses a write, stops ser
       const founders = fileOf(firstFile).nodes.map(({ id }) => id);
       const report = new DiskSearch(registerSubject({ firstFile, fetches }), { founders, ...bound }).exhaust();
       process.stderr.write(`${name}: ${JSON.stringify(report)}\n`);
+      expect(report.written).toBeGreaterThan(1);
+    },
+    longestMs,
+  );
+});
+
+describe('no order of first starts gives a chain of replica sets two cluster ids, or keeps it from serving', () => {
+  test.each(['AB/BC/CD', 'BC/AB/CD', 'ABC/CDE'])(
+    'with the sets %s',
+    (firstFile) => {
+      const founders = fileOf(firstFile).nodes.map(({ id }) => id);
+      const report = new DiskSearch(bootstrapSubject(firstFile), { founders, disks: {}, beginsBlank: true }).exhaust();
+      process.stderr.write(`${firstFile}: ${JSON.stringify(report)}\n`);
       expect(report.written).toBeGreaterThan(1);
     },
     longestMs,

@@ -15,7 +15,7 @@ import { Vote } from './layout/vote.js';
 import { Configuration } from './membership/configuration.js';
 import { newIncarnation, type Incarnation } from './membership/incarnation.js';
 import { Membership } from './membership/membership.js';
-import type { Standing } from './membership/standing.js';
+import type { ClusterIdSource, Standing } from './membership/standing.js';
 import type { RegisterMessage, RequestId } from './messages.js';
 import { checkOptions, defaultLimits, defaultTiming, type RegisterOptions, type Timing } from './options.js';
 import type { RegisterProtocol } from './protocol.js';
@@ -152,6 +152,10 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     return this.#membership.standing.view();
   }
 
+  useIdSource(source: ClusterIdSource): void {
+    this.#membership.standing.idSource = source;
+  }
+
   get wakeAt(): Time | undefined {
     return this.#wakeAt;
   }
@@ -221,6 +225,8 @@ class RegisterMachine implements Machine<RegisterProtocol> {
   #deliver(delivery: Delivery, effects: Effects<RegisterProtocol>, now: Time): void {
     const { from, disk, message } = delivery;
     const { standing } = this.#membership;
+    // Any other message could give this disk a history before it can have a cluster id. All of them are sent again.
+    if (message.type !== 'introduce' && standing.awaitsGroup) return;
     // A disk that may be superseded is part of no quorum.
     if (isOfQuorum(message) && !standing.counts(from, disk)) return;
     // Only an answer shows that the peer hears this node, too.

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { execute, simulate } from '@synod/simulator';
 import { registerSystem } from './simulation/register-system.js';
@@ -17,6 +18,18 @@ describe.each([2, 3])('%i nodes, through every fault but a disk that lies', (nod
     },
     longestMs,
   );
+});
+
+test('a chain of sets that starts in stages gets one cluster id', () => {
+  const schedules = Array.from({ length: 60 }, (_, i) => registerSystem.plan(4 * i, { nodes: 5 }));
+  const chains = schedules.filter(({ seed, nodes }) => shapeOf(seed, nodes) === 'sparse');
+  expect(chains.length).toBeGreaterThan(10);
+  for (const schedule of chains) expect(() => registerSystem.start(schedule)).not.toThrow();
+});
+
+test('the empty disk of a node without keys is left running, and later gets keys', () => {
+  const schedule = JSON.parse(readFileSync(new URL('../test/empty-disk-without-keys.json', import.meta.url), 'utf8'));
+  expect(execute(registerSystem, schedule).answers['applied']).toBeGreaterThan(2);
 });
 
 // Shrinking a stale read takes longer than a mutant may run, so this test leaves the schedule as it is.

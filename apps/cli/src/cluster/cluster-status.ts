@@ -13,6 +13,7 @@ import {
   type FoundCluster,
   type NamedServers,
 } from './remote-cluster/find-clusters.js';
+import { explainSplits } from './split-group.js';
 
 const silent = 'it does not respond: start it, and if it exits, read its error or server.log';
 const outOfReach = 'it does not respond to this command, although the leader has a link to it';
@@ -32,6 +33,7 @@ export async function clusterStatus(named: NamedServers, timeoutMs: number): Pro
   const leader = 'leader' in list ? list.leader : undefined;
   const reachedAt = (id: NodeId): string | undefined =>
     found.servers.find((server) => server.id === id && found.reachedAt.includes(server.address))?.address;
+  const clusterIds = new Map<NodeId, string | undefined>();
   // Asked last, so that the servers have had time to notice a peer that hangs.
   const reported = await Promise.all(
     list.members.map(async (member): Promise<ServerStatus> => {
@@ -53,13 +55,22 @@ export async function clusterStatus(named: NamedServers, timeoutMs: number): Pro
       if (own === 'up' && state === 'waiting')
         return { id, address, state: 'not-ready', problem: 'it waits to be accepted', build };
       if (own === 'up') return { id, address, role, state: own, build };
+      clusterIds.set(id, own.founding);
       const { problem, warning, hasMajority, height, lag, peers, commonVersion, versions } = own;
       const details = { problem, warning, hasMajority, height, lag, peers, commonVersion, versions, build };
       return { id, address, role, state: problem === undefined ? 'ready' : 'not-ready', ...details };
     }),
   );
   const addressOf = ({ id, address }: ServerStatus): string => reachedAt(id) ?? address;
-  const servers = found.hasRegisters ? await explainLostMajority(reported, addressOf, timeoutMs) : reported;
+  let servers: readonly ServerStatus[] = reported;
+  if (found.hasRegisters) {
+    const withId = reported.flatMap((server) => {
+      const founding = clusterIds.get(server.id);
+      return founding ? [{ id: server.id, address: addressOf(server), founding }] : [];
+    });
+    servers = await explainLostMajority(servers, addressOf, timeoutMs);
+    servers = await explainSplits(servers, withId, timeoutMs);
+  }
   return { cluster: found.id, health: healthOf(servers), leader, servers };
 }
 

@@ -6,6 +6,8 @@ import type { ServerStatus } from '../commands/answers/status-answer.js';
 
 interface EmptyServer {
   readonly id: NodeId;
+  /** A peer has told it of a former disk. Otherwise no peer has confirmed it yet, and this may be its first start. */
+  readonly recovering: boolean;
   readonly replicaSets: readonly (readonly NodeId[])[];
 }
 
@@ -19,7 +21,8 @@ export async function explainLostMajority(
   const answers = await Promise.all(unready.map((server) => askIfEmpty(addressOf(server), timeoutMs)));
   const empty = answers.filter((answer) => answer !== undefined);
   const stuck = new Set<NodeId>();
-  for (const replicas of empty.flatMap(({ replicaSets }) => replicaSets)) {
+  const recovering = empty.filter((server) => server.recovering);
+  for (const replicas of recovering.flatMap(({ replicaSets }) => replicaSets)) {
     const lost = replicas.filter((replica) => empty.some(({ id }) => id === replica));
     const hasMajority = replicas.length - lost.length >= quorumSize(replicas.length);
     // A single empty disk is filled by all the others, even in a set of two.
@@ -35,10 +38,11 @@ export async function explainLostMajority(
 async function askIfEmpty(address: string, timeoutMs: number): Promise<EmptyServer | undefined> {
   const connection = new RegisterConnection(address);
   try {
-    const { node, recovering } = await connection.status({ timeoutMs });
-    if (!recovering) return undefined;
+    const { node, recovering, cells, peers } = await connection.status({ timeoutMs });
+    const isUnconfirmed = cells === 0 && peers.every(({ linked, knowsThis }) => linked && !knowsThis);
+    if (!recovering && !isUnconfirmed) return undefined;
     const { registers, tokens } = await connection.layout({ timeoutMs });
-    return { id: node, replicaSets: [...registers, ...tokens].map(({ replicas }) => replicas) };
+    return { id: node, recovering, replicaSets: [...registers, ...tokens].map(({ replicas }) => replicas) };
   } catch (error) {
     // Its own status is then all that there is to show.
     if (error instanceof SynodError) return undefined;

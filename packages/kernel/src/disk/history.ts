@@ -9,11 +9,12 @@
 //    those links keep their claim (`arrived`), and are judged again just before their step (`guard`).
 // 3. The id is stored in the same write as that first data (`addTo`), so a restart finds both or neither.
 import { SynodError } from '../errors.js';
-import type { Input, Machine, NodeId, Protocol, Time } from '../machine.js';
+import type { ClusterIdSource, Input, Machine, NodeId, Protocol, Time } from '../machine.js';
 import type { Clock, HistoryClaim, HistoryGate, Storage, StorageWrite } from '../ports.js';
 import { quorumSize } from '../quorum.js';
 import { checkTransition } from '../transitions.js';
 import { conflictBetween, historyRecord, isEmpty, recordsOf } from './cluster-claims.js';
+import { GroupBootstrap } from './group-bootstrap.js';
 import type { RollbackDetector } from './rollback-detector.js';
 
 /** A cluster id names at most this many disks. Peers can add to them, so there must be a bound. */
@@ -72,7 +73,7 @@ interface GuardOptions {
 }
 
 /** Knows which cluster this disk belongs to, and stands between the links and the machine. */
-export class ClusterGuard implements HistoryGate {
+export class ClusterGuard implements HistoryGate, ClusterIdSource {
   readonly #options: GuardOptions;
   #state: State;
   #generation: string | undefined;
@@ -88,6 +89,10 @@ export class ClusterGuard implements HistoryGate {
   /** Used until the disk has an id. The links cannot tell this, because another disk may have a peer's name by now. */
   readonly #admitters = new Map<NodeId, Admitter>();
   readonly #rivals = new Map<NodeId, Rival>();
+  /** The claim under which the message of the running step has arrived, if it needed a second look. */
+  #sender: HistoryClaim | undefined;
+  /** A transport of the user's own may exchange no claims. Ids are then never compared, so nobody waits for one. */
+  #hasLinkWithoutClaim = false;
 
   /** Throws `SynodError` `disk_lost` on the disk of a cluster's only initial member, if another cluster has stopped it. */
   constructor(options: GuardOptions) {
@@ -151,7 +156,10 @@ export class ClusterGuard implements HistoryGate {
   arrived(from: NodeId, input: Input<Protocol>): void {
     const link = this.#links.get(from);
     // The sender is this server itself, or the transport exchanges no claims.
-    if (!link) return;
+    if (!link) {
+      this.#hasLinkWithoutClaim ||= from !== this.#options.self && this.#links.size === 0;
+      return;
+    }
     // An empty disk conflicts with no cluster, but the machine must be told not to rely on its word.
     if (!link.isCleared || isEmpty(link.claim)) this.#doubtfulMessages.set(input, link.claim);
   }
@@ -169,12 +177,33 @@ export class ClusterGuard implements HistoryGate {
       const { from } = input;
       if (this.#hasId && this.#conflictWith(from, claim) !== undefined) return;
       const unproven = this.#unprovenPeers(from, claim);
+      this.#sender = claim;
       step(unproven.length > 0 ? { ...input, unproven } : input);
+      this.#sender = undefined;
       if (this.#state === 'blank') this.#updateAdmitters(from, claim, unproven);
     } else {
       step(input);
     }
     if (this.#state === 'blank' && this.#options.machine.hasHistory) this.#bind(claim);
+  }
+
+  isIdAvailable(isReplacing = false): boolean {
+    if (this.#state !== 'blank' || this.#hasLinkWithoutClaim) return true;
+    const senderHasId = this.#sender !== undefined && this.#sender.founding.length > 0;
+    return senderHasId || (this.#groupBootstrap?.isEnough(isReplacing) ?? true);
+  }
+
+  get isSenderOfGroup(): boolean {
+    return this.#sender !== undefined && this.#groupBootstrap?.recognises(this.#sender) === true;
+  }
+
+  /** Undefined if the machine names no group. Its admitters are then a majority by themselves. */
+  get #groupBootstrap(): GroupBootstrap | undefined {
+    const own = this.claim;
+    if (!own.view?.group) return undefined;
+    const claims = new Map([...this.#links].map(([peer, { claim }]) => [peer, claim]));
+    const admitterDisks = [...this.#admitters.values()].map(({ disk }) => disk);
+    return new GroupBootstrap(own, own.view.group, claims, admitterDisks);
   }
 
   /**
@@ -208,14 +237,14 @@ export class ClusterGuard implements HistoryGate {
 
   /**
    * Gives the disk its cluster id. That is the first of: the id on which the machine has agreed with its peers, that of the
-   * last message's sender, that of an admitter, and a new one from the disks of all these servers.
+   * last message's sender, that of an admitter, and a new one from the disks of all these servers and of its group.
    */
   #bind(sender: HistoryClaim | undefined): void {
     const { storage, view, onChange } = this.#options;
     const peers = [...this.#admitters.values()];
     if (sender) peers.unshift(sender);
     const peerWithId = peers.find(({ founding = [] }) => founding.length > 0);
-    const newId = [storage.opening.disk, ...peers.map(({ disk }) => disk)];
+    const newId = [storage.opening.disk, ...peers.map(({ disk }) => disk), ...(this.#groupBootstrap?.disks ?? [])];
     this.#generation ??= (peerWithId ?? sender)?.generation;
     this.#setFounding(view().founding ?? peerWithId?.founding ?? newId);
     // A machine that names no disk has given no id, and is asked again after its next step.

@@ -199,7 +199,11 @@ export class Membership {
     effects: Effects<RegisterProtocol>,
   ): boolean {
     const concernsThisNode = replacements.some(({ node }) => node === this.#self);
-    if (this.standing.isStranger(from, sender) && !concernsThisNode) return false;
+    // Say that S2 is the only peer of S1, and is replaced before its first start. The new S2 confirms nobody until it has
+    // copied from S1, so S1 must follow it without a confirmation.
+    const isFromCopyingSuccessor = replacements.some(({ disk, done, isClaim }) => disk === sender && !done && !isClaim);
+    const mustFollow = concernsThisNode || (isFromCopyingSuccessor && this.standing.idSource?.isSenderOfGroup);
+    if (this.standing.isStranger(from, sender) && !mustFollow) return false;
     const isNews = this.#take(replacements, effects);
     // A node that is no peer takes replacements only with a layout. Without one it would send its own again, without end.
     const isHeeded = this.standing.isPeer(from) || this.#configuration.message.layout !== undefined;

@@ -1,5 +1,5 @@
 import { compareNatural, quorumSize } from '@synod/kernel';
-import type { Admission, ClusterView, NodeId, SynodError } from '@synod/kernel';
+import type { Admission, ClusterView, Machine, NodeId, Protocol, SynodError } from '@synod/kernel';
 import { notReady } from '../checks.js';
 import { groupsOf, type Group } from '../layout/groups.js';
 import { nodesIn, setsIn, type Layout } from '../layout/layout.js';
@@ -11,6 +11,8 @@ import type { ConfigId, Configuration } from './configuration.js';
 import type { DiskRegistration } from './disk-registration.js';
 import type { Incarnation } from './incarnation.js';
 import type { MembershipOptions } from './membership-options.js';
+
+export type ClusterIdSource = Parameters<NonNullable<Machine<Protocol>['useIdSource']>>[0];
 
 /**
  * Where this node stands in its cluster, and what follows from that: what it may serve, what it claims, and which disks
@@ -52,6 +54,8 @@ export class Standing {
   others: readonly NodeId[];
   /** The replicas of each set that this node belongs to; undefined if it is not known which sets there are. */
   ownSets: readonly (readonly NodeId[])[] | undefined;
+  /** Undefined if no loop runs this machine. */
+  idSource: ClusterIdSource | undefined;
   /** The nodes that shared keys connect with this one. Undefined if it is not known which sets there are. */
   #group: Group | undefined;
   readonly #options: MembershipOptions;
@@ -150,6 +154,8 @@ export class Standing {
 
   /** Whether this node may answer questions about registers of this set, and ask its own. */
   mayServe(set: ReplicaSet): boolean {
+    // The confirmations of any other set bring a cluster id with them. This one needs none, and so must wait for the id itself.
+    if (set.others.length === 0 && this.#group && !this.hasHistory) return false;
     return this.isAdmitted && !set.isSealed && this.isKnownTo(set.others);
   }
 
@@ -177,17 +183,27 @@ export class Standing {
     return new Map(this.#registration.peers.map(({ node, identity }) => [node, identity]));
   }
 
-  /** See `Machine.hasHistory`. Replica sets need not overlap, so a founder must be known to a majority of all nodes. */
+  /**
+   * Whether this disk must wait for more of its group before anything may give it a history, and with that a cluster id.
+   * Until then it only answers introductions. The rule is in the kernel's `group-bootstrap.ts`.
+   */
+  get awaitsGroup(): boolean {
+    return this.idSource?.isIdAvailable() === false;
+  }
+
+  /** See `Machine.hasHistory`. An initial member has one before it serves any set. */
   get hasHistory(): boolean {
     if (this.#configuration.layout) return this.#configuration.isInHistory;
     if (!this.hasKeys) return false;
     if (this.#configuration.replacements.length > 0) return true;
     if (this.state !== 'member') return this.state === 'lost' && this.#registers.size > 0;
-    // A restored disk has cells before it has served. Two parts of a group must not found it without the nodes that connect them.
-    const hasWiderGroup = (this.#group?.size ?? 0) > this.others.length + 1;
-    if (hasWiderGroup && !this.otherReplicas.some((others) => this.#registration.isKnownTo(others))) return false;
+    const confirmations = this.#registration.knownTo.length;
+    // A restored disk has cells before it has served, and takes its id as soon as a majority of its peers knows it.
     const needed = this.#registers.size > 0 ? quorumSize(this.others.length + 1) - 1 : this.others.length;
-    return this.#registration.knownTo.length >= needed;
+    if (confirmations >= needed) return true;
+    // In a known group, a confirmation is accepted only once an id is available, so the first complete set may bring that id.
+    if (!this.#group || confirmations === 0) return false;
+    return this.otherReplicas.some((others) => this.#registration.isKnownTo(others));
   }
 
   /**
@@ -197,6 +213,7 @@ export class Standing {
   get mayReplace(): boolean {
     if (this.state !== 'member') return false;
     if (this.hasHistory) return true;
+    if (this.idSource?.isIdAvailable(true) === false) return false;
     const forMajority = quorumSize(this.others.length + 1) - 1;
     const withoutReplacedNode = this.others.length - 1;
     return this.#registration.knownTo.length >= Math.min(forMajority, withoutReplacedNode);
@@ -215,7 +232,17 @@ export class Standing {
     const vacant = this.others.filter((node) => this.diskOf(node) === undefined);
     const { layout = this.#options.layouts?.first } = this.#configuration;
     const listed = nodesIn(layout, layout?.previous).map(({ id }) => id);
-    return { role: this.#role, members, voters: members, listed, vacant, admittedBy: this.#registration.knownTo };
+    // Under a layout the bootstrap is over, and a disk takes its id from the node that sends it the layout.
+    const group = this.#configuration.layout || !this.hasKeys ? undefined : this.#group;
+    return {
+      role: this.#role,
+      members,
+      voters: members,
+      listed,
+      group,
+      vacant,
+      admittedBy: this.#registration.knownTo,
+    };
   }
 
   /**

@@ -82,6 +82,7 @@ export class Neighbourhood {
         const listed = [...nodes, ...this.#spares];
         return { ...view, members, listed, admittedBy: view.admittedBy.map((node) => this.#placeOf(node)) };
       },
+      useIdSource: (source) => machine.useIdSource?.(source),
       step: (input, now) => this.#step(machine, input, now),
     };
   }

@@ -20,7 +20,8 @@ import { Moves } from './moves.js';
 import { Neighbourhood, nodeAt, sparePlace, type Place } from './place.js';
 import { RegisterHistory, type Recorded } from './register-history.js';
 import { InvariantChecker } from './invariant-checker.js';
-import { fullSetsOf, membersAround, replicationOf, type Shape } from './shapes.js';
+import { chainOf, fullSetsOf, membersAround, replicationOf, type Shape } from './shapes.js';
+import { startInStages } from './staged-start.js';
 
 type Answer = (typeof registerAnswers)[number] | RareAnswer;
 
@@ -36,6 +37,8 @@ export interface RegisterClusterOptions extends Pick<
   readonly changesLayout?: boolean;
   /** @internal Default `whole`. */
   readonly shape?: Shape;
+  /** @internal A `sparse` cluster whose layout changes then begins as a chain of sets, and starts in this many stages. */
+  readonly stages?: number | undefined;
   readonly limits?: RegisterOptions['limits'];
   readonly onConfirmed?: (node: NodeId) => RegisterOptions['onConfirmed'];
 }
@@ -60,12 +63,24 @@ export class RegisterCluster {
   #writes = 0;
 
   constructor(options: RegisterClusterOptions) {
-    const { seed, nodes, spares = [], changesLayout, shape = 'whole', limits, onConfirmed, ...conditions } = options;
+    const {
+      seed,
+      nodes,
+      spares = [],
+      changesLayout,
+      shape = 'whole',
+      stages,
+      limits,
+      onConfirmed,
+      ...conditions
+    } = options;
     this.#shape = shape;
     this.nodes = nodes;
     this.#replication = fullSetsOf(shape, nodes);
     const leavesOutLast = changesLayout === true && nodes.length > 3 && shape !== 'groups';
-    const firstSets = leavesOutLast ? replicationOf(nodes.slice(0, -1)) : this.#replication;
+    const isChain = stages !== undefined && leavesOutLast && shape === 'sparse';
+    const plainSets = leavesOutLast ? replicationOf(nodes.slice(0, -1)) : this.#replication;
+    const firstSets = isChain ? chainOf(nodes) : plainSets;
     const founders = leavesOutLast && shape === 'whole' ? nodes.slice(0, -1) : nodes;
     this.#random = seededRandom(seed, 'operators');
     this.#layouts = changesLayout
@@ -109,7 +124,8 @@ export class RegisterCluster {
     });
     this.#moves = new Moves(this.simulation);
     this.#disks = new DiskKeeper(this, [...firstSets.values()]);
-    this.simulation.start(nodes);
+    if (isChain) startInStages(this.simulation, nodes, stages);
+    else this.simulation.start(nodes);
     this.simulation.run({ for: 300 }); // lets the nodes introduce themselves
     this.#causes.watch();
     const coldKeys = this.#layouts && new ColdKeys(this.simulation, firstSets);

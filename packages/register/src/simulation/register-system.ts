@@ -96,9 +96,8 @@ export const registerSystem: System<RegisterOperation> = {
   ceilings: registerCeilings,
   subjectOf: (message) => subjectOf(message as RegisterMessage),
   plan(seed, options = {}) {
-    const schedule = drawSchedule(registerSystem, seed, options, seed % 5 === 0 ? { pageCells: 1 } : {}, (draw) =>
-      drawOperations(seed, draw),
-    );
+    const limits = { ...(seed % 5 === 0 && { pageCells: 1 }), ...(seed % 4 === 0 && { stages: 4 }) };
+    const schedule = drawSchedule(registerSystem, seed, options, limits, (draw) => drawOperations(seed, draw));
     return {
       ...schedule,
       operations: withLayouts(schedule, withQuorumReads(schedule)),
@@ -112,6 +111,7 @@ export const registerSystem: System<RegisterOperation> = {
       spares: nodes.filter((node) => hasSpare(operations, node)),
       changesLayout: operations.some(({ type }) => type === 'apply'),
       shape: shapeOf(seed, nodes),
+      stages: limits['stages'],
       network,
       disk,
       limits,

@@ -28,6 +28,15 @@ export function replicationOf(nodes: readonly NodeId[]): Sets {
   ]);
 }
 
+/** Sets that connect four or more nodes in a chain, so that those at its ends share no key. */
+export function chainOf(nodes: readonly NodeId[]): Sets {
+  return new Map([
+    ['one', { writer: nodes[0]!, replicas: nodes.slice(0, 2) }],
+    ['any', { writer: 'any', replicas: nodes.slice(1, -1) }],
+    ['part', { writer: 'any', replicas: nodes.slice(-2) }],
+  ]);
+}
+
 /** The sets in which every node has keys. A run ends with them. */
 export function fullSetsOf(shape: Shape, nodes: readonly NodeId[]): Sets {
   if (shape !== 'groups') return replicationOf(nodes);

@@ -100,7 +100,8 @@ export class RegisterServers implements Servers<RegisterProtocol> {
   /** A superseded disk without any cell claims its place again, so two of them could take turns without end. */
   #fillOtherSets(): void {
     for (const set of fileOf(this.#firstFile).registers.slice(1)) {
-      this.#world.simulation.invoke(set.replicas[0]!, { type: 'write', key: set.key, value: Uint8Array.of(1) });
+      const writer = set.replicas.find((node) => this.#running.includes(node));
+      if (writer) this.#world.simulation.invoke(writer, { type: 'write', key: set.key, value: Uint8Array.of(1) });
     }
   }
 

@@ -1,4 +1,4 @@
-import type { NodeId } from '@synod/kernel';
+import { historyRecord, type NodeId } from '@synod/kernel';
 import type { Records, SearchSubject } from '@synod/simulator/internal/testing/disk-search';
 import { nodesIn, numberOf, type Layout } from '../../src/layout/layout.js';
 import type { RegisterProtocol } from '../../src/protocol.js';
@@ -6,7 +6,7 @@ import { registerKeys } from '../../src/replica/records.js';
 import { restore } from '../../src/simulation/register-lifecycle.js';
 import { fileOf } from './files.js';
 import { RegisterServers, type Starts } from './register-servers.js';
-import { describe, key, latestLayoutIn, membersOf, nodeIn, valueIn } from './stored-disk.js';
+import { describe, foundingIn, key, latestLayoutIn, membersOf, nodeIn, valueIn } from './stored-disk.js';
 
 /** The registers, for the search over disks. */
 export function registerSubject(starts: Starts = {}): SearchSubject<RegisterProtocol> {
@@ -25,6 +25,17 @@ export function registerSubject(starts: Starts = {}): SearchSubject<RegisterProt
     restore,
     excuseFor,
   };
+}
+
+/** The same for one group on its first disks, which must have one cluster id, and has no excuse for not serving. */
+export function bootstrapSubject(firstFile: string): SearchSubject<RegisterProtocol> {
+  return { ...registerSubject({ firstFile }), faultIn: twoIdsIn, excuseFor: () => undefined };
+}
+
+function twoIdsIn(disks: readonly Records[]): string | undefined {
+  const ids = disks.map(foundingIn);
+  const isSplit = ids.some((id) => ids.some((other) => historyRecord.differ(id, other)));
+  return isSplit ? 'one group has two cluster ids' : undefined;
 }
 
 /** Describes two layouts with one number, on whichever disks they are. */

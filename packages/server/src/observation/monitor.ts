@@ -12,7 +12,7 @@ import { explainWait, type Wait } from './waiting.js';
 /** How long the application may take to answer. Its answers wait for earlier writes, so a hung disk withholds them. */
 const answerMs = 2_000;
 
-type Monitored = Pick<Application<ServedProtocol>, 'ready' | 'progress' | 'dynamic'> & {
+type Monitored = Pick<Application<ServedProtocol>, 'ready' | 'progress' | 'mayHaveOtherId' | 'dynamic'> & {
   readonly door: Pick<RequestGate<ServedProtocol>, 'refusal'>;
 };
 
@@ -76,10 +76,12 @@ export class Monitor {
   }
 
   #whyWaiting({ refusals = [] }: Progress): string {
+    const unlinked = this.#links.missing.map(({ peer }) => peer);
     const wait = explainWait({
       self: this.#self,
       claims: this.#links.claims(this.#self),
-      missing: this.#links.missing.map(({ peer }) => peer),
+      // Another group of register servers bootstraps by itself, so this server does not wait for it.
+      missing: unlinked.filter((peer) => !this.#application.mayHaveOtherId?.(peer)),
       entry: this.#entry,
       address: this.#members.boundAddress,
     });

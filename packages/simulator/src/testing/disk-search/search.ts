@@ -106,7 +106,7 @@ export class DiskSearch<P extends Protocol> {
 
   #follow(path: readonly string[]): State {
     const { disks, bound, subject } = this.#context;
-    let state = this.#founded();
+    let state = bound.beginsBlank ? this.#blank() : this.#founded();
     for (const label of path) {
       const step = [...stepsFrom(state.outline, disks, bound, subject.recovers)].find(
         (each) => labelOf(each) === label.replace(/ cut \d+$/, ''),
@@ -241,8 +241,8 @@ export class DiskSearch<P extends Protocol> {
       const identity = this.#context.subject.identityIn(records);
       if (identity !== undefined) disks = disks.replaceAll(identity, name);
     }
-    // The first step is the founding, with which every path begins.
-    const steps = [...path.slice(1), label].join(' ; ');
+    // Unless the search begins blank, the first step is the founding, with which every path begins.
+    const steps = [...path.slice(this.#context.bound.beginsBlank ? 0 : 1), label].join(' ; ');
     return new Error(`${what}\nafter ${this.#seen.size} states, on the path ${steps}\nfrom these disks:\n${disks}`);
   }
 }

@@ -33,6 +33,8 @@ export interface Bound {
   readonly brokenLinks?: number;
   /** The nodes that the search follows into a second history. For any other node, that ends the path with an excuse. */
   readonly mayFoundAgain?: readonly NodeId[];
+  /** The search begins before any founder has run, and so also tries every order of their first starts. */
+  readonly beginsBlank?: boolean;
   /** The steps after which the search begins, such as `A0 B0 apply ABD`. By default it begins after the founding. */
   readonly after?: readonly string[];
   /** The nodes that never start again after those steps. */
