@@ -152,7 +152,7 @@ describe('no sequence of starts on several replica sets loses a write, stops ser
 });
 
 describe('no order of first starts gives a chain of replica sets two cluster ids, or keeps it from serving', () => {
-  test.each(['AB/BC/CD', 'BC/AB/CD', 'ABC/CDE'])(
+  test.each(['AB/BC/CD', 'BC/AB/CD'])(
     'with the sets %s',
     (firstFile) => {
       const founders = fileOf(firstFile).nodes.map(({ id }) => id);

@@ -12,7 +12,7 @@ interface ServerWithId {
   readonly founding: string;
 }
 
-/** Gives the servers of each split group a warning that names its parts. */
+/** Names the parts of each split group in the statuses of its servers. */
 export async function explainSplits(
   servers: readonly ServerStatus[],
   withId: readonly ServerWithId[],
@@ -25,6 +25,8 @@ export async function explainSplits(
     if (parts.length < 2) return server;
     const names = parts.map((part) => `{${[...part].join(', ')}}`).join(' and ');
     const split = `its group is split: ${names} have different cluster ids (docs/operating/backups.md#a-split-group)`;
+    // A server that is not ready takes the other part for absent, and would advise starting it.
+    if (server.state === 'not-ready') return { ...server, problem: split };
     return { ...server, warning: server.warning === undefined ? split : `${split}; ${server.warning}` };
   });
 }
