@@ -789,8 +789,8 @@ const directed = [
     name: 'an id from the disks of the peers alone',
     rule: 'one group has one cluster id',
     file: 'src/membership/standing.ts',
-    find: 'listed, group, vacant',
-    replace: 'listed, group: group && undefined, vacant',
+    find: '!this.hasKeys ? undefined : this.#group;',
+    replace: 'this.hasKeys ? undefined : this.#group;',
     killedBy: { file: stagedStarts, test: 'both ends of a chain' },
   },
   {
