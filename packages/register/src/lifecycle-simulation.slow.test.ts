@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { execute, simulate } from '@synod/simulator';
 import type { RegisterMessage } from './messages.js';
@@ -10,6 +11,11 @@ test('no history loses a word or mixes with another, whatever the operator start
 test.each([30, 36])('slow calls succeed, unless the operator has given them cause to fail (seed %i)', (seed) => {
   const { answers } = execute(registerLifecycle, registerLifecycle.plan(seed));
   expect(answers['written']).toBeGreaterThan(0);
+});
+
+test('a disk that loses its cluster id and its first word in one crash may join another cluster', () => {
+  const schedule = JSON.parse(readFileSync(new URL('../test/first-word-lost-in-crash.json', import.meta.url), 'utf8'));
+  expect(execute(registerLifecycle, schedule).answers['served beside another']).toBeGreaterThan(0);
 });
 
 test('a superseded disk need not serve again, although no other disk with its words knows of its successor', () => {

@@ -1,4 +1,4 @@
-import { quorumSize, type NodeId } from '@synod/kernel';
+import { historyRecord, quorumSize, type NodeId } from '@synod/kernel';
 import { lifecycleSystem, type System } from '@synod/simulator';
 import { registerMachine } from '../machine.js';
 import type { RegisterProtocol } from '../protocol.js';
@@ -14,8 +14,23 @@ export const registerLifecycle: System = lifecycleSystem<RegisterProtocol>({
   isDynamic: false,
   create({ nodes, simulation, holds }) {
     const set = { writer: 'any', replicas: nodes };
+    // Servers have a layout, and with it a group whose majority makes the cluster id. A machine in a library may have none.
+    const addresses = nodes.map((id) => ({ id, address: id }));
+    const first = { nodes: addresses, registers: [{ key: '*', ...set }], tokens: [], fingerprints: ['first'] };
+    const layouts = simulation.seed % 2 === 0 ? { first } : undefined;
+    // A disk may take its first word in the very write that gives it its cluster id. If a crash loses that write, the disk has
+    // neither, and may rightly join another cluster. So these words count only once they are on the disk.
+    const firstWords = new Map(nodes.map((node) => [node, new Set<string>()]));
+    const countDurable = (node: NodeId): void => {
+      for (const key of firstWords.get(node)!) {
+        if (!simulation.durable(node).has(key)) continue;
+        firstWords.get(node)!.delete(key);
+        holds(node, nameInKey(key));
+      }
+    };
     return {
       define(self, { role }, random) {
+        countDurable(self);
         const replacement = role === 'replacement';
         return registerMachine({
           self,
@@ -23,13 +38,19 @@ export const registerLifecycle: System = lifecycleSystem<RegisterProtocol>({
           replicaSetOf: () => set,
           replicaSets: [set],
           replacement,
+          layouts,
           random,
         });
       },
       observer: (node) => ({
         stepped(_input, { persist }) {
-          for (const { key, value } of persist) if (value?.kind === 'cell') holds(node, nameInKey(key));
+          for (const { key, value } of persist) {
+            if (value?.kind !== 'cell') continue;
+            if (simulation.durable(node).has(historyRecord.key)) holds(node, nameInKey(key));
+            else firstWords.get(node)!.add(key);
+          }
         },
+        written: () => countDurable(node),
       }),
       write(node, key, done) {
         simulation.invoke(node, { type: 'write', key, value: Uint8Array.of(1) }, ({ type }) => {
