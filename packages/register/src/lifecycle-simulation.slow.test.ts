@@ -14,7 +14,8 @@ test.each([30, 36])('slow calls succeed, unless the operator has given them caus
 });
 
 test('a disk that loses its cluster id and its first word in one crash may join another cluster', () => {
-  const schedule = JSON.parse(readFileSync(new URL('../test/first-word-lost-in-crash.json', import.meta.url), 'utf8'));
+  const text = readFileSync(new URL('../test/first-word-lost-in-crash.json', import.meta.url), 'utf8');
+  const schedule = JSON.parse(text) as ReturnType<typeof registerLifecycle.plan>;
   expect(execute(registerLifecycle, schedule).answers['served beside another']).toBeGreaterThan(0);
 });
 

@@ -28,7 +28,8 @@ test('a chain of sets that starts in stages gets one cluster id', () => {
 });
 
 test('the empty disk of a node without keys is left running, and later gets keys', () => {
-  const schedule = JSON.parse(readFileSync(new URL('../test/empty-disk-without-keys.json', import.meta.url), 'utf8'));
+  const text = readFileSync(new URL('../test/empty-disk-without-keys.json', import.meta.url), 'utf8');
+  const schedule = JSON.parse(text) as ReturnType<typeof registerSystem.plan>;
   expect(execute(registerSystem, schedule).answers['applied']).toBeGreaterThan(2);
 });
 

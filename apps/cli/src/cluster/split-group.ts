@@ -18,7 +18,10 @@ export async function explainSplits(
   withId: readonly ServerWithId[],
   timeoutMs: number,
 ): Promise<readonly ServerStatus[]> {
-  if (partsOf(withId).length < 2) return servers;
+  // A server that has missed a restore has another id too. It is merely outdated, and its peers give the right advice.
+  const linkProblems = servers.flatMap(({ peers = [] }) => peers.flatMap(({ problem }) => problem ?? []));
+  const hasMissedRestore = linkProblems.some((problem) => problem.includes('another generation'));
+  if (hasMissedRestore || partsOf(withId).length < 2) return servers;
   const groups = await groupsAt(withId[0]!.address, timeoutMs);
   return servers.map((server) => {
     const parts = partsOf(withId.filter(({ id }) => groups.get(server.id)?.has(id)));

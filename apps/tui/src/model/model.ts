@@ -7,7 +7,6 @@ import type { News } from './input.js';
 import type { Round } from './rounds.js';
 import type { ServerModel } from './server-model.js';
 import type { Plan, SetModel } from './sets.js';
-import type { TourStage } from './token-tour.js';
 import { emptyTrace, type Trace } from './trace.js';
 
 /**
@@ -38,6 +37,16 @@ export interface Model {
   /** @internal */
   readonly tour?: TourStage;
 }
+
+/** What the user has seen of the token manager so far. The Next line leads through these stages in order. */
+export type TourStage =
+  | 'begun'
+  /** A server was down during a write. */
+  | 'missed a write'
+  /** That server has returned, and a read has brought its copy up to date. */
+  | 'repaired by a read'
+  /** The token was read although a server was silent. */
+  | 'finished';
 
 export const emptyModel: Model = {
   nowMs: 0,

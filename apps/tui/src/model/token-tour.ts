@@ -1,16 +1,6 @@
 import type { TokenRead } from '@synod/client';
-import type { Model } from './model.js';
+import type { Model, TourStage } from './model.js';
 import { registerKeyOf, registerRow, type RegisterRow } from './register-rows.js';
-
-/** What the user has seen of the token manager so far. The Next line leads through these stages in order. */
-export type TourStage =
-  | 'begun'
-  /** A server was down during a write. */
-  | 'missed a write'
-  /** That server has returned, and a read has brought its copy up to date. */
-  | 'repaired by a read'
-  /** The token was read although a server was silent. */
-  | 'finished';
 
 /** The token of the tour: the first that still has a majority when one of its servers is down. */
 export function tourToken({ layout, servers }: Model): RegisterRow | undefined {
