@@ -850,6 +850,22 @@ const directed = [
     killedBy: { file: simulation, test: 'empty disk of a node without keys' },
   },
   {
+    name: 'an initial member that follows a lost disk',
+    rule: 'a disk that has yet to copy lets no disk into its history',
+    file: 'src/membership/membership.ts',
+    find: 'isFromLostDisk && this.standing.isBootstrapping',
+    replace: 'isFromLostDisk && concernsThisNode',
+    killedBy: { file: scenarios, test: '28-lost-disk-hands-on-no-id' },
+  },
+  {
+    name: 'a lost disk that confirms an initial member',
+    rule: 'a disk that has yet to copy lets no disk into its history',
+    file: 'src/membership/membership.ts',
+    find: "isInitialMember && standing.state === 'lost'",
+    replace: "isInitialMember && standing.state === 'waiting'",
+    killedBy: { file: lifecycle, test: 'draws no empty disks' },
+  },
+  {
     name: 'an empty disk that begins a replacement',
     rule: 'the successor of a lost disk founds no cluster of its own',
     file: 'src/membership/standing.ts',
@@ -917,8 +933,8 @@ const directed = [
     name: 'a founder that follows another disk of a peer',
     rule: 'a founder takes a history only from a disk that has recorded it',
     file: 'src/membership/standing.ts',
-    find: 'return isFounder && this.hasKeys && (isOtherDisk || ',
-    replace: 'return isFounder && this.hasKeys && (',
+    find: 'return this.isBootstrapping && (isOtherDisk || ',
+    replace: 'return this.isBootstrapping && (',
     killedBy: { file: scenarios, test: '27-confirmed-by-the-recorded-disk' },
   },
   {

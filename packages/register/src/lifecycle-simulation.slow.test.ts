@@ -13,10 +13,17 @@ test.each([30, 36])('slow calls succeed, unless the operator has given them caus
   expect(answers['written']).toBeGreaterThan(0);
 });
 
+function replay(file: string) {
+  const text = readFileSync(new URL(`../test/${file}`, import.meta.url), 'utf8');
+  return execute(registerLifecycle, JSON.parse(text) as ReturnType<typeof registerLifecycle.plan>);
+}
+
 test('a disk that loses its cluster id and its first word in one crash may join another cluster', () => {
-  const text = readFileSync(new URL('../test/first-word-lost-in-crash.json', import.meta.url), 'utf8');
-  const schedule = JSON.parse(text) as ReturnType<typeof registerLifecycle.plan>;
-  expect(execute(registerLifecycle, schedule).answers['served beside another']).toBeGreaterThan(0);
+  expect(replay('first-word-lost-in-crash.json').answers['served beside another']).toBeGreaterThan(0);
+});
+
+test('a lost disk draws no empty disks into its cluster', () => {
+  expect(() => replay('lost-disk-among-empty-ones.json')).not.toThrow();
 });
 
 test('a superseded disk need not serve again, although no other disk with its words knows of its successor', () => {

@@ -159,6 +159,10 @@ export class Membership {
     if (recorded === undefined && standing.recordsFounders) registration.learnFirst(from, identity, effects);
     // Its former disk may have known one, so only a node that holds all that it should can say that there is none.
     else if (recorded === undefined && !standing.isReady) return false;
+    // A lost disk may have recorded this peer while both were empty, and got the old cluster id since. A confirmation would
+    // now hand that id to the peer, although neither has the data.
+    const isInitialMember = recorded === identity && !this.#configuration.layout && !this.#configuration.of(from);
+    if (isInitialMember && standing.state === 'lost' && standing.hasHistory) return false;
     // This is how a lost disk claims its place if it runs a release up to 0.4.0. It then copies as a replacement.
     const isClaim = replaces === (recorded ?? noDisk) && standing.isReady && !this.#configuration.of(from);
     const hasNewDisks = isClaim && this.#take([this.#replacements.claimOf(from, identity)], effects);
@@ -204,6 +208,11 @@ export class Membership {
     const isFromCopyingSuccessor = replacements.some(({ disk, done, isClaim }) => disk === sender && !done && !isClaim);
     const mustFollow = concernsThisNode || (isFromCopyingSuccessor && this.standing.idSource?.isSenderOfGroup);
     if (this.standing.isStranger(from, sender) && !mustFollow) return false;
+    // Say that all servers start on empty disks, and S3 confirms S2 before an old disk tells it that S3 had another one. S3
+    // then has the old cluster id, but none of the data. If S2 followed it, the empty disks would serve under that id.
+    const isFromLostDisk =
+      sender !== undefined && replacements.some(({ node, disk }) => node === from && disk !== sender);
+    if (isFromLostDisk && this.standing.isBootstrapping && !concernsThisNode) return false;
     const isNews = this.#take(replacements, effects);
     // A node that is no peer takes replacements only with a layout. Without one it would send its own again, without end.
     const isHeeded = this.standing.isPeer(from) || this.#configuration.message.layout !== undefined;

@@ -245,14 +245,18 @@ export class Standing {
     };
   }
 
+  /** Whether this disk takes itself for an initial member, and has no cluster id yet. */
+  get isBootstrapping(): boolean {
+    return this.state === 'member' && !this.hasHistory && !this.#configuration.layout && this.hasKeys;
+  }
+
   /**
    * A founder follows only disks that have recorded it, so that an old disk cannot draw it into another history. A peer of
    * release 0.4.0 or earlier does not name its disk, and is believed.
    */
   isStranger(peer: NodeId, disk: Incarnation | undefined): boolean {
-    const isFounder = this.state === 'member' && !this.hasHistory && !this.#configuration.layout;
     const isOtherDisk = disk !== undefined && disk !== this.diskOf(peer);
-    return isFounder && this.hasKeys && (isOtherDisk || !this.#registration.isKnownTo([peer]));
+    return this.isBootstrapping && (isOtherDisk || !this.#registration.isKnownTo([peer]));
   }
 
   /** Whether the disk of a peer must be refused for good. `knownAs` is the disk by which it knows this node. */
