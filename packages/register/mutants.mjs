@@ -847,7 +847,7 @@ const directed = [
     file: 'src/simulation/disk-keeper.ts',
     find: 'return this.#replacingDiskAt(place) !== latest.disk;',
     replace: 'return true;',
-    killedBy: { file: simulation, test: 'empty disk of a node without keys' },
+    killedBy: { file: 'src/simulation/disk-keeper.test.ts', test: 'empty disk of a node without keys' },
   },
   {
     name: 'an initial member that follows a lost disk',

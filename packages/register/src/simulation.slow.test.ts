@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { execute, simulate } from '@synod/simulator';
 import { registerSystem } from './simulation/register-system.js';
@@ -25,12 +24,6 @@ test('a chain of sets that starts in stages gets one cluster id', () => {
   const chains = schedules.filter(({ seed, nodes }) => shapeOf(seed, nodes) === 'sparse');
   expect(chains.length).toBeGreaterThan(10);
   for (const schedule of chains) expect(() => registerSystem.start(schedule)).not.toThrow();
-});
-
-test('the empty disk of a node without keys is left running, and later gets keys', () => {
-  const text = readFileSync(new URL('../test/empty-disk-without-keys.json', import.meta.url), 'utf8');
-  const schedule = JSON.parse(text) as ReturnType<typeof registerSystem.plan>;
-  expect(execute(registerSystem, schedule).answers['applied']).toBeGreaterThan(2);
 });
 
 // Shrinking a stale read takes longer than a mutant may run, so this test leaves the schedule as it is.
