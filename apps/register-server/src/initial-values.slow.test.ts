@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import type { TokenRead } from '@synod/transport/client';
 import { abc, abcStates, Workspace } from '../test/workspace.js';
 
@@ -21,6 +22,11 @@ async function initial(node: string, id: string): Promise<TokenRead> {
   return workspace.at(node).tokens.read(id);
 }
 
+async function answers(node: string, id: string): Promise<boolean> {
+  const [read] = await Promise.allSettled([workspace.at(node).tokens.read(id)]);
+  return read.status === 'fulfilled';
+}
+
 test('a token has the name and the domain of the configuration as soon as a majority can be asked', async () => {
   await workspace.startAll();
   const value = { token: { id: '101', ...abc, ...abcStates }, tag: [1, 'S1'] };
@@ -28,12 +34,15 @@ test('a token has the name and the domain of the configuration as soon as a majo
   expect(await initial('S3', '101')).toEqual(value);
 });
 
-test('it comes late when the majority does; no token waits for the replicas of another', async () => {
+test('it comes late when the majority does; a token with one replica waits only for the cluster id', async () => {
   await workspace.start('S1');
   await workspace.until('S1', () => true);
+  await expect(workspace.at('S1').tokens.read('102')).rejects.toThrow('it must first join its group');
+  await workspace.start('S2');
+  await until(() => answers('S1', '102'));
   expect((await initial('S1', '102')).token).toMatchObject({ partial: undefined, final: { x: 12n } });
   await expect(workspace.at('S1').tokens.read('101')).rejects.toMatchObject({ code: 'not_ready' });
-  await Promise.all(['S2', 'S3'].map((id) => workspace.start(id)));
+  await workspace.start('S3');
   await workspace.untilUp(...workspace.ids);
   expect((await initial('S2', '101')).tag).toEqual([1, 'S1']);
 });

@@ -119,6 +119,7 @@ export function notReady(
   state: MemberState,
 ): SynodError {
   let why = `it must first register with ${set.others.join(', ')} and finish recovery`;
+  if (set.others.length === 0) why = 'it must first join its group; `synod status` shows whom it waits for';
   if (set.isSealed) why = 'the key is moving to a new layout; `synod status` shows what that waits for';
   if (state === 'waiting') {
     const role = replacement ? `the replacement of ${self}` : 'a new node, with `synod cluster apply`';
