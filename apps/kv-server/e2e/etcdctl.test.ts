@@ -2,9 +2,11 @@ import { EventEmitter, once } from 'node:events';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
 import { openKv, type Kv } from '@synod/kv';
+import { freeAddresses } from '@synod/server/testing';
 import { hasEtcd, Servers, spawnEtcd } from '../test/servers.js';
 
 let servers: Servers;
+let adminAddresses: readonly string[];
 let kv: Kv;
 const started: Etcdctl[] = [];
 
@@ -58,9 +60,21 @@ async function untilQueued(name: string, count: number): Promise<void> {
   await until(async () => (await kv.list(`${name}/`)).length >= count);
 }
 
+async function countWatchers(): Promise<number> {
+  let count = 0;
+  for (const admin of adminAddresses) {
+    const response = await fetch(`http://${admin}/metrics`);
+    count += Number(/^synod_kv_watchers\S* (\d+)$/m.exec(await response.text())![1]);
+  }
+  return count;
+}
+
 (hasEtcd ? describe : describe.skip)('etcdctl on three servers (needs etcdctl)', () => {
   beforeAll(async () => {
-    servers = await Servers.start(3);
+    servers = await Servers.make(3);
+    adminAddresses = await freeAddresses(3);
+    await Promise.all(servers.ids.map((id, i) => servers.start(id, '--admin', adminAddresses[i]!)));
+    await servers.leader();
     kv = servers.keep(await openKv({ endpoints: servers.endpoints, timeoutMs: 60_000 }));
   });
   afterEach(() => Promise.all(started.splice(0).map((run) => run.stop('SIGKILL'))));
@@ -210,6 +224,8 @@ async function untilQueued(name: string, count: number): Promise<void> {
     await Promise.all([watch.printed('before'), holder.printed('job/'), winner.printed('ann')]);
     const [waiter, runnerUp] = [new Etcdctl('lock --ttl=60 job'), new Etcdctl('elect chair bob')];
     await Promise.all([untilQueued('job', 2), untilQueued('chair', 2)]);
+    // etcdctl does not repeat the transaction that queues it. It has the answer once it watches its predecessor.
+    await until(async () => (await countWatchers()) === [watch, waiter, runnerUp].length);
 
     await servers.kill(leader);
     await servers.leader();
