@@ -57,6 +57,7 @@ const cases: [what: string, typed: string, lastWord: string][] = [
 ];
 
 describe.each(installations)('$name', ({ shell, flags, load }) => {
+  // Many machines lack zsh or fish, so the tests of a shell are skipped if it is not installed.
   const testInShell = spawnSync(shell, ['--version']).error ? test.skip : test;
   let home: string;
   let terminal: Pty | undefined;

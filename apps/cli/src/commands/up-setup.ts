@@ -70,7 +70,7 @@ export function setupLines(
   return [...lines, ...whyNoTokens, `Data: ${directory}`, `${file}Output: ${output}`].map(escapeLine);
 }
 
-/** What the readers of the transaction file and of the token scheme have assumed or ignored, and what did not start. */
+/** Warnings about the transaction file, the token scheme, and servers that did not start. */
 export function setupNotes({ ledger }: UpSetup, { registers, whyNoTokens = [] }: Started): string[] {
   const ofTransactions = ledger?.transactions ? notesOn(ledger.transactions) : [];
   return [...ofTransactions, ...(registers?.config.notes ?? []), ...whyNoTokens].map(escapeLine);

@@ -1,7 +1,7 @@
 // The completion for bash: a table of all commands, and a function that follows the typed words through it.
 import type { ListedCommand, Value } from './command-tree.js';
 
-/** It does without the package bash-completion, which many systems lack. */
+/** The bash script does not need the package bash-completion, which many systems lack. */
 const completer = `# Sets "words" to the words up to the cursor. Bash splits host:port and --flag=value, so they are joined again.
 _synod_read_words() {
   local line=\${COMP_LINE:0:COMP_POINT} index part

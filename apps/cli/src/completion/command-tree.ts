@@ -3,7 +3,7 @@ import { Command, Help, type Argument, type Option } from 'commander';
 import { commandGroups } from '../commands/command-groups.js';
 import { addTlsFlags } from '../commands/tls-flags.js';
 
-/** What an argument or a flag takes. Nothing is offered for `text`. */
+/** The kind of value that an argument or a flag takes. Completion offers nothing for `text`. */
 export type Value =
   | { readonly kind: 'choice'; readonly choices: readonly string[] }
   | { readonly kind: 'file' | 'directory' | 'text' };

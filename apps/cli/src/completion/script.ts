@@ -12,7 +12,7 @@ const writers: Readonly<Record<Shell, (commands: readonly ListedCommand[]) => st
   fish: fishScript,
 };
 
-/** What `synod completion` prints. The script holds all commands and flags, so that pressing Tab does not start Node. */
+/** Builds the script of `synod completion`. It holds all commands and flags, so that pressing Tab does not start Node. */
 export async function completionScript(program: Command, shell: Shell): Promise<string> {
   const commands = await listAllCommands(program);
   const lines = writers[shell](commands);

@@ -1,8 +1,8 @@
 /** One use of a command, as its help shows it. */
 export interface Example {
-  /** What it does, in at most 76 characters. */
+  /** The description of the example, in at most 76 characters. */
   readonly purpose: string;
-  /** What to type. The help wraps a long line. */
+  /** The command line of the example. The help wraps a long line. */
   readonly line: string;
 }
 

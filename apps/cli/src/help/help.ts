@@ -1,4 +1,4 @@
-// What `synod` adds to Commander's help: an introduction, examples, and `help` for nested commands.
+// Extends Commander's help with an introduction, examples, and `help` for nested commands.
 import { Help, type Command } from 'commander';
 import { examples, type Example } from './examples.js';
 

@@ -38,7 +38,7 @@ export interface Model {
   readonly tour?: TourStage;
 }
 
-/** What the user has seen of the token manager so far. The Next line leads through these stages in order. */
+/** The stages of the tour of the token manager. The Next line leads the user through them in order. */
 export type TourStage =
   | 'begun'
   /** A server was down during a write. */

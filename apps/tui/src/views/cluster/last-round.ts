@@ -22,7 +22,7 @@ const outcomes: Readonly<Record<Round['phase'], Span>> = {
   accept: span('undecided', 'warn'),
 };
 
-/** Who has answered in the newest round; no lines if no round was seen. */
+/** Lists the servers that answered in the latest Paxos round. The list is empty if no round was seen. */
 export function roundVotes(model: Model): Line[] {
   const round = model.rounds.at(-1);
   if (!round) return [];
