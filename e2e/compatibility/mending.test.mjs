@@ -47,7 +47,7 @@ function warningsOfS1() {
   return lines.map((line) => JSON.parse(line).kind).filter((kind) => /mended|rebuilt/.test(kind));
 }
 
-test('verify reports old values and a wrong statement index, and the server mends both and says so once', async () => {
+test('verify reports old values and a wrong statement index, and the server mends both and says so once (large)', async () => {
   const key = 'movement/of/alice';
   await whileRunning(() => pay('first').then(statement));
   const oldPage = await withStoreOfS1((storage) => storage.get(key));

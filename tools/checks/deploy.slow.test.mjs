@@ -82,7 +82,7 @@ test('the image and the pod have the same user, ports and data directory', () =>
   );
 });
 
-test('a pod without peers starts on its volumes, is live but not ready, and stops cleanly on SIGTERM', async () => {
+test('a pod without peers starts on its volumes, is live but not ready, and stops cleanly on SIGTERM (large)', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'synod-deploy-'));
   const [admin, ...ports] = await freePorts(1 + pods.length);
   const config = ConfigMap.data['cluster.yaml'].replace(/synod-(\d)\.[\w.]+:\d+/g, (_, i) => `127.0.0.1:${ports[i]}`);

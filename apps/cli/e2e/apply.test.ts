@@ -145,7 +145,7 @@ test('a node that was down starts with the new file although its peer is slow to
   }
 });
 
-test('a node that starts with the new file while its peers are down learns the layout when one returns', async () => {
+test('a node that starts with the new file while its peers are down learns the layout when one returns (large)', async () => {
   await until(() => client.registers.inspect('S3', 'a/1'));
   await stop('S3');
   const token = { token: 2, writer: addressOf('S1'), readers: [addressOf('S2')] };
@@ -163,7 +163,7 @@ test('another writer rescues the keys of a dead one, also for a client that has 
   await client.token('1').drop();
 });
 
-test('all keys move to new nodes that wait, and stay there when the old ones are gone', async () => {
+test('all keys move to new nodes that wait, and stay there when the old ones are gone (large)', async () => {
   const next = await fileOf('next', ['S4', 'S5', 'S6']);
   await start(next, ['S4', 'S5', 'S6'], true);
   expect((await apply(next)).code).toBe(0);
@@ -190,7 +190,7 @@ test('a change that lacks a majority, or would drop keys, is refused and changes
   );
 });
 
-test('a new node that does not run is named, and with --allow-missing it copies its keys when it starts', async () => {
+test('a new node that does not run is named, and with --allow-missing it copies its keys when it starts (large)', async () => {
   const next = await fileOf('next', ['S1', 'S2', 'S4']);
   const refused = await apply(next, '--timeout', '1');
   expect(refused.stderr).toContain(`(missing: S4 at ${addressOf('S4')})`);
@@ -205,7 +205,7 @@ test('a new node that does not run is named, and with --allow-missing it copies 
   expect(Buffer.from(cell!.value!).toString()).toBe('one');
 });
 
-test('a wrong address that is in force is corrected, and the cluster then survives the loss of a node', async () => {
+test('a wrong address that is in force is corrected, and the cluster then survives the loss of a node (large)', async () => {
   const right = addressOf('S4');
   const next = await fileOf('next', ['S1', 'S2', 'S3', 'S4']);
   ports[3] = ports[5]!;
@@ -219,7 +219,7 @@ test('a wrong address that is in force is corrected, and the cluster then surviv
   expect(await read('a/1')).toBe('one');
 });
 
-test('the servers finish a change whose command has died, also for new nodes that it never told', async () => {
+test('the servers finish a change whose command has died, also for new nodes that it never told (large)', async () => {
   const next = await fileOf('next', ['S4', 'S5', 'S6']);
   await start(next, ['S4', 'S5', 'S6'], true);
   await sealAtS1(next);
@@ -232,7 +232,7 @@ test('the servers finish a change whose command has died, also for new nodes tha
   expect(await read('a/1')).toBe('one');
 });
 
-test('the status names a dead node that a change needs, and its replacement ends the change', async () => {
+test('the status names a dead node that a change needs, and its replacement ends the change (large)', async () => {
   const next = await fileOf('next', ['S1', 'S3']);
   // The first write needed only a majority, and S3 may not have been ready for it.
   await until(async () => (await status()).code === 0);
@@ -257,7 +257,7 @@ test('the status names a dead node that a change needs, and its replacement ends
   expect(await metricsOfS1()).toMatch(/^synod_layout_changing\S* 0$/m);
 });
 
-test('a node that was replaced and removed is added again on an empty disk', async () => {
+test('a node that was replaced and removed is added again on an empty disk (large)', async () => {
   await stop('S3');
   await rm(join(folder, 'S3'), { recursive: true });
   await start(first, ['S3'], true);

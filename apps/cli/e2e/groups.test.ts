@@ -93,7 +93,7 @@ afterEach(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-test('the groups keep their ids through new keys, new servers, a lost disk and a replacement in each', async () => {
+test('the groups keep their ids through new keys, new servers, a lost disk and a replacement in each (large)', async () => {
   const idsAt = async (ids: string) => Promise.all([...ids].map(async (id) => (await stateOf(id)).founding));
   const [ofFirst, ofSecond] = await idsAt('AD');
   const next = await fileOf('next', { a: 'ABC', d: 'DEK', x: 'XYZ' }, `${founders}XYZ`);

@@ -268,7 +268,7 @@ for (const { name, start, isAvailable } of places) {
   });
 }
 
-test('a watch and a lock go on while the servers are killed in turn', async () => {
+test('a watch and a lock go on while the servers are killed in turn (large)', async () => {
   const servers = await Servers.start(3);
   const kv = await openKv({ endpoints: servers.endpoints, timeoutMs: 60_000 });
   try {

@@ -414,7 +414,7 @@ describe('runs of one job', () => {
   });
 });
 
-test('an idle job costs one watch, and a tick the same requests after any number of runs', async () => {
+test('an idle job costs one watch, and a tick the same requests after any number of runs (large)', async () => {
   const { store, worker } = await startWorkers();
   const { kv, requests } = worker();
   const job = defineJob(kv, 'invoices', work);

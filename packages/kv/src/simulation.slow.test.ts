@@ -21,7 +21,12 @@ function withFewerClients(seed: number) {
   };
 }
 
-test('keys, locks, leases and watches keep their guarantees through the faults of servers and clients', async () => {
+test('the store keeps its guarantees through one random run', async () => {
+  const { violation } = await Tape.of(kvSystem, kvSystem.plan(1));
+  expect(violation?.message).toBeUndefined();
+}, 120_000);
+
+test('keys, locks, leases and watches keep their guarantees through the faults of servers and clients (large)', async () => {
   expect((await simulate(1, 6)).answers['guarded']).toBeGreaterThan(0);
 }, 300_000);
 
@@ -68,7 +73,7 @@ test('no worker meets a fault once the healing has begun', () => {
   }
 });
 
-test('a seed gives the same run each time, although its code awaits promises', async () => {
+test('a seed gives the same run each time, although its code awaits promises (large)', async () => {
   const schedule = kvSystem.plan(7, { forMs: 3_000 });
   const tape = await Tape.of(kvSystem, schedule);
   const [last, again] = [await tape.seek(tape.length), await Tape.of(kvSystem, schedule)];

@@ -69,7 +69,7 @@ const forms = {
 describe('a wrong argument fails only its own call', () => {
   test.each([
     ['embedded', 'connected', 1, 'a sample'],
-    ['remote', 'new', 2, 'a sample'],
+    ['remote', 'new', 2, 'a sample (large)'],
     ['embedded', 'new', 3, 'many values (large)'],
     ['embedded', 'connected', 4, 'many values (large)'],
     ['shared', 'new', 5, 'many values (large)'],
@@ -79,7 +79,7 @@ describe('a wrong argument fails only its own call', () => {
   ] as const)(
     '%s, on a %s client, with seed %i and %s',
     async (form, age, seed, size) => {
-      const valuesPerField = size === 'a sample' ? 1 : 4;
+      const valuesPerField = size.startsWith('a sample') ? 1 : 4;
       const connect = await forms[form]();
       const connected = await connect();
       opened.push(connected);

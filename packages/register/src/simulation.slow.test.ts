@@ -8,9 +8,13 @@ const seeds = Number(process.env['SEEDS'] ?? (process.env['npm_lifecycle_event']
 const from = Number(process.env['FROM'] ?? 1);
 const longestMs = 60_000 + seeds * 1000;
 
+test('the registers stay linearizable through a few random runs', () => {
+  simulate(registerSystem, { from: 1, to: 6, nodes: 3, complete: false });
+}, 60_000);
+
 describe.each([2, 3])('%i nodes, through every fault but a disk that lies', (nodes) => {
   test(
-    `keep every register linearizable, and answer after healing (${seeds} seeds)${nodes === 3 ? '' : ' (large)'}`,
+    `keep every register linearizable, and answer after healing (${seeds} seeds) (large)`,
     () => {
       const coverage = simulate(registerSystem, { from, to: from + seeds - 1, nodes });
       expect(coverage.answers['written']! + coverage.answers['read']!).toBeGreaterThan(200 * seeds);

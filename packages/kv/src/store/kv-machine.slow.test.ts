@@ -37,7 +37,7 @@ test('a past revision reads as it did when it was current, until it is compacted
   }
 });
 
-test('servers agree, and snapshots restore the whole state, under crashes and partitions', async () => {
+test('servers agree, and snapshots restore the whole state, under crashes and partitions (large)', async () => {
   const options = { machine: () => new KvMachine(), command: randomCommand, state: stateOf, codec: commandCodec };
   expect((await simulateStateMachine({ ...options, seeds: 3 })).restores).toBeGreaterThan(0);
 });

@@ -8,8 +8,12 @@ import { replicaSystem } from '../simulation/index.js';
 const seeds = Number(process.env['SEEDS'] ?? (process.env['npm_lifecycle_event'] === 'soak' ? 3000 : 45));
 const from = Number(process.env['FROM'] ?? 1);
 
+test('replicas keep their guarantees through a few random runs', () => {
+  simulate(replicaSystem, { from: 1, to: 8, complete: false });
+}, 60_000);
+
 test(
-  `replicas keep their guarantees through all faults, snapshots and changes of membership (${seeds} seeds)`,
+  `replicas keep their guarantees through all faults, snapshots and changes of membership (${seeds} seeds) (large)`,
   () => void simulate(replicaSystem, { from, to: from + seeds - 1 }),
   60_000 + seeds * 2000,
 );

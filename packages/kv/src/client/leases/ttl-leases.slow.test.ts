@@ -20,7 +20,7 @@ describe.each([
   ['the server', knownLevel],
   ['the client, on a store that does not do it,', 1],
 ])('%s ends an emptied lease', (_, level) => {
-  test('after a put, a compareAndSet, a delete, a transaction and a write that is refused', async () => {
+  test('after a put, a compareAndSet, a delete, a transaction and a write that is refused (large)', async () => {
     const { clock, a, kv, usedLeases } = await setUp(level);
     const writes: ((kv: Kv, key: string) => Promise<unknown>)[] = [
       (kv, key) => kv.put(key, '', long),
@@ -37,7 +37,7 @@ describe.each([
     expect(new Set(await a.leases())).toEqual(new Set(await usedLeases()));
   });
 
-  test('not within a minute, nor once it has a key again, nor if the program made it itself', async () => {
+  test('not within a minute, nor once it has a key again, nor if the program made it itself (large)', async () => {
     const { clock, a, kv } = await setUp(level);
     const lease = (await kv.get('k'))!.lease!;
     const own = await kv.lease(long);

@@ -130,7 +130,7 @@ test('every waiter of a long queue fails as busy at its time limit', async () =>
   expect(results).toMatchObject(waits.map(() => ({ reason: { code: 'deadline', busy: true } })));
 });
 
-test('a waiter keeps its place while its client cannot read the queue again', async () => {
+test('a waiter keeps its place while its client cannot read the queue again (large)', async () => {
   let failures = 0;
   const around: Interference['around'] = async (method, send) => {
     if (method === 'range' && failures-- > 0) throw new SynodError('unavailable', 'no leader');
