@@ -117,6 +117,7 @@ export class Connection {
     await this.#connected(deadline, giveUp);
     giveUp.check();
     return new Promise((resolve, reject) => {
+      let isUnanswered = true;
       const call = this.#client.makeUnaryRequest(
         method.path,
         alreadyEncoded,
@@ -128,12 +129,15 @@ export class Connection {
           forget();
           cancelTimer();
           this.#ended(error);
-          if (error) reject(fromServiceError(error, { readOnly, cancelled: giveUp.wished }));
+          if (error) reject(fromServiceError(error, { readOnly, cancelled: giveUp.wished, isUnanswered }));
           else resolve(response!);
         },
       );
       const cancelTimer = enforceLongTimeout(call, timeoutMs);
-      if (onBegin) call.once('metadata', onBegin);
+      call.once('metadata', () => {
+        isUnanswered = false;
+        onBegin?.();
+      });
       const forget = giveUp.on(() => call.cancel());
     });
   }

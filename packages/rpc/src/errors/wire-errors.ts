@@ -99,6 +99,8 @@ export interface Failed {
   readonly readOnly: boolean;
   /** This side cancelled the call. */
   readonly cancelled: boolean;
+  /** @internal No response headers have arrived, so the server may never have accepted the call. */
+  readonly isUnanswered?: boolean;
 }
 
 /** The error of a call that was sent. */
@@ -111,11 +113,15 @@ export function fromServiceError(error: ServiceError, failed: Failed): SynodErro
   return withFields(converted, outcomeIn(converted.message));
 }
 
-function convert(error: ServiceError, { readOnly, cancelled }: Failed): SynodError {
+function convert(error: ServiceError, { readOnly, cancelled, isUnanswered }: Failed): SynodError {
   const code = codeIn(error.metadata);
   if (code !== undefined) {
     const definite = error.metadata.get(definiteKey)[0] === 'true';
     return new SynodError(code, error.details, { definite: definite || readOnly, cause: error });
+  }
+  if (isUnanswered && wasNeverAccepted(error)) {
+    const message = `the server did not accept the call: ${error.details}`;
+    return new SynodError('unavailable', message, { definite: true, cause: error });
   }
   // gRPC reports a stream that either side reset as cancelled, and one whose server died as an internal error.
   // Only the text tells the latter from other internal errors.
@@ -126,6 +132,20 @@ function convert(error: ServiceError, { readOnly, cancelled }: Failed): SynodErr
   const definite = readOnly || error.code === status.UNIMPLEMENTED;
   const lost = meaning === 'unavailable' ? 'the connection closed before the response arrived: ' : '';
   return new SynodError(meaning, `${lost}${notServed(error) ?? error.details}`, { definite, cause: error });
+}
+
+/**
+ * Whether no server has read a call, because each attempt got HTTP/2's `REFUSED_STREAM` or found no connection. That
+ * happens to a call that starts just as its server closes.
+ *
+ * grpc-js reports only the last attempt, and only its text tells these cases from a connection that broke later. The
+ * last attempt is enough, because grpc-js repeats a call only after such an attempt.
+ */
+function wasNeverAccepted({ code, details, metadata }: ServiceError): boolean {
+  // A proxy may use the same words after it has passed the call on. Its status comes with HTTP headers.
+  const isFromOwnLibrary = Object.keys(metadata.getMap()).length === 0;
+  const saysSo = /^(Stream refused by server|No connection established|Name resolution failed)/.test(details);
+  return code === status.UNAVAILABLE && isFromOwnLibrary && saysSo;
 }
 
 /** Explains the error when a client calls a service that this kind of server lacks, such as registers on a ledger. */

@@ -85,13 +85,16 @@ export class GrpcTransport implements Transport {
     if (login && path === pb.WatchService.watch.path)
       listener = checking(listener, (message) => login.watchExpiry(message, metadata));
     if (path === pb.BatchService.batch.path) takeFastPath(stream);
+    let isUnanswered = true;
+    stream.once('metadata', () => (isUnanswered = false));
     stream.on('error', () => {}); // the status follows
     stream.on('data', (message: Buffer) => listener.received(message));
     stream.once('status', (end: StatusObject) => {
       while (stream.readableLength > 0) stream.read();
       const expiry = login?.expiry(end.details, metadata);
       if (expiry) return listener.ended(expiry);
-      listener.ended(end.code === status.OK ? undefined : errorOf(end, false, this.#connection.closed));
+      if (end.code === status.OK) return listener.ended(undefined);
+      listener.ended(errorOf(end, false, { cancelled: this.#connection.closed, isUnanswered }));
     });
     return stream;
   }
@@ -150,9 +153,13 @@ function checking(
 }
 
 /** The error that a server's status stands for. */
-export function errorOf(end: Pick<StatusObject, 'code' | 'details'>, readOnly: boolean, cancelled = false): SynodError {
+export function errorOf(
+  end: Pick<StatusObject, 'code' | 'details'>,
+  readOnly: boolean,
+  stream = { cancelled: false, isUnanswered: false },
+): SynodError {
   const error = Object.assign(new Error(end.details), { metadata: new Metadata() }, end);
-  return translated(fromServiceError(error, { readOnly, cancelled }));
+  return translated(fromServiceError(error, { readOnly, ...stream }));
 }
 
 function rethrow(error: unknown): never {
