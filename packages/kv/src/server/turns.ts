@@ -81,7 +81,8 @@ export class Turns {
           return true;
         }
         waiting = { lane, retry };
-        this.backlog.noteWait();
+        // Every large message waits for one turn of the event loop, even on an idle server. That is no overload.
+        if (!this.#hasRoom(lane, connection)) this.backlog.noteWait();
         queue.set(connection, (queue.get(connection) ?? new Set()).add(retry));
         this.#wakeSoon();
         return false;
