@@ -39,7 +39,7 @@ const service = `
         const store = rateLimitStore(kv, 'late/');
         store.init({ windowMs });
         await store.decrement('ann');
-        response.json(await kv.list('late/'));
+        response.json((await kv.list('late/')).map(({ value, lease }) => ({ value, expires: Boolean(lease) })));
       })
       .get('/order', async (_, response) => response.json(await onlyOnce(kv, 'a', () => kv.increment('orders/'))))
       .get('/values/:prefix', async ({ params }, response) => {
@@ -88,10 +88,10 @@ test('a client that keeps asking is admitted in the next window, and old windows
   await until(async () => (await ask('/values/brief')).body === '[]');
 });
 
-test('refunds bring a count back to zero, and one after the end of its window creates no key', async () => {
+test('refunds bring a count back to zero, and one after the end of its window leaves a zero that expires', async () => {
   await askAtOnce(20, '/refunded');
   await until(async () => (await ask('/values/refunded')).body === '["0"]');
-  expect((await ask('/late-refund')).body).toBe('[]');
+  expect(JSON.parse((await ask('/late-refund')).body)).toEqual([{ value: '0', expires: true }]);
 });
 
 test('requests with one idempotency key do the work once, and a retry gets its answer', async () => {

@@ -1,6 +1,8 @@
 // A client's side of `update` and `increment`: their arguments, and the way of their requests.
 import { checkSignal } from '@synod/kernel/internal/arguments';
 import type { Entry, UpdateOptions, Value } from '../api.js';
+import { rowOf } from '../error-table.js';
+import { EtcdError } from '../errors.js';
 import { noBytes, type Backend } from '../protocol.js';
 import { incremented } from '../updates/increment.js';
 import type { Update } from '../updates/update-call.js';
@@ -60,6 +62,15 @@ export function updateOf<T extends Value | undefined>(
 export function incrementOf(by: number, options: UpdateOptions, defaultTimeoutMs: number): Update<number> {
   if (!Number.isSafeInteger(by)) throw invalid('by', 'be a safe integer', by);
   return { change: (current) => incremented(current, by), by, ...checked(options, defaultTimeoutMs) };
+}
+
+/** Adds the key to a refusal of an increment. The server cannot do so, because released clients match its whole text. */
+export function withCounterNamed(error: unknown, key: Buffer): unknown {
+  if (!(error instanceof EtcdError)) return error;
+  const { refusal, definite } = error;
+  if (refusal !== 'notACounter' && refusal !== 'overflow') return error;
+  const advice = `the key is ${JSON.stringify(key.toString())}, and ${rowOf(refusal, 'synod').advice}`;
+  return new EtcdError(refusal, 'synod', definite, advice);
 }
 
 function checked(options: UpdateOptions, defaultTimeoutMs: number): Pick<Update, 'ttl' | 'signal' | 'timeoutMs'> {

@@ -21,7 +21,7 @@ import type { Update } from '../updates/update-call.js';
 import type { Updates } from '../updates/updates.js';
 import { WriteOrder, type Place } from '../write-order.js';
 import { Cleanups } from './cleanups.js';
-import { clientUpdates, incrementOf, updateOf } from './client-updates.js';
+import { clientUpdates, incrementOf, updateOf, withCounterNamed } from './client-updates.js';
 import type { ClientContext } from './context.js';
 import { takeRoomForLease } from './leases/lease-room.js';
 import { RenewedLease } from './leases/lease.js';
@@ -246,7 +246,12 @@ export class KvClient implements api.FullKv {
 
   async increment(key: api.Key, by = 1, options: api.UpdateOptions = {}): Promise<number> {
     check.increment(options);
-    return this.#updateInTurn(keysOf(key).key, incrementOf(by, options, this.#updateTimeoutMs));
+    const counter = keysOf(key).key;
+    try {
+      return await this.#updateInTurn(counter, incrementOf(by, options, this.#updateTimeoutMs));
+    } catch (error) {
+      throw withCounterNamed(error, counter);
+    }
   }
 
   async transaction(transaction: api.Transaction, options: CallOptions = {}): Promise<api.TransactionResult> {

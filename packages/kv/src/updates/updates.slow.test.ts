@@ -156,11 +156,12 @@ describe.each([
     expect(await kv.get('k')).toMatchObject({ value: '-7', version: 1 });
   });
 
-  test('refuses any other value and an overflow, and changes nothing', async () => {
+  test('refuses any other value and an overflow, names the key, and changes nothing', async () => {
     const { kv } = await setUp({ hasIncrement });
     for (const value of ['', 'a', '1.5', '1e3', ' 1', '1\n', '007', '-0', '0x1', `${2 ** 53 - 1}`, `${-(2 ** 53)}`]) {
       const modRevision = await kv.put('k', value);
       await expect(kv.increment('k')).rejects.toMatchObject({ code: 'invalid_argument', definite: true });
+      await expect(kv.increment('k')).rejects.toThrow('; the key is "k", and ');
       expect(await kv.get('k')).toMatchObject({ value, modRevision });
     }
   });
