@@ -81,7 +81,7 @@ export class Restorer<Command> {
 
   #reportSlow(): void {
     const problem = `a restore has not ended after ${slowMs / 1000} s, and this server applies nothing until it does`;
-    this.#ports.report('warn', 'restore-slow', `${problem}. Check that \`restore\` comes to an end`);
+    this.#ports.report('warn', 'restore-slow', `${problem}. Check the load on this process, and its memory`);
   }
 
   /** @param isRestored - `restore` has replaced the state. Otherwise that included the snapshot already. */

@@ -157,7 +157,7 @@ export class SnapshotTaker {
 
   #reportSlow(): void {
     const problem = `a snapshot has not ended after ${slowMs / 1000} s, and the log grows until it does`;
-    this.#ports.report('warn', 'snapshot-slow', `${problem}. Check that \`snapshot\` comes to an end`);
+    this.#ports.report('warn', 'snapshot-slow', `${problem}. Check the load on this process and on its disk`);
   }
 
   /** Until the switch, older servers must be able to restore every snapshot, and so must this one after a rollback. */
