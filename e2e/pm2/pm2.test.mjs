@@ -50,13 +50,15 @@ test('four workers record every tick once through a silent reload and a kill of 
   const [first] = owners();
   await shell(reload);
   await moreTicks(output);
+  await untilDropsAreReported(output);
   expect(logs('-error')).toBe('');
   const killed = owners().at(-1);
   await shell(killOwner);
   await moreTicks(output);
   expect(new Set([first, killed, owners().at(-1)]).size).toBe(3);
-  const ticks = ticksUpToNow(output(), logs('-error'));
-  await expectDoneOnce(await share(folder), ticks, output, killed);
+  const kv = await share(folder);
+  await untilNoDropIsPending(kv, output);
+  await expectDoneOnce(kv, ticksUpToNow(output(), logs('-error')), output, killed);
   await until(async () => /invoices +\S+Z +done /.test(await shell(check)), 'the backlog of the kill has shrunk');
 
   const workers = JSON.parse(await shell('npx pm2 jlist'));
@@ -143,7 +145,7 @@ test('the tutorial of 0.6.0 is reloaded to scheduleJob, stopped over some ticks,
   await shell(`npx pm2 restart ${first}`);
   await untilNewTick();
   await shell(`npx pm2 restart ${others.join(' ')}`);
-  await untilNewTick();
+  await untilDropsAreReported(output);
   await reloadTo(released, releasedJobs);
 
   // One warning names the ticks of the stop, except for the latest, which no worker was there to see either.
@@ -236,6 +238,7 @@ test('one process grows into three hosts, which keep its records and go on when 
   const place = { cluster: 'invoices-production', address: addresses[1], discover: DISCOVER };
   const kv = await openKv({ ...place, dataDirectory: join(project, 'host1/invoices-data'), shared: true });
   cleanups.unshift(() => kv.close());
+  await untilNoDropIsPending(kv, () => output);
   await expectDoneOnce(kv, [...ticksAlone, ...ticksUpToNow(output, errors)], () => output, hosts[0].pid);
   expect(errors).not.toMatch(/has failed|Error/);
 });
@@ -308,6 +311,17 @@ function doneIn(output) {
 async function moreTicks(output) {
   const before = doneIn(output()).length;
   await until(() => doneIn(output()).length >= before + 3, 'three more jobs are done');
+}
+
+/** A warning about dropped ticks comes when they are a minute old, and before any later tick is queued. */
+async function untilDropsAreReported(output) {
+  const due = new Date(Date.now() + 61_000).toISOString();
+  await until(() => doneIn(output()).at(-1) > due, 'the tick of a minute later is done', { timeoutMs: 240_000 });
+}
+
+async function untilNoDropIsPending(kv, output) {
+  const schedule = await kv.get('run-once/schedule/invoices');
+  if (schedule.json().unreported) await untilDropsAreReported(output);
 }
 
 /** The job of every second from the first to the last that is done, unless the scheduler says that it has dropped it. */

@@ -53,6 +53,8 @@ test.each<[unknown, object, string]>([
   [6, {}, 'five or six fields'],
   ['0 6 * * ? *', {}, "as on AWS, since six fields begin with the second: write '0 6 * * ?'"],
   ['0 6 ? * 2-6 *', {}, "write '0 6 ? * MON-FRI'"],
+  ['0 6 * * ? 2027', {}, 'no pattern is limited to some years'],
+  ['0 6 L-2 * ? *', {}, 'jobs.md#patterns'],
   ['@reboot', {}, 'five or six fields'],
   ['61 * * * *', {}, 'minute'],
   ['0 0 30 2 *', {}, 'a date that exists'],
@@ -176,6 +178,85 @@ describe('a worker that is less than a minute late', () => {
     await store.advance(10_000);
     expect(ran).toEqual([jan(1)]);
   });
+});
+
+describe('ticks that a new worker drops beside a late one', () => {
+  const everyTen = '*/10 * * * * *';
+  const missed = (warnings: string[]) => warnings.filter((line) => line.startsWith('job-missed'));
+
+  test.each(['go on', 'stop'])('give no warning once they have run and expired, if the workers %s', async (how) => {
+    const { store, observer, ran, at, start, stop, warnings } = await startService({ keep: 30 });
+    const { faults } = await start(everyTen);
+    faults.stall();
+    await at(jan(1, '05:00:31'));
+    await start(everyTen);
+    expect((await observer.get(scheduleKey))!.json()).toHaveProperty('dropped.first');
+    faults.heal();
+    await store.advance(2_000);
+    expect(ran.toSorted()).toEqual(['05:00:10', '05:00:20', '05:00:30'].map((time) => jan(1, time)));
+    if (how === 'stop') await stop();
+    await start(how === 'stop' ? daily : everyTen);
+    await store.advance(60_000);
+    expect(missed(warnings())).toEqual([]);
+    expect(Object.keys((await observer.get(scheduleKey))!.json())).toEqual(['pattern', 'timeZone', 'lastTick']);
+  });
+
+  test('are reported by another worker, except for those that it has queued', async () => {
+    const { store, observer, at, start, warnings } = await startService();
+    const { faults } = await start(everyTen);
+    faults.stall();
+    await at(jan(1, '05:01:25'));
+    const newer = await start(everyTen);
+    await store.advanceUntil(newer.kv.close());
+    faults.heal();
+    await store.advance(30_000);
+    expect(missed(warnings())).toEqual([]);
+    await store.advance(30_000);
+    expect(missed(warnings())).toEqual([expect.stringContaining(`${jan(1, '05:00:10')} to ${jan(1, '05:00:20')}`)]);
+    expect((await observer.get(scheduleKey))!.json()).toHaveProperty('dropped.last', Date.parse(jan(1, '05:00:20')));
+  });
+
+  test('all run although a second new worker drops further ones', async () => {
+    const { store, ran, at, start } = await startService({ missed: 'skip' });
+    const { faults } = await start(everyTen);
+    faults.stall();
+    for (const time of ['05:00:11', '05:00:21']) {
+      await at(jan(1, time));
+      await store.advanceUntil((await start(everyTen)).kv.close());
+    }
+    faults.heal();
+    await store.advance(2_000);
+    expect(ran).toEqual([jan(1, '05:00:10'), jan(1, '05:00:20')]);
+  });
+
+  test.each([
+    ['nobody', 1],
+    ['a caller of `run`', 0],
+  ])('and that %s queues give %i warnings a minute later, long before the next tick', async (who, count) => {
+    const { store, at, start, stop, runByHand, warnings } = await startService({ missed: 'skip' });
+    await start();
+    await stop();
+    await at(jan(1, '06:00:05'));
+    await start(daily, 2);
+    if (who !== 'nobody') await runByHand(jan(1));
+    await store.advance(60_000);
+    expect(missed(warnings())).toHaveLength(count);
+  });
+});
+
+test('the last outcome goes by the time of a run, and one from a fast clock is replaced', async () => {
+  const { observer, at, runByHand } = await startService();
+  const lastAfter = async (now: string, id: string) => {
+    await at(now);
+    await runByHand(id);
+    return (await observer.get('run-once/last/invoices'))!.json<{ id: string }>().id;
+  };
+  expect(await lastAfter(jan(3), jan(3))).toBe(jan(3));
+  expect(await lastAfter(jan(4), jan(2))).toBe(jan(3));
+  expect(await lastAfter(jan(5), jan(31))).toBe(jan(31));
+  expect(await lastAfter(jan(6), jan(6))).toBe(jan(6));
+  expect(await lastAfter(jan(20), 'fast clock')).toBe('fast clock');
+  expect(await lastAfter(jan(7), jan(7))).toBe(jan(7));
 });
 
 test('a late copy of the write does not queue a tick again after its keep', async () => {
@@ -322,18 +403,6 @@ describe('an upgrade from 0.7.0', () => {
     ]);
     expect(JSON.parse((await observer.get(scheduleKey))!.value)).toMatchObject(stored);
   });
-
-  test.each([
-    ['0 2,14 * * *', '2027-03-25', 1],
-    ['0 2,14 * * *', '2027-05-25', 0],
-    ['0 6,14 * * *', '2027-03-25', 0],
-  ])('of %s on %s gives %i warnings about the change of the clocks', async (pattern, day, count) => {
-    const { observer, at, start, warnings } = await startService({ timeZone: 'Europe/Berlin' });
-    await observer.put(scheduleKey, { pattern, timeZone: 'Europe/Berlin', lastTick: Date.parse(day) });
-    await at(day);
-    await start(pattern);
-    expect(warnings()).toHaveLength(count);
-  });
 });
 
 test.each([
@@ -376,6 +445,26 @@ describe('a pause', () => {
       expect([ran, warnings()]).toEqual([[jan(3)], []]);
     },
   );
+
+  test('in which the pattern has changed names no tick of the new one from before that', async () => {
+    const { at, start, stop, command } = await startPaused();
+    await stop();
+    await at(jan(2, '12:00:00'));
+    await start('0 7 * * *');
+    await at(jan(3, '12:00:00'));
+    const tick = Date.parse(jan(3, '07:00:00'));
+    expect((await command(resumeJob, jan(3, '12:00:01'))).skipped).toEqual({ first: tick, last: tick });
+  });
+
+  test('is not reported as a backlog, neither while it lasts nor at its end', async () => {
+    const { store, observer, ran, start, command } = await startPaused();
+    const { warnings } = await start();
+    for (const id of 'abc') await store.advanceUntil(queueRun(observer, 'invoices', id, () => 0));
+    await store.advance(30_000);
+    await command(resumeJob, jan(1, '05:01:00'));
+    await store.advance(5_000);
+    expect([ran, warnings]).toEqual([['a', 'b', 'c'], [expect.stringMatching(/^job-paused/)]]);
+  });
 
   test('is not caught up by a worker that has slept through it', async () => {
     const { store, ran, at, command, faults } = await startPaused();

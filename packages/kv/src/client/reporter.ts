@@ -22,6 +22,9 @@ export type WarningKind =
   | 'job-paused'
   | 'job-defined-twice';
 
+/** The last sentence of the warning `task-stuck`. */
+export const hangingTaskAdvice = 'To go on without a task that hangs, see docs/reference/jobs.md#a-task-that-hangs';
+
 /** What a task has thrown, which may be any value. */
 export interface Thrown {
   readonly error: unknown;

@@ -8,9 +8,9 @@ import { subjectOf } from './definition.js';
 import { isJob, turnOf } from './history.js';
 import { keysOfJob } from './keys.js';
 import type { Pause } from './pause.js';
-import { StoredSchedule, type TickRange } from './schedule/stored-schedule.js';
-import { timesIn } from './schedule/tick-in-text.js';
-import { idOfTick, type Ticks } from './schedule/ticks.js';
+import { StoredSchedule } from './schedule/stored-schedule.js';
+import { instantIn, ticksNear, timesIn } from './schedule/tick-in-text.js';
+import { idOfTick, type TickRange } from './schedule/ticks.js';
 
 /** Gives the time of day in Unix milliseconds. */
 type WallClock = () => number;
@@ -48,10 +48,28 @@ export async function idMeantBy(kv: Kv, job: string, given: string): Promise<str
   const keys = keysOfJob(job);
   const stored = await StoredSchedule.read(kv, keys, {});
   const ticks = stored.ticks();
-  const [time, other] = (ticks && timesIn(given, ticks)) ?? [];
+  if (!ticks) return (await otherSpellingOf(kv, job, given, stored)) ?? given;
+  const [time, other] = timesIn(given, ticks) ?? [];
   if (time === undefined || other !== undefined || stored.lastId === given) return given;
   const isKnown = await stored.hasRunWithId(given);
   return isKnown ? given : idOfTick(time);
+}
+
+/** The id of a known run that spells the same time differently. Undefined if there is none, or a run has exactly this id. */
+async function otherSpellingOf(
+  kv: Kv,
+  job: string,
+  id: string,
+  { lastId }: StoredSchedule,
+): Promise<string | undefined> {
+  const time = instantIn(id);
+  if (time === undefined) return undefined;
+  const { open, ended } = keysOfJob(job);
+  const known = lastId === undefined ? [] : [lastId];
+  for (const prefix of [open, ended]) {
+    for (const { key } of await kv.list(prefix, { keysOnly: true })) known.push(key.slice(prefix.length));
+  }
+  return known.includes(id) ? undefined : known.find((other) => instantIn(other) === time);
 }
 
 /**
@@ -64,6 +82,11 @@ export async function queueRun(kv: Kv, job: string, given: string | undefined, w
   const keys = keysOfJob(job);
   const stored = await StoredSchedule.read(kv, keys, {});
   const id = given === undefined ? `manual-${randomUUID().slice(0, 8)}` : idIn(given, stored, wall());
+  const knownAs = stored.ticks() ? undefined : await otherSpellingOf(kv, job, id, stored);
+  if (knownAs !== undefined) {
+    const advice = 'to run it again, use `retry` in place of `run`';
+    throw new SynodError('refused', `${id} is the time of ${subjectOf(job, knownAs)}; ${advice}`);
+  }
   const open = keys.open + id;
   const isUnknown = [open, keys.ended + id].map((key) => ({ key, createRevision: 0 }));
   const hasEnded = `${subjectOf(job, id)} has ended already; to run it again, use \`retry\` in place of \`run\``;
@@ -88,8 +111,11 @@ function idIn(given: string, stored: StoredSchedule, now: number): string {
   const [tick, other] = times.filter((time) => ticks.after(time - 1) === time || time === first || time === last);
   const schedule = `'${ticks.pattern}' in ${ticks.timeZone}`;
   if (tick === undefined) {
-    const hint = times[0] === undefined ? '' : `; the next after it is ${idOfTick(ticks.after(times[0]))}`;
-    throw new SynodError('invalid_argument', `${given} is no tick of ${schedule}${hint}`);
+    const nearest = ticksNear(given, ticks, now).map(idOfTick).join(' and ');
+    throw new SynodError(
+      'invalid_argument',
+      `${given} is no tick of ${schedule}. Name one; the nearest are ${nearest}`,
+    );
   }
   if (other !== undefined) {
     const examples = `${idOfTick(tick)} and ${idOfTick(other)}`;
@@ -116,6 +142,8 @@ export interface Resumed {
   readonly skipped?: TickRange | undefined;
   /** The ticks that were missed before the pause, and that no worker has reported. */
   readonly dropped?: TickRange | undefined;
+  /** When a deploy has changed the schedule during the pause. `skipped` has only the ticks since then. */
+  readonly changedAt?: number | undefined;
 }
 
 /** It also moves the schedule past the pause, in which no worker may have run. Throws `SynodError` `unknown_key`. */
@@ -126,22 +154,28 @@ export async function resumeJob(kv: Kv, job: string, wall: WallClock): Promise<R
     const stored = await StoredSchedule.read(kv, keys, {});
     if (!stored.pause) return { wasPaused: false };
     const now = wall();
-    const record = await stored.recordInPause(now, 'resume');
+    const { record } = stored;
+    const ticks = stored.ticks();
+    const missed = ticks && (await stored.missedUntil(ticks, now, now));
     const writes: Operation[] = [{ delete: keys.paused }];
-    if (record) writes.push({ put: keys.schedule, value: record });
+    if (record && ticks) {
+      // The command itself reports the ticks that were missed before the pause.
+      const dropped = missed ? { ...missed, by: 'resume' } : record.dropped;
+      writes.push({ put: keys.schedule, value: { ...record, lastTick: now, dropped, changedAt: undefined } });
+    }
     const { succeeded } = await kv.transaction({ if: stored.isUnchanged, then: writes });
-    if (!succeeded) continue;
-    const dropped = record?.dropped === stored.record?.dropped ? undefined : record?.dropped;
-    const skipped = ticksOfPause(stored.ticks(), stored.pause, now);
-    return { wasPaused: true, skipped, dropped: dropped && { first: dropped.first, last: dropped.last } };
+    if (succeeded) return { wasPaused: true, dropped: missed, ...ticksOfPause(stored, stored.pause, now) };
   }
 }
 
-function ticksOfPause(ticks: Ticks | undefined, { since }: Pause, until: number): TickRange | undefined {
+function ticksOfPause(stored: StoredSchedule, { since }: Pause, until: number): Pick<Resumed, 'skipped' | 'changedAt'> {
+  const ticks = stored.ticks();
   // A pause that was put by hand does not say when it began.
-  if (!ticks || since === 0) return undefined;
-  const first = ticks.after(since);
-  return first <= until ? { first, last: ticks.lastUntil(until, first) } : undefined;
+  if (!ticks || since === 0) return {};
+  const start = Math.max(since, stored.record?.changedAt ?? since);
+  const first = ticks.after(start);
+  const skipped = first <= until ? { first, last: ticks.lastUntil(until, first) } : undefined;
+  return { skipped, changedAt: start > since ? start : undefined };
 }
 
 /** Removes all keys of a job but its lock, which ends by itself. Throws `SynodError` `unknown_key` or `refused`. */

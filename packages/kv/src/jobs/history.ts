@@ -14,6 +14,8 @@ import { jobInKey, jobPrefixes, keysOfJob, oncePrefixes } from './keys.js';
 import { parsePause, type Pause } from './pause.js';
 
 export { describeAttempt, keptAttempts } from './attempts.js';
+export { keysOfJob } from './keys.js';
+export { supersedes, timeOfRun } from './run-time.js';
 export { idOfTick } from './schedule/ticks.js';
 export { scheduleOf, type ScheduleStatus } from './schedule/schedule-status.js';
 

@@ -1,11 +1,10 @@
 // What the worker of a job tells its user. Each warning names the run and the next step.
-import type { Thrown } from '../client/reporter.js';
+import { hangingTaskAdvice, type Thrown } from '../client/reporter.js';
 import { WarningThrottle } from '../warning-throttle.js';
 import { describeAttempt, firstLineOf, isUncalled, type RunRecord } from './attempts.js';
 import { subjectOf, type Definition } from './definition.js';
 import type { RecordStore } from './record-store.js';
-import type { TickRange } from './schedule/stored-schedule.js';
-import { idOfTick, type Ticks } from './schedule/ticks.js';
+import { idOfTick, type TickRange, type Ticks } from './schedule/ticks.js';
 
 /** A backlog, a refusal, a pause and a wrong clock last, and are reported at most once in this time. */
 const repeatMs = 60_000;
@@ -50,7 +49,7 @@ export class JobWarnings {
 
   ranForAnHour(id: string): void {
     const { context, runner } = this.#store;
-    const advice = `If it hangs, restart the process ${runner.pid}. If it may take so long, give the job a \`limitMs\``;
+    const advice = `If it hangs, restart the process ${runner.pid}. If it may take so long, give the job a \`limitMs\`. ${hangingTaskAdvice}`;
     context.warn('task-stuck', `${this.#subjectOf(id)} has run for an hour, and later runs wait for it. ${advice}`);
   }
 
@@ -107,12 +106,6 @@ export class JobWarnings {
     const problem = `the ticks of the job ${this.#job.name} have changed: 0.7.0 read its schedule as ${before}, and this release reads it as ${now}`;
     const effect = 'Nothing is caught up, and workers of 0.7.0 queue the former ticks until they stop';
     this.#store.context.warn('job-pattern', `${problem}. ${effect}. ${this.#nextTicksOf(ticks)}`);
-  }
-
-  newRuleForClocks(): void {
-    const problem = `the clocks change within a week of now, and the job ${this.#job.name} runs once for each of its times on that night`;
-    const effect = 'Workers of 0.7.0 skip a time that is left out, and run a repeated one twice';
-    this.#store.context.warn('job-pattern', `${problem}. ${effect}`);
   }
 
   /** `runs`: undefined if they grow without end. */

@@ -44,6 +44,9 @@ export class JobWorker<T> {
   /** The latest run that this worker has queued without a caller. */
   #queuedId: string | undefined;
   #hasEndedAttempt = false;
+  #isPaused = false;
+  /** The end of the last pause. The time that a run has waited before it is no sign of a backlog. */
+  #resumedAt = -Infinity;
   /** Ends the worker's wait, because there may be something new to do. */
   #announce = (): void => {};
   #cancelBacklogWarning = (): void => {};
@@ -130,8 +133,7 @@ export class JobWorker<T> {
     this.#current = run;
     try {
       await run.makeAttempt();
-      if (run.wasStartRefused)
-        await untilResumed(this.#store, this.#job.keys.paused, () => this.warnings.paused(open.id));
+      if (run.wasStartRefused) await this.#waitOutPause(open);
     } catch (error) {
       if (run.isOver || draining.aborted) return;
       if (!isTransient(error)) this.warnings.refused(error);
@@ -139,6 +141,16 @@ export class JobWorker<T> {
     } finally {
       this.#calls.get(open.id)?.forEach((call) => call.wake());
     }
+  }
+
+  async #waitOutPause({ id }: OpenRun): Promise<void> {
+    await untilResumed(this.#store, this.#job.keys.paused, () => {
+      this.#isPaused = true;
+      this.warnings.paused(id);
+    }).finally(() => {
+      if (this.#isPaused) this.#resumedAt = this.#store.context.clock.now();
+      this.#isPaused = false;
+    });
   }
 
   #newRun(open: OpenRun): QueuedRun<T> {
@@ -174,9 +186,12 @@ export class JobWorker<T> {
     if (!next) return;
     const warn = (): void => {
       // A worker that closes no longer follows the runs.
-      if (!draining.aborted) this.warnings.backlog(oldest!.id, size - 1);
+      if (draining.aborted) return;
+      if (this.#isPaused) this.warnings.paused(oldest!.id);
+      else this.warnings.backlog(oldest!.id, size - 1);
     };
-    const leftMs = Math.max(0, next.seenAt + timing.backlogMs - clock.now());
+    const waitsSince = Math.max(next.seenAt, this.#resumedAt);
+    const leftMs = Math.max(0, waitsSince + timing.backlogMs - clock.now());
     this.#cancelBacklogWarning = after(clock, leftMs, warn, { background: true });
   }
 

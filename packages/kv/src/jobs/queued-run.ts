@@ -17,6 +17,9 @@ import { GuardedRecord } from './guarded-record.js';
 import type { JobWarnings } from './job-warnings.js';
 import type { OpenRun } from './open-runs.js';
 import type { RecordStore, Try } from './record-store.js';
+import type { Together } from './run-queue.js';
+import { supersedes, timeOfRun } from './run-time.js';
+import { tickInId } from './schedule/ticks.js';
 
 const longestPauseMs = 300_000;
 /** An attempt without `limitMs` is reported as stuck after this time. Its signal does not fire. */
@@ -193,10 +196,8 @@ export class QueuedRun<T> implements Run<T> {
     const { id, place } = this.open;
     const key = this.#job.keys.ended + id;
     const value = { order: place, ...settled, completedBy: undefined, end: { state, at: this.#store.now } };
-    // Runs end in the order in which they were queued, except for one that was retried.
-    const isNewest = value.order === place || (await this.#request(hold, (limits) => this.#isNewest(value, limits)));
-    const asLast = isNewest ? [this.#putAsLast(value)] : [];
-    const conditions = [held.guard, this.#hasPlace];
+    const asLast = await this.#updateOfLastOutcome(hold, value);
+    const conditions = [held.guard, this.#hasPlace, ...asLast.conditions];
     // A completion that has been noted meanwhile must keep the run from failing.
     if (state === 'failed') conditions.push({ key: record.key, modRevision: Number(record.stored?.modRevision ?? 0) });
     const commit = {
@@ -204,7 +205,7 @@ export class QueuedRun<T> implements Run<T> {
       writes: (lease: bigint | undefined): Operation[] => [
         { delete: record.key },
         { put: key, value, lease },
-        ...asLast,
+        ...asLast.writes,
       ],
       keep: this.#job.keep,
       reads: [key],
@@ -219,11 +220,27 @@ export class QueuedRun<T> implements Run<T> {
     return isAsMeant;
   }
 
-  /** Whether the job's last outcome is not that of a run which was queued after this one. */
-  async #isNewest({ order = 0 }: RunRecord, limits: CallOptions): Promise<boolean> {
-    const { kv } = await this.#store.read(this.#job.keys.last, limits);
-    const lastOrder = kv && parseRecord(kv.value.toString()).order;
-    return order >= (lastOrder ?? 0);
+  /** The write that makes this run the job's last outcome, unless that belongs to a newer run. */
+  async #updateOfLastOutcome(hold: Hold, ended: RunRecord): Promise<Together> {
+    const { id, place } = this.open;
+    const replace = { conditions: [], writes: [this.#putAsLast(ended)] };
+    // Runs end in the order in which they were queued. So only a retry, or the run of a tick, can be older than the last one.
+    if (ended.order === place && tickInId(id) === undefined) return replace;
+
+    const key = this.#job.keys.last;
+    const { kv: stored } = await this.#request(hold, (limits) => this.#store.read(key, limits));
+    if (!stored) return replace;
+    const run = { ...ended, id };
+    const last = parseRecord(stored.value.toString());
+    const isTie = timeOfRun(run) === timeOfRun(last);
+    const isNewest = isTie ? ended.order! >= (last.order ?? 0) : supersedes(run, last, this.#store.now);
+    if (isNewest) return replace;
+    // The key still gets a new revision. A scheduler's write demands the old one, so a late copy of that write cannot queue
+    // this tick again after its record has expired.
+    return {
+      conditions: [{ key, modRevision: Number(stored.modRevision) }],
+      writes: [{ put: key, value: stored.value }],
+    };
   }
 
   #putAsLast(record: RunRecord): Operation {

@@ -9,8 +9,8 @@ import { parseRecord } from '../jobs/attempts.js';
 import { ClientJobs } from '../jobs/client-jobs.js';
 import { pauseJob, resumeJob } from '../jobs/commands.js';
 import { keysOfJob } from '../jobs/keys.js';
-import { parseSchedule, type ScheduleRecord, type TickRange } from '../jobs/schedule/stored-schedule.js';
-import { idOfTick, tickInId } from '../jobs/schedule/ticks.js';
+import { parseSchedule, type ScheduleRecord } from '../jobs/schedule/stored-schedule.js';
+import { idOfTick, tickInId, type TickRange } from '../jobs/schedule/ticks.js';
 import type { Client, Workload } from './workload.js';
 
 const job = 'scheduled';
@@ -43,7 +43,7 @@ export const scheduleOperationTypes: readonly ScheduleOperation['type'][] = [
 export function drawScheduleOperations(random: Random, untilMs: number): Timed<ScheduleOperation>[] {
   const oneOf = <const T>(items: readonly T[]): T => items[drawIndex(random, items.length)]!;
   const hasWrongClocks = random() < 0.4;
-  const options = { missed: oneOf(['once', 'once', 'skip']), overlap: oneOf(['wait', 'wait', 'skip']) };
+  const options = { missed: oneOf(['once', 'once', 'skip']), overlap: oneOf(['wait', 'wait', 'skip']), keep: 2 };
   const operations: Timed<ScheduleOperation>[] = [{ at: 0, type: 'schedule-start', options, hasWrongClocks }];
   for (let count = 0; count < 6; count++) {
     const trouble = hasWrongClocks && count < 2 ? 'wrong clock' : oneOf(troubles);
@@ -64,7 +64,22 @@ export function drawScheduleOperations(random: Random, untilMs: number): Timed<S
   if (!hasWrongClocks && random() < 0.6) {
     operations.push({ at: untilMs * random(), type: 'schedule-pause', forMs: 30_000 * random() });
   }
+  if (!hasWrongClocks && random() < 0.5) {
+    // A worker queues no tick that is later than `keep`. This one still ends before the warning about dropped ticks is due.
+    options.keep = 35;
+    operations.push(...startBesideLateWorker((untilMs / 2) * random()));
+  }
   return operations;
+}
+
+/** One worker is cut off for some ticks. The other restarts meanwhile, and drops ticks that the first will still queue. */
+function startBesideLateWorker(at: number): Timed<ScheduleOperation>[] {
+  const type = 'schedule-trouble';
+  return [
+    { at, type, scheduler: 0, trouble: 'cut', ms: 0, forMs: 4_000 },
+    { at, type, scheduler: 1, trouble: 'crash', ms: 0, forMs: 500 },
+    { at: at + 1, type, scheduler: 0, trouble: 'sleep', ms: 21_000, forMs: 4_000 },
+  ];
 }
 
 export class ScheduleWorkers {
@@ -75,7 +90,9 @@ export class ScheduleWorkers {
   readonly #connect: (index: number) => Client;
   readonly #clockErrorsMs = new Map<number, number>();
   readonly #ranTicks = new Set<string>();
+  readonly #warnedRanges: TickRange[] = [];
   #options: ScheduleOptions = {};
+  #hasWrongClocks = false;
   /** Each lasts from the first try of `pause` until `resume` has succeeded, in the right time. */
   readonly #pauses: { readonly from: number; until: number }[] = [];
   /** Each lasts from the success of `pause` until the first try of `resume`. */
@@ -97,13 +114,16 @@ export class ScheduleWorkers {
     if (this.#healedTick === undefined) return [];
     const id = idOfTick(this.#healedTick);
     const hasEnded = this.#workload.truth.changes.some(({ key }) => key === keys.ended + id);
-    return hasEnded ? [] : [`the tick ${id}`];
+    if (!hasEnded) return [`the tick ${id}`];
+    const record = parseSchedule(this.#workload.truth.keys.get(keys.schedule)!.value)!;
+    return record.unreported && !this.#hasWrongClocks ? ['the warning about dropped ticks'] : [];
   }
 
   operate(operation: ScheduleOperation): void {
     if (operation.type === 'schedule-start') {
       // With right clocks, no tick runs twice even if its record expires at once.
-      const keep = operation.hasWrongClocks ? Infinity : 2;
+      const keep = operation.hasWrongClocks ? Infinity : (operation.options.keep ?? 2);
+      this.#hasWrongClocks = operation.hasWrongClocks;
       this.#options = { ...operation.options, keep, ttl: 2, attempts: Infinity, pauseMs: 0, timeZone: 'UTC' };
       for (let index = 0; index < workerCount; index++) this.#start(index);
       return;
@@ -140,26 +160,31 @@ export class ScheduleWorkers {
       else invariant(false, () => `the tick ${id} is run or reported`);
     }
     this.#checkPauses();
+    if (!this.#hasWrongClocks) this.#checkWarnings(queued);
     if (this.#options.missed === 'skip') return;
-    for (const { last } of this.#dropsOutsidePauses()) {
-      invariant(queued.has(idOfTick(last + everyMs)), 'the latest missed tick runs');
+    for (const { last, reason } of records.flatMap(({ unreported = [] }) => unreported)) {
+      // A pause drops all ticks that were missed before it, because it may queue none.
+      if (reason !== 'pause') invariant(queued.has(idOfTick(last + everyMs)), 'the latest missed tick runs');
     }
   }
 
-  /** A pause drops all ticks that were missed before it, because it may queue none. */
-  #dropsOutsidePauses(): TickRange[] {
-    const drops: TickRange[] = [];
-    let isPaused = false;
-    let known: number | undefined;
-    for (const { key, value, version } of this.#workload.truth.changes) {
-      if (key === keys.paused) isPaused = version > 0;
-      const dropped = key === keys.schedule ? parseSchedule(value)!.dropped : undefined;
-      if (!dropped || dropped.last === known) continue;
-      known = dropped.last;
-      if (!isPaused && dropped.by !== 'resume') drops.push(dropped);
+  /** No warning names a tick that a scheduler has queued, or one that an earlier warning has named. */
+  #checkWarnings(queued: ReadonlySet<string>): void {
+    const named = new Set<number>();
+    for (const { first, last } of this.#warnedRanges) {
+      for (let tick = first; tick <= last; tick += everyMs) {
+        invariant(!queued.has(idOfTick(tick)), () => `no warning names the queued tick ${idOfTick(tick)}`);
+        invariant(!named.has(tick), () => `only one warning names the tick ${idOfTick(tick)}`);
+        named.add(tick);
+      }
     }
-    return drops;
   }
+
+  readonly #warn = (kind: string, message: string): void => {
+    if (kind !== 'job-missed') return;
+    const [, first, last = first] = /missed ticks? (?:from )?(\S+Z)(?: to (\S+Z))?/.exec(message)!;
+    this.#warnedRanges.push({ first: tickInId(first)!, last: tickInId(last)! });
+  };
 
   /** While the store has the pause, no tick is queued and no attempt starts. Afterwards, none of its ticks is queued. */
   #checkPauses(): void {
@@ -246,7 +271,9 @@ export class ScheduleWorkers {
     const client = this.#connect(index);
     client.process.wall = () => this.#rightTime + (this.#clockErrorsMs.get(index) ?? 0);
     this.#starts++;
-    const jobs = new ClientJobs(client.kv, partsOf(client.kv), `s${this.#starts}`);
+    const parts = partsOf(client.kv);
+    const context = { ...parts.context, warn: this.#warn };
+    const jobs = new ClientJobs(client.kv, { ...parts, context }, `s${this.#starts}`);
     jobs.scheduleJob(job, pattern, ({ id }) => this.#ranTicks.add(id), this.#options);
     this.clients[index] = client;
   }

@@ -5,6 +5,7 @@ import { after, sleep } from '../../clock.js';
 import { contenderKeyOf, type JoinResponse } from '../../lock-calls.js';
 import type { BackendOptions } from '../../protocol.js';
 import type { ClientContext } from '../context.js';
+import { hangingTaskAdvice } from '../reporter.js';
 import { now } from '../leases/grant.js';
 import { join, leave } from './join-and-leave.js';
 import { RenewedLease } from '../leases/lease.js';
@@ -256,7 +257,7 @@ export class Contender {
 
   #warnOfStuckTask(subject: string, delayMs: number): void {
     const effect = this.isKept ? 'It keeps its lock, so others wait' : 'Its lock is lost, so another may run beside it';
-    const advice = `Make the task end when its signal fires; to end it now, restart the process ${process.pid}`;
+    const advice = `Make the task end when its signal fires; to end it now, restart the process ${process.pid}. ${hangingTaskAdvice}`;
     this.#context.warn(
       'task-stuck',
       `${subject} is stuck: it still runs ${delayMs / 1000} s after its signal. ${effect}. ${advice}`,

@@ -15,6 +15,22 @@ const nicknames: Readonly<Record<string, string>> = {
 const fullNames =
   /january|february|march|april|june|july|august|september|october|november|december|(sun|mon|tues|wednes|thurs|fri|satur)day/gi;
 const weekdays = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT'];
+const months = ['JAN', 'FEB', 'MAR', 'APR', 'MAY', 'JUN', 'JUL', 'AUG', 'SEP', 'OCT', 'NOV', 'DEC'];
+
+interface FieldOfAws {
+  readonly least: number;
+  readonly most: number;
+  readonly names?: readonly string[];
+}
+
+/** The minute, the hour, the day, the month and the weekday. */
+const fieldsOfAws: readonly FieldOfAws[] = [
+  { least: 0, most: 59 },
+  { least: 0, most: 23 },
+  { least: 1, most: 31 },
+  { least: 1, most: 12, names: months },
+  { least: 1, most: 7, names: weekdays },
+];
 
 export interface Reading {
   readonly ticks: Ticks;
@@ -36,11 +52,12 @@ export function readPattern(pattern: string, timeZone: string): Reading {
   const both = withWeekday(fields, `+${weekday}`);
   const isBothMeant = day.startsWith('*') || weekday.startsWith('*');
   // Where no date matches both, the pattern keeps the meaning with which 0.7.0 has accepted it.
-  const ticksOfBoth = isBothMeant ? Ticks.ifValid(both, timeZone) : undefined;
-  if (ticksOfBoth) return { ticks: ticksOfBoth, doubts };
+  const ticksOfBoth = Ticks.ifValid(both, timeZone);
+  if (isBothMeant && ticksOfBoth) return { ticks: ticksOfBoth, doubts };
+  const forBoth = ticksOfBoth ? `For both, write '${both}'` : 'No date matches both';
   const doubt =
     'It runs on days that match either day field, as in crontab, but node-cron and Spring demand both. ' +
-    `For both, write '${both}'. For either, keep it, or give each day field a job of its own`;
+    `${forBoth}. For either, keep it, or give each day field a job of its own`;
   return { ticks: asWritten, doubts: [...doubts, doubt] };
 }
 
@@ -61,27 +78,49 @@ function refuseFieldsOfAws(fields: readonly string[], pattern: string): void {
   const [, , day, month, weekday, year] = fields;
   const isOfAws = fields.length === 6 && (day === '?') !== (weekday === '?') && month !== '?' && year !== '?';
   if (!isOfAws) return;
-  const advice = `'${withWeekday(fields.slice(0, 5), namedFrom(1, weekday!))}'`;
-  throw invalid(
-    'pattern',
-    `not end with a year, as on AWS, since six fields begin with the second: write ${advice}`,
-    pattern,
-  );
+  const rule = 'not end with a year, as on AWS, since six fields begin with the second';
+  if (year !== '*')
+    throw invalid('pattern', `${rule}: no pattern is limited to some years, so let the task check that`, pattern);
+  const translated = fromAws(fields);
+  const advice = Ticks.ifValid(translated, 'UTC') ? `write '${translated}'` : 'see docs/reference/jobs.md#patterns';
+  throw invalid('pattern', `${rule}: ${advice}`, pattern);
 }
 
-/** Only patterns with a second can come from Quartz or Spring. */
+/** The pattern that has the same ticks here as these fields have on AWS. It may be one that croner refuses. */
+function fromAws(fields: readonly string[]): string {
+  const translated = fieldsOfAws.map((field, index) => {
+    const items = fields[index]!.toUpperCase().split(',');
+    return items.map((item) => itemFromAws(item, field)).join();
+  });
+  // On AWS, the weekday `L` alone is the last day of the week.
+  const weekday = translated.at(-1) === 'L' ? 'SAT' : namedFrom(1, translated.at(-1)!);
+  return withWeekday(translated, weekday);
+}
+
+/** Rewrites the two forms that croner lacks: a step without an end (`5/15`), and a range that wraps around (`22-2`). */
+function itemFromAws(item: string, { least, most, names = [] }: FieldOfAws): string {
+  const numberOf = (text: string): number => (names.includes(text) ? names.indexOf(text) + least : Number(text));
+  const [, start, step] = /^(\w+)\/(\d+)$/.exec(item) ?? [];
+  if (start !== undefined) return numberOf(start) === least ? `*/${step}` : `${numberOf(start)}-${most}/${step}`;
+  const [, from, to] = /^(\w+)-(\w+)$/.exec(item) ?? [];
+  const wraps = from !== undefined && numberOf(from) > numberOf(to!);
+  return wraps ? `${numberOf(from)}-${most},${least}-${numberOf(to!)}` : item;
+}
+
 function doubtsAboutWeekday(fields: readonly string[]): string[] {
-  if (fields.length !== 6) return [];
-  const weekday = fields[5]!;
-  // Quartz demands a `?` in one day field, and has no weekday 0.
-  const mayBeOfQuartz = fields[3] === '?' && !/(^|[,+-])0/.test(weekday);
-  if (mayBeOfQuartz && namedFrom(1, weekday) !== weekday) {
+  const weekday = fields.at(-1)!;
+  const hasNumber = /(?<![#/\d])\d/.test(weekday);
+  // Quartz and AWS demand a `?` in one day field, so a pattern with one probably comes from there.
+  if (fields.at(-3) === '?' && hasNumber) {
+    const difference = 'Here, as in Spring, 1 is Monday, but in Quartz and on AWS it is Sunday';
+    // Those two have no weekday 0, so such a pattern has no second reading to offer.
+    if (/(^|[,+-])0(?!\d)/.test(weekday)) return [`${difference}. Write the days as names, such as SUN`];
     const here = withWeekday(fields, namedFrom(0, weekday));
     const there = withWeekday(fields, namedFrom(1, weekday));
-    return [
-      `Here, as in Spring, 1 is Monday, but in Quartz it is Sunday. Write '${here}', or for Quartz's days '${there}'`,
-    ];
+    return [`${difference}. Write '${here}', or for their days '${there}'`];
   }
+  // Only a pattern with a second can come from Spring.
+  if (fields.length !== 6) return [];
   const step = Number(/^\*\/([2-7])$/.exec(weekday)?.[1]);
   if (!step) return [];
   const sundayFirst = weekdays.filter((_, index) => index % step === 0);

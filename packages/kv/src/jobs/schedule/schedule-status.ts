@@ -1,7 +1,8 @@
 // A job's schedule as `synod kv jobs` shows and checks it.
 import type { Kv } from '../../api.js';
 import { keysOfJob } from '../keys.js';
-import { graceMs, StoredSchedule, type TickRange } from './stored-schedule.js';
+import { graceMs, StoredSchedule } from './stored-schedule.js';
+import type { TickRange } from './ticks.js';
 
 /** Times are Unix milliseconds. */
 export interface ScheduleStatus {

@@ -12,8 +12,9 @@ import { sleepUnless } from '../../client/signals.js';
 import type { Definition, Schedule } from '../definition.js';
 import type { JobWorker } from '../job-worker.js';
 import type { RecordStore } from '../record-store.js';
-import { liveMs, StoredSchedule, type ScheduleRecord, type TickRange } from './stored-schedule.js';
-import { idOfTick } from './ticks.js';
+import { liveMs, newDrop, reportTimeOf, unqueuedRangesOf, type Drop } from './drops.js';
+import { StoredSchedule, withDrop, withLateTick, withReport, type ScheduleRecord } from './stored-schedule.js';
+import { idOfTick, type TickRange } from './ticks.js';
 
 const timing = {
   /** Timers stand still while the machine sleeps, and ignore a clock that is set. So it looks at the time this often. */
@@ -21,8 +22,6 @@ const timing = {
   afterRefusalMs: 5_000,
   /** Clocks that differ by less are not worth a warning. */
   clockToleranceMs: 5_000,
-  /** A worker that starts so near to a change of the clocks may share it with workers of an earlier release. */
-  upgradeMs: 7 * 86_400_000,
 };
 
 interface SchedulerParts {
@@ -39,9 +38,16 @@ interface SchedulerParts {
  * - `recording`: it has yet to see its own pattern in the store. Only now does it write that, or the old and the new workers
  *   of a deploy would overwrite each other at every tick.
  * - `catchingUp`: it has yet to deal with the ticks from before its start.
- * - `ticking`: it asks the store only when a tick is due.
+ * - `ticking`: it asks the store only when a tick, or a warning about dropped ticks, is due.
  */
 type Phase = 'recording' | 'catchingUp' | 'ticking';
+
+interface Claim {
+  /** Names the worker and the drop, as `dropped.by` does once the claim is stored. */
+  readonly by: string;
+  readonly unqueued: readonly TickRange[];
+  readonly reason: Drop['reason'];
+}
 
 export class Scheduler {
   readonly #parts: SchedulerParts;
@@ -49,8 +55,10 @@ export class Scheduler {
   #phase: Phase = 'recording';
   /** It has dealt with its own ticks up to this time. At first, that is the time of its start. */
   #position: number;
-  /** The last of the dropped ticks that it has warned of. */
-  #reportedTick: number | undefined;
+  /** The oldest unreported drop that this worker has seen in the store. The worker wakes when its warning is due. */
+  #unreported: Drop | undefined;
+  /** The warning that this worker has tried to claim. It gives the warning once the store shows the claim. */
+  #claim: Claim | undefined;
 
   constructor(parts: SchedulerParts) {
     this.#parts = parts;
@@ -60,13 +68,13 @@ export class Scheduler {
 
   /** Goes on through the grace period of `close`, so that the next process finds a tick of that time queued. Never rejects. */
   async run(): Promise<void> {
-    const { store, job, schedule, worker, stopped } = this.#parts;
+    const { store, job, worker, stopped } = this.#parts;
     const { clock } = store.context;
     const patience = { kind: 'the schedule', key: job.keys.schedule, signal: stopped };
     while (!stopped.aborted) {
       const turnBeganAt = clock.now();
       try {
-        const dueInMs = this.#phase === 'ticking' ? schedule.ticks.after(this.#position) - store.now : 0;
+        const dueInMs = this.#phase === 'ticking' ? this.#nextDueAt() - store.now : 0;
         if (dueInMs > 0) await sleepUnless(clock, Math.min(dueInMs, timing.longestSleepMs), stopped, clock.wallSet?.());
         else await store.throughOutages(patience, (limits) => this.#step(limits));
       } catch (error) {
@@ -79,6 +87,12 @@ export class Scheduler {
     }
   }
 
+  #nextDueAt(): number {
+    const { store, schedule } = this.#parts;
+    const reportAt = this.#unreported ? reportTimeOf(this.#unreported, store.now) : Infinity;
+    return Math.min(schedule.ticks.after(this.#position), reportAt);
+  }
+
   /** Makes at most one write. If another worker's has come first, the next step reads again. */
   async #step(limits: CallOptions): Promise<void> {
     const { kv, store, job, schedule, worker } = this.#parts;
@@ -86,15 +100,15 @@ export class Scheduler {
     const stored = await StoredSchedule.read(kv, job.keys, limits);
     const { now } = store;
     const own = this.#ownRecordIn(stored);
-    this.#reportOwnDrop(stored, stored.record);
+    this.#observe(stored.record);
     if (own && own.lastTick > now + timing.clockToleranceMs) worker.warnings.tickInFuture(own.lastTick, now);
 
     if (this.#phase === 'recording') {
       if (!own) return this.#record(stored, limits);
       this.#phase = 'catchingUp';
-      const isRuleNew = schedule.ticks.differsFromEarlierRule(now - timing.upgradeMs, now + timing.upgradeMs);
-      if (isRuleNew) worker.warnings.newRuleForClocks();
     }
+    const drop = this.#unreported;
+    if (drop && reportTimeOf(drop, now) <= now) return this.#claimWarning(stored, drop, limits);
     // The pause may have ended since it was read, so only the ticks before that are known to be in it.
     if (stored.pause) return this.#passPause(stored, askedAt, limits);
 
@@ -131,7 +145,9 @@ export class Scheduler {
     // Without a stored pattern, another scheduler may have called `run` on this one.
     const formerTicks = stored.ticks() ?? schedule.ticks;
     const missed = await stored.missedUntil(formerTicks, this.#position, store.now);
-    const record = { pattern, timeZone, lastTick: this.#position, dropped: missed && { ...missed, by: this.#name } };
+    const changedAt = stored.pause ? this.#position : undefined;
+    const begun = { pattern, timeZone, lastTick: this.#position, unreported: stored.record?.unreported, changedAt };
+    const record = missed ? withDrop(begun, newDrop(missed, formerTicks, 'newSchedule')) : begun;
     if (!(await this.#write(stored, record, limits))) return;
     this.#phase = 'catchingUp';
     const isReadAnew = stored.record !== undefined && formerTicks.equals(schedule.earlierReading);
@@ -141,10 +157,14 @@ export class Scheduler {
   /** Moves past the ticks of a pause, so that they are not caught up even if somebody just deletes its key. */
   async #passPause(stored: StoredSchedule, until: number, limits: CallOptions): Promise<void> {
     const { ticks } = this.#parts.schedule;
-    const isBehind =
-      this.#ownRecordIn(stored) !== undefined && ticks.after(Math.max(0, stored.settledUntil(until))) <= until;
-    const record = isBehind ? await stored.recordInPause(until, this.#name) : undefined;
-    if (record && !(await this.#write(stored, record, limits))) return;
+    const own = this.#ownRecordIn(stored);
+    const isBehind = own !== undefined && ticks.after(Math.max(0, stored.settledUntil(until))) <= until;
+    if (isBehind) {
+      const missedBefore = await stored.missedUntil(ticks, until, until);
+      const moved = { ...own, lastTick: until };
+      const record = missedBefore ? withDrop(moved, newDrop(missedBefore, ticks, 'pause')) : moved;
+      if (!(await this.#write(stored, record, limits))) return;
+    }
     this.#phase = 'ticking';
     this.#position = until;
   }
@@ -156,9 +176,11 @@ export class Scheduler {
     const hasRun = await stored.hasRun(last);
     const runsLast = policy === 'once' && !hasRun && !this.#mayHaveRun(stored, last);
     const droppedUntil = runsLast || hasRun ? last - 1 : last;
-    let { dropped } = own;
-    if (first <= droppedUntil) dropped = { first, last: ticks.lastUntil(droppedUntil, first), by: this.#name };
-    const record = { ...own, lastTick: last, dropped };
+    let record: ScheduleRecord = { ...own, lastTick: last };
+    if (first <= droppedUntil) {
+      const dropped = { first, last: ticks.lastUntil(droppedUntil, first) };
+      record = withDrop(record, newDrop(dropped, ticks, policy));
+    }
     if (runsLast) await this.#queue(stored, last, record, limits);
     else await this.#write(stored, record, limits);
   }
@@ -175,7 +197,8 @@ export class Scheduler {
     }
     // A last tick in the future is replaced, or it would hide the ticks that are missed from now on.
     const advances = own !== undefined && (isNext || own.lastTick > this.#parts.store.now);
-    return this.#queue(stored, tick, advances ? { ...own, lastTick: tick } : undefined, limits);
+    const record = advances ? { ...own, lastTick: tick } : withLateTick(stored.record, tick);
+    return this.#queue(stored, tick, record, limits);
   }
 
   /** It takes the time after the look for the tick's run, whose record may expire at any moment. */
@@ -193,7 +216,7 @@ export class Scheduler {
   ): Promise<boolean> {
     const together = { conditions: stored.isUnchanged, writes: record ? [this.#put(record)] : [] };
     const hasWritten = await this.#parts.worker.queue(idOfTick(tick), together, limits);
-    if (hasWritten) this.#reportOwnDrop(stored, record);
+    if (hasWritten && record) this.#observe(record);
     return hasWritten;
   }
 
@@ -201,7 +224,7 @@ export class Scheduler {
     const writes = (): Operation[] => [this.#put(record)];
     const commit = { conditions: stored.isUnchanged, writes, keep: Infinity, reads: [] };
     const { hasWritten } = await this.#parts.store.tryCommit(commit, limits);
-    if (hasWritten) this.#reportOwnDrop(stored, record);
+    if (hasWritten) this.#observe(record);
     return hasWritten;
   }
 
@@ -209,13 +232,20 @@ export class Scheduler {
     return { put: this.#parts.job.keys.schedule, value: record };
   }
 
-  /** Only the worker whose write has dropped the ticks warns of them. */
-  #reportOwnDrop({ pause }: StoredSchedule, record: ScheduleRecord | undefined): void {
-    const { schedule, worker } = this.#parts;
-    const dropped = record?.dropped;
-    if (dropped?.by !== this.#name || dropped.last === this.#reportedTick) return;
-    this.#reportedTick = dropped.last;
-    if (this.#phase === 'recording') worker.warnings.dropped(dropped, 'newSchedule');
-    else worker.warnings.dropped(dropped, pause ? 'pause' : schedule.missed);
+  /** Claims the warning about a drop that no worker can queue from any more. The write lets only one worker warn. */
+  async #claimWarning(stored: StoredSchedule, drop: Drop, limits: CallOptions): Promise<void> {
+    const unqueued = await unqueuedRangesOf(drop, (tick) => stored.hasRun(tick));
+    const by = `${this.#name}/${drop.last}`;
+    this.#claim = { by, unqueued, reason: drop.reason };
+    await this.#write(stored, withReport(stored.record!, unqueued, by), limits);
+  }
+
+  /** Takes note of a record that this worker has read or written, and warns if the record shows its claim. */
+  #observe(record: ScheduleRecord | undefined): void {
+    this.#unreported = record?.unreported?.[0];
+    const claim = this.#claim;
+    if (!claim || record?.dropped?.by !== claim.by) return;
+    this.#claim = undefined;
+    for (const range of claim.unqueued) this.#parts.worker.warnings.dropped(range, claim.reason);
   }
 }

@@ -4,18 +4,11 @@ import type { Condition, Entry, Kv } from '../../api.js';
 import { parseRecord } from '../attempts.js';
 import type { JobKeys } from '../keys.js';
 import { parsePause, type Pause } from '../pause.js';
-import { idOfTick, isTime, tickInId, Ticks } from './ticks.js';
+import { covers, isDrop, liveMs, type Drop } from './drops.js';
+import { idOfTick, isTime, tickInId, Ticks, type TickRange } from './ticks.js';
 
-/** A running worker queues a tick that is less late than this. */
-export const liveMs = 60_000;
 /** A tick may stay unqueued for so long, as during a deploy, before it is overdue. */
 export const graceMs = 120_000;
-
-/** The ticks from `first` to `last`, in Unix milliseconds. */
-export interface TickRange {
-  readonly first: number;
-  readonly last: number;
-}
 
 /** This is stored as JSON, so later releases may only add fields. */
 export interface ScheduleRecord {
@@ -23,8 +16,12 @@ export interface ScheduleRecord {
   readonly timeZone: string;
   /** Every tick up to this time was queued, dropped or paused. Before the first tick, it is the start of the first worker. */
   readonly lastTick: number;
-  /** The latest ticks that were dropped. `by` tells a worker that this was its own write, even if the answer was lost. */
+  /** The latest ticks that were dropped. `by` tells a worker that the warning is its task, even if the answer to its write was lost. */
   readonly dropped?: (TickRange & { readonly by: string }) | undefined;
+  /** The drops of which no worker has warned yet, oldest first. */
+  readonly unreported?: readonly Drop[] | undefined;
+  /** When this pattern was recorded, if that was during a pause. It has no earlier ticks. */
+  readonly changedAt?: number | undefined;
 }
 
 /** A job's schedule, its pause and its last outcome, at one revision. */
@@ -128,23 +125,15 @@ export class StoredSchedule {
 
   /** Whether the schedule has moved past a tick without dropping it: the tick was queued, or fell into a pause. */
   hasPassed(tick: number, now: number): boolean {
-    const { lastTick = -Infinity, dropped } = this.record ?? {};
-    const isDropped = dropped !== undefined && dropped.first <= tick && tick <= dropped.last;
+    const { lastTick = -Infinity, dropped, unreported = [] } = this.record ?? {};
+    const drops = dropped ? [dropped, ...unreported] : unreported;
+    const isDropped = drops.some((drop) => covers(drop, tick));
     return tick <= lastTick && lastTick <= now && !isDropped;
   }
 
   /** The ticks up to a time that were missed. Those of a pause are not. */
   missedUntil(ticks: Ticks, until: number, now: number): Promise<TickRange | undefined> {
     return this.unqueued(ticks, this.settledUntil(now), Math.min(until, this.pause?.since ?? Infinity));
-  }
-
-  /** The record that moves the schedule of a paused job to `now`. It drops the ticks that were missed before the pause. */
-  async recordInPause(now: number, by: string): Promise<ScheduleRecord | undefined> {
-    const { record } = this;
-    const ticks = this.ticks();
-    if (!record || !ticks) return undefined;
-    const missed = await this.missedUntil(ticks, now, now);
-    return { ...record, lastTick: now, dropped: missed ? { ...missed, by } : record.dropped };
   }
 
   hasRun(tick: number): Promise<boolean> {
@@ -167,10 +156,31 @@ export class StoredSchedule {
   }
 }
 
+export function withDrop(record: ScheduleRecord, drop: Drop): ScheduleRecord {
+  const dropped = { first: drop.first, last: drop.last, by: 'nobody yet' };
+  return { ...record, dropped, unreported: [...(record.unreported ?? []), drop] };
+}
+
+/** Notes that a dropped tick is queued after all. Returns undefined if no unreported drop has that tick. */
+export function withLateTick(record: ScheduleRecord | undefined, tick: number): ScheduleRecord | undefined {
+  if (!record?.unreported?.some((drop) => covers(drop, tick))) return undefined;
+  const noted = (drop: Drop): Drop => (covers(drop, tick) ? { ...drop, queued: [...drop.queued, tick] } : drop);
+  return { ...record, unreported: record.unreported.map(noted) };
+}
+
+/** Takes the oldest drop off the unreported ones. `unqueued` is the rest of it, of which the worker `by` will warn. */
+export function withReport(record: ScheduleRecord, unqueued: readonly TickRange[], by: string): ScheduleRecord {
+  const [drop, ...others] = record.unreported!;
+  const hasLaterDrop = record.dropped !== undefined && record.dropped.last !== drop!.last;
+  const latest = hasLaterDrop ? record.dropped : unqueued.at(-1);
+  return { ...record, dropped: latest && { ...latest, by }, unreported: others.length > 0 ? others : undefined };
+}
+
 export function parseSchedule(value: string): ScheduleRecord | undefined {
   try {
     const record = JSON.parse(value) as ScheduleRecord;
-    const { pattern, timeZone, lastTick, dropped } = record;
+    const { pattern, timeZone, lastTick, dropped, unreported = [], changedAt = 0 } = record;
+    if (!unreported.every(isDrop) || !isTime(changedAt)) return undefined;
     const times = dropped ? [lastTick, dropped.first, dropped.last] : [lastTick];
     if (typeof pattern === 'string' && typeof timeZone === 'string' && times.every(isTime)) return record;
   } catch {

@@ -1,4 +1,4 @@
-// The tick that an operator means by a time in any spelling of ISO 8601.
+// The tick that an operator means by a date or a time. A misread one would run the same work under a second id.
 import type { Ticks } from './ticks.js';
 import { offsetOf } from './zones.js';
 
@@ -7,23 +7,84 @@ const dayMs = 86_400_000;
 const isoTime =
   /^(\d{4})-?(\d\d)-?(\d\d)(?:[T ](\d\d)(?::?(\d\d)(?::?(\d\d)(?:[.,](\d+))?)?)? ?(Z|[+-]\d\d(?::?\d\d)?)?)?$/i;
 
+const anyDate = /^(?:(\d+)[-/.](\d+)[-/.](\d+)|today|yesterday)/i;
+/** A time as people write it after a date, such as ` 6:00`, `_06:00`, ` at 6am` or `T06.00.00`. */
+const anyTime = /^(?:T|[,.]?\s+(?:at\s+)?|[-_/@:](?=\d+:))\d{1,6}(?:[:.,h-]\d*)*(?:\s*[ap]\.?m\.?)?/i;
+/** Nothing, or a zone such as `Z`, `+01:00`, ` CET`, ` GMT+1` or ` Europe/Berlin`. */
+const anyZone = /^\s*(?:[Zz]|UTC|utc|gmt|[A-Z]{1,4}T)?\s*(?:[+-][\d:]+)?\s*(?:\[?[A-Z]\w+\/[\w/]+\]?)?$/;
+
 /**
- * The times that a text may stand for: one, none for a date that does not exist, and two in an hour that comes twice. A time
- * without an offset is in the schedule's zone, and a date alone stands for the first ticks of that day. Undefined if it is no time.
+ * The times that a text may stand for. A time without an offset is in the schedule's zone, and a date alone stands for the first
+ * ticks of that day. There are two times in an hour that comes twice. There is none if the date does not exist, or if its
+ * reading would be a guess, as for `1/2/2027` or `yesterday`. Returns undefined if the text is no date.
  */
 export function timesIn(text: string, ticks: Ticks): number[] | undefined {
+  const written = parse(text);
+  if (!written) return isDate(text.trim()) ? [] : undefined;
+  if (written.offsetMs !== undefined) return [written.wall - written.offsetMs];
+  return written.hasTime ? timesOfWall(written.wall, ticks.timeZone) : ticksOfDay(written.wall, ticks);
+}
+
+/** The time in a text, which is in UTC unless it has an offset. Returns undefined unless the text is clearly a time. */
+export function instantIn(text: string): number | undefined {
+  const written = parse(text);
+  return written && written.wall - (written.offsetMs ?? 0);
+}
+
+/** The ticks before and after the time that a refused text most likely means. */
+export function ticksNear(text: string, ticks: Ticks, now: number): number[] {
+  const time = timesIn(text, ticks)?.[0] ?? guessOf(text.trim(), now);
+  const earliest = ticks.after(0);
+  const before = earliest <= time ? [ticks.lastUntil(time, earliest)] : [];
+  return [...before, ticks.after(time)].filter(Number.isFinite);
+}
+
+function guessOf(text: string, now: number): number {
+  if (/^yesterday/i.test(text)) return now - dayMs;
+  const [, first, second, third] = anyDate.exec(text) ?? [];
+  const readings = [`${first}-${second}-${third}`, `${third}-${second}-${first}`, `${third}-${first}-${second}`];
+  const noons = readings.map((date) => instantIn(`${date} 12:00`)).filter((time) => time !== undefined);
+  const [closest = now] = noons.toSorted((a, b) => Math.abs(a - now) - Math.abs(b - now));
+  return closest;
+}
+
+/** Whether the whole text is a date with an optional time. `2027-01-04-redo` is not. */
+function isDate(text: string): boolean {
+  if (isoTime.test(text)) return true;
+  if (!anyDate.test(text)) return false;
+  const rest = text.replace(anyDate, '');
+  return rest === '' || (anyTime.test(rest) && anyZone.test(rest.replace(anyTime, '')));
+}
+
+interface WrittenTime {
+  /** The date and the time, read as if they were in UTC. */
+  readonly wall: number;
+  readonly hasTime: boolean;
+  readonly offsetMs: number | undefined;
+}
+
+function parse(text: string): WrittenTime | undefined {
   const [match, year, month, day, hour, minute = '00', second = '00', fraction = '0', offset] =
-    isoTime.exec(text) ?? [];
+    isoTime.exec(inIsoSpelling(text)) ?? [];
   if (match === undefined) return undefined;
   const wallTime = `${year}-${month}-${day}T${hour ?? '00'}:${minute}:${second}.${fraction.padEnd(3, '0').slice(0, 3)}Z`;
   // oxlint-disable-next-line no-restricted-globals -- it reads no clock
   const parsed = new Date(wallTime);
   // The runtime takes 30 February for a day in March.
-  if (parsed.toJSON() !== wallTime) return [];
-  const wall = parsed.getTime();
-  if (offset !== undefined) return [wall - minutesOf(offset) * minuteMs];
-  if (hour === undefined) return ticksOfDay(wall, ticks);
-  return timesOfWall(wall, ticks.timeZone);
+  if (parsed.toJSON() !== wallTime) return undefined;
+  const offsetMs = offset === undefined ? undefined : minutesOf(offset) * minuteMs;
+  return { wall: parsed.getTime(), hasTime: hour !== undefined, offsetMs };
+}
+
+/** A date that begins with its year has only one reading, so `2027/1/4 6:00 UTC` becomes `2027-01-04 06:00Z`. */
+function inIsoSpelling(text: string): string {
+  const isoDate = (_: string, year: string, month: string, day: string): string =>
+    `${year}-${month.padStart(2, '0')}-${day.padStart(2, '0')}`;
+  return text
+    .trim()
+    .replace(/^(\d{4})[-/.](\d\d?)[-/.](\d\d?)/, isoDate)
+    .replace(/[T ](?=\d:)/i, ' 0')
+    .replace(/ ?(UTC|GMT)$/i, 'Z');
 }
 
 function minutesOf(offset: string): number {

@@ -81,7 +81,6 @@ test.each([
   ['0 6 */2 * *', '0 6 */2 * *'],
   ['0 0 6 ? * MON#2', '0 0 6 ? * MON#2'],
   ['0 0 6 * * 1-5', '0 0 6 * * 1-5'],
-  ['0 0 6 ? * 0', '0 0 6 ? * 0'],
 ])('%s is stored as %s, without a doubt', (pattern, stored) => {
   expect(readPattern(pattern, 'UTC')).toMatchObject({ ticks: { pattern: stored }, doubts: [] });
 });
@@ -89,6 +88,7 @@ test.each([
 test.each([
   ['0 6 1-7 * MON', ['0 6 1-7 * +MON']],
   ['0 0 6 ? * 2-6', ['0 0 6 ? * TUE-SAT', '0 0 6 ? * MON-FRI']],
+  ['30 14 ? * 2-6', ['30 14 ? * TUE-SAT', '30 14 ? * MON-FRI']],
   ['0 0 6 ? * 6#3', ['0 0 6 ? * SAT#3', '0 0 6 ? * FRI#3']],
   ['0 0 6 ? * 6L', ['0 0 6 ? * SAT#L', '0 0 6 ? * FRI#L']],
   ['0 0 6 * * */3', ['0 0 6 * * SUN,WED,SAT', '0 0 6 * * MON,THU,SUN']],
@@ -97,6 +97,22 @@ test.each([
   expect(ticks.pattern).toBe(pattern);
   expect([...doubts.join().matchAll(/ '([^']+)'/g)].map(([, offer]) => offer)).toEqual(offers);
   for (const offer of offers) expect(readPattern(offer, 'UTC').doubts).toEqual([]);
+});
+
+test('a weekday 0 beside a `?` is doubted too', () => {
+  expect(readPattern('0 6 ? * 0-4', 'UTC').doubts).toEqual([expect.stringContaining('as names')]);
+});
+
+test.each([
+  ['0/15 * * * ? *', '*/15 * * * ?'],
+  ['5/20 22-2 2/5 FEB/3 ? *', '5-59/20 22-23,0-2 2-31/5 2-12/3 ?'],
+  ['0 6 ? NOV-FEB FRI-MON *', '0 6 ? 11-12,1-2 FRI-SAT,SUN-MON'],
+  ['0 6 ? * 2/2 *', '0 6 ? * MON-SAT/2'],
+  ['0 6 ? * 6L *', '0 6 ? * FRI#L'],
+  ['0 6 ? * L *', '0 6 ? * SAT'],
+])("AWS's %s is refused with the advice %s, which is accepted without a doubt", (pattern, advice) => {
+  expect(() => readPattern(pattern, 'UTC')).toThrow(`write '${advice}'`);
+  expect(readPattern(advice, 'UTC')).toMatchObject({ ticks: { pattern: advice }, doubts: [] });
 });
 
 test('a pattern whose day fields never both match is not refused', () => {
@@ -113,7 +129,20 @@ test.each([
   ['2027-01-04', ['2027-01-04T05:00']],
   ['2027-10-31T02:30', ['2027-10-31T00:30', '2027-10-31T01:30']],
   ['2027-02-30', []],
+  ['2027-01-04 6:00', ['2027-01-04T05:00']],
+  ['2027/1/4', ['2027-01-04T05:00']],
+  ['2027.01.04 5:00 UTC', ['2027-01-04T05:00']],
+  ['4.1.2027, 06:00', []],
+  ['1/4/27 6:00 AM EST', []],
+  ['2027-01-04_06:00', []],
+  ['Yesterday', []],
+  ['today at 6am', []],
   ['monday', undefined],
+  ['fix-2', undefined],
+  ['2027-01-04-redo', undefined],
+  ['2027-01-04-2', undefined],
+  ['2027-01-04 06:00 again', undefined],
+  ['todays-fix', undefined],
 ])('for a schedule in Berlin, %s stands for %j UTC', (text, times) => {
   const found = timesIn(text, new Ticks('0 6 * * *', 'Europe/Berlin'));
   expect(found?.map((time) => idOfTick(time).slice(0, 16))).toEqual(times);

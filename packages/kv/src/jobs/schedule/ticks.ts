@@ -3,10 +3,15 @@ import { invalid } from '../../client/requests.js';
 import { isTimeZone, offsetOf } from './zones.js';
 
 const minutesOfDay = 1_440;
-const halfHourMs = 1_800_000;
 const dayMs = 86_400_000;
 /** croner has a bit for each week of the month in which a weekday matches. */
 const everyWeek = 63;
+
+/** The ticks from `first` to `last`, in Unix milliseconds. */
+export interface TickRange {
+  readonly first: number;
+  readonly last: number;
+}
 
 /** The times of a cron pattern in a time zone, in Unix milliseconds. It sets no timer, and reads no clock. */
 export class Ticks {
@@ -47,7 +52,8 @@ export class Ticks {
 
   /** The first tick that is later than `time`. `Infinity` if none comes. */
   after(time: number): number {
-    return nextRunOf(this.#cron, time);
+    // oxlint-disable-next-line no-restricted-globals -- it reads no clock
+    return this.#cron.nextRun(new Date(time))?.getTime() ?? Infinity;
   }
 
   /** The last tick up to and including `until`, given an earlier one. Its cost does not grow with the ticks between them. */
@@ -88,18 +94,6 @@ export class Ticks {
     return true;
   }
 
-  /** Whether release 0.7.0 has other ticks in a span of time. It skips or doubles a list of times when the clocks change. */
-  differsFromEarlierRule(from: number, until: number): boolean {
-    for (let day = from; day < until; day += dayMs) {
-      if (offsetOf(this.timeZone, day) === offsetOf(this.timeZone, day + dayMs)) continue;
-      const earlier = new Cron(this.pattern, { timezone: this.timeZone });
-      for (let time = day; time <= day + dayMs; time += halfHourMs) {
-        if (nextRunOf(earlier, time) !== this.after(time)) return true;
-      }
-    }
-    return false;
-  }
-
   /** About how many ticks a day has on average. */
   get perDay(): number {
     const { second, minute, hour } = this.#fields;
@@ -115,11 +109,6 @@ export class Ticks {
     const days = mustMatchBoth ? ofMonth * ofWeek : 1 - (1 - ofMonth) * (1 - ofWeek);
     return (days * countOf(month)) / 12;
   }
-}
-
-function nextRunOf(cron: Cron, time: number): number {
-  // oxlint-disable-next-line no-restricted-globals -- it reads no clock
-  return cron.nextRun(new Date(time))?.getTime() ?? Infinity;
 }
 
 function countOf(field: readonly number[]): number {
