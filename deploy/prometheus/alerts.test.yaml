@@ -311,3 +311,41 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, server: S3, depth: '0' }
             exp_annotations: { summary: The certificate of S3 at depth 0 of its chain has expired }
+  # The job a fails until its retry, and b only for one look. The file of the store x is frozen, and that of y is deleted.
+  - interval: 1m
+    input_series:
+      - { series: 'synod_job_check_ok{job_name="a"}', values: 1 0x5 1x9 }
+      - { series: 'synod_job_check_ok{job_name="b"}', values: 1 1 1 0 1x9 }
+      - { series: 'synod_job_paused{job_name="a"}', values: 1x1450 }
+      - { series: 'synod_job_paused{job_name="b"}', values: 1x60 0x1390 }
+      - { series: 'synod_jobs_store_up{store="x"}', values: 1 0x9 }
+      - { series: 'synod_jobs_store_up{store="z"}', values: 1 1 1 0 1x9 }
+      - { series: 'synod_jobs_checked_timestamp_seconds{store="x"}', values: 0 60x30 }
+      - { series: 'synod_jobs_checked_timestamp_seconds{store="y"}', values: 0 60 stale }
+      - { series: 'synod_jobs_checked_timestamp_seconds{store="z"}', values: 0+60x30 }
+    alert_rule_test:
+      - alertname: SynodJobFailing
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: warning, job_name: a }
+            exp_annotations: { summary: The job a fails its check }
+      - { alertname: SynodJobFailing, eval_time: 7m }
+      - { alertname: SynodJobPaused, eval_time: 23h }
+      - alertname: SynodJobPaused
+        eval_time: 24h5m
+        exp_alerts:
+          - exp_labels: { severity: warning, job_name: a }
+            exp_annotations: { summary: The job a has been paused for a day }
+      - alertname: SynodJobStoreDown
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: critical, store: x }
+            exp_annotations: { summary: 'The store x does not answer, so its jobs do not run' }
+      - { alertname: SynodJobMetricsStale, eval_time: 10m }
+      - alertname: SynodJobMetricsStale
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, store: x }
+            exp_annotations: { summary: The metrics of the jobs in x are over ten minutes old }
+          - exp_labels: { severity: warning, store: 'y' }
+            exp_annotations: { summary: The metrics of the jobs in y are over ten minutes old }

@@ -100,3 +100,30 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'The certificate of {{ $labels.server }} at depth {{ $labels.depth }} of its chain has expired'
+  # These read the file that `synod kv jobs --metrics` writes once a minute (docs/operating/monitoring.md#jobs).
+  - name: synod-jobs
+    rules:
+      - alert: SynodJobFailing
+        expr: last_over_time(synod_job_check_ok[2m]) == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The job {{ $labels.job_name }} fails its check'
+      - alert: SynodJobPaused
+        expr: last_over_time(synod_job_paused[15m]) == 1
+        for: 1d
+        labels: { severity: warning }
+        annotations:
+          summary: 'The job {{ $labels.job_name }} has been paused for a day'
+      - alert: SynodJobStoreDown
+        expr: last_over_time(synod_jobs_store_up[2m]) == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The store {{ $labels.store }} does not answer, so its jobs do not run'
+      - alert: SynodJobMetricsStale
+        # The range also finds a file that was deleted or emptied, for a day.
+        expr: time() - last_over_time(synod_jobs_checked_timestamp_seconds[1d]) > 600
+        labels: { severity: warning }
+        annotations:
+          summary: 'The metrics of the jobs in {{ $labels.store }} are over ten minutes old'

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { escapeLine } from '@synod/kernel';
 import type { JobRun, Kv } from '@synod/kv';
-import { keptAttempts, openRunsOf, turnOf, type Turn } from '@synod/kv/internal/job-history';
+import { keptAttempts, openRunsOf, supersedes, timeOfRun, turnOf, type Turn } from '@synod/kv/internal/job-history';
 import { shownName } from '@synod/lab/internal/text';
 
 /** A run may wait so long without a worker, as during a restart. */
@@ -45,8 +45,8 @@ export async function problemsOf(
   if (repeating) problems.push(`${named(repeating)} was interrupted at least ${keptAttempts} times in a row`);
 
   const [oldest] = open;
-  const last = runs.find(({ state }) => state === 'done' || state === 'failed');
-  const isLate = job !== null && !isPaused && oldest !== undefined && hasWaitedLong(oldest, last);
+  const ended = runs.filter(({ state }) => state === 'done' || state === 'failed');
+  const isLate = job !== null && !isPaused && oldest !== undefined && hasWaitedLong(oldest, ended[0]);
   const blocked = isLate ? await blockedTurnOf(look, job) : undefined;
   if (blocked) {
     const since = timeOf(lastActivityOf(blocked.run));
@@ -56,13 +56,32 @@ export async function problemsOf(
   const waiting = open.filter(({ state }) => state === 'waiting').length;
   if (waiting > maxWaiting) problems.push(`${subject} has more waiting runs than ${maxWaiting}: ${waiting}`);
 
+  const last = newestOf(series, ended);
   if (last?.state === 'failed') problems.push(`the last run of ${subject}, ${shownName(last.id)}, has failed`);
 
   if (maxAgeMs === undefined) return problems;
-  const doneAt = runs.find(({ state }) => state === 'done')?.endedAt;
+  const doneAt = lastSuccessIn(series, runs);
   if (doneAt === undefined) problems.push(`no run of ${subject} is done with a known time`);
   else if (Date.now() - doneAt > maxAgeMs) problems.push(`${subject} was last done at ${timeOf(doneAt)}`);
   return problems;
+}
+
+/** The time of the newest of these runs that is done. A name of `runOnce` has no tick, so its end counts. */
+export function lastSuccessIn(series: Series, runs: readonly JobRun[]): number | undefined {
+  const done = runs.filter(({ state }) => state === 'done');
+  const newest = newestOf(series, done);
+  if (!newest) return undefined;
+  return series.job === null ? newest.endedAt : timeOfRun(newest);
+}
+
+/** `runs` are in the order of the list, in which the run that was queued last comes first. */
+function newestOf({ job }: Series, runs: readonly JobRun[]): JobRun | undefined {
+  if (job === null) return runs[0];
+  let newest: JobRun | undefined;
+  for (const run of runs.toReversed()) {
+    if (!newest || supersedes(run, newest, Date.now())) newest = run;
+  }
+  return newest;
 }
 
 /** The next worker starts such a run again at once, so its latest attempt is usually running, and has displaced an interrupted one. */
@@ -107,12 +126,20 @@ function lastActivityOf({ queuedAt, attempts }: JobRun): number {
   return last?.endedAt ?? last?.startedAt ?? queuedAt;
 }
 
-/** Any number of waiting, skipped or failed runs may be newer than the last one that is done. */
-export async function backToLastDone({ read }: Series): Promise<JobRun[]> {
+/** Reads back to the newest run that is done. Any number of runs may have been queued since, also for older ticks. */
+export async function backToLastDone(series: Series): Promise<JobRun[]> {
   for (let limit = 10; ; limit *= 4) {
-    const runs = await read(limit);
-    if (runs.length < limit || runs.some(({ state }) => state === 'done')) return runs;
+    const runs = await series.read(limit);
+    if (runs.length < limit) return runs;
+    // The unread runs were queued before the last of these, so their times are no later.
+    const unreadUntil = series.job === null ? -Infinity : runs.at(-1)!.queuedAt;
+    if (runs.some((run) => run.state === 'done' && timeOfRun(run) >= unreadUntil)) return runs;
   }
+}
+
+export async function waitingRunsOf(kv: Kv, job: string): Promise<number> {
+  const open = await openRunsOf(kv, job);
+  return open.filter(({ state }) => state === 'waiting').length;
 }
 
 export function timeOf(ms: number): string {

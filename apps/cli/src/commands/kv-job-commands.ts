@@ -1,10 +1,12 @@
 // The words of `synod kv jobs` that change a job.
 import { SynodError } from '@synod/kernel';
+import { counted } from '@synod/kernel/internal/narrator';
 import { commandLine } from '@synod/kernel/internal/command-line';
 import type { Kv } from '@synod/kv';
 import { idMeantBy, pauseJob, queueRun, resumeJob, retireJob, retryRun } from '@synod/kv/internal/job-commands';
-import { idOfTick, pauseOf, turnOf } from '@synod/kv/internal/job-history';
+import { idOfTick, keysOfJob, pauseOf, scheduleOf, turnOf } from '@synod/kv/internal/job-history';
 import { shownName } from '@synod/lab/internal/text';
+import { timeOf, waitingRunsOf } from './kv-job-checks.js';
 import type { StoreChoices } from './kv-store.js';
 import { writeFound } from './write-out.js';
 
@@ -33,10 +35,18 @@ function carryOut(kv: Kv, words: readonly string[], choices: StoreChoices): Prom
 }
 
 /** `synod kv jobs` with these words for the same store, in backticks. */
-export function jobsCommand(words: readonly string[], { connect, data, user }: StoreChoices): string {
+export function jobsCommand(words: readonly string[], choices: StoreChoices): string {
+  return kvCommand(['jobs'], words, choices);
+}
+
+function kvCommand(
+  command: readonly string[],
+  words: readonly string[],
+  { connect, data, user }: StoreChoices,
+): string {
   const flags = data === undefined ? ['--connect', connect] : ['--data', data];
   if (user !== undefined) flags.push('--user', user);
-  return `\`${commandLine(['synod', 'kv', 'jobs'], words, flags)}\``;
+  return `\`${commandLine(['synod', 'kv', ...command], words, flags)}\``;
 }
 
 async function run(kv: Kv, job: string, given: string | undefined, choices: StoreChoices): Promise<Report> {
@@ -61,11 +71,16 @@ async function nextStepOf(kv: Kv, job: string, choices: StoreChoices): Promise<s
 }
 
 async function pause(kv: Kv, job: string, choices: StoreChoices): Promise<Report> {
+  const hasSchedule = (await scheduleOf(kv, job, Date.now())) !== undefined;
   await pauseJob(kv, job, Date.now);
   const turn = await turnOf(kv, job);
   const running = turn && turn.run.state !== 'waiting' ? turn.run.id : undefined;
+  const effect = hasSchedule ? 'its schedule queues no tick and no attempt starts' : 'no attempt starts';
+  const cancel = kvCommand(['delete', '--prefix'], [keysOfJob(job).open], choices);
   const lines = [
-    `${shownName(job)} is paused: no tick is queued and no attempt starts until ${jobsCommand(['resume', job], choices)}`,
+    `${shownName(job)} is paused: ${effect} until ${jobsCommand(['resume', job], choices)}`,
+    'calls of `run`, as by another scheduler, still queue their runs, which wait and all start after the resume',
+    `to cancel all runs that have not ended before you resume, use ${cancel}`,
     'workers of 0.7.0 and earlier ignore the pause',
   ];
   if (running !== undefined) lines.push(`the run ${shownName(running)} is still running, and may finish`);
@@ -73,11 +88,17 @@ async function pause(kv: Kv, job: string, choices: StoreChoices): Promise<Report
 }
 
 async function resume(kv: Kv, job: string, choices: StoreChoices): Promise<Report> {
-  const { wasPaused, skipped, dropped } = await resumeJob(kv, job, Date.now);
-  const found = { job, paused: false, wasPaused, skipped, dropped };
+  // The runs are counted first, because they start as soon as the pause ends.
+  const waiting = await waitingRunsOf(kv, job);
+  const { wasPaused, skipped, dropped, changedAt } = await resumeJob(kv, job, Date.now);
+  const released = wasPaused && waiting > 0 ? waiting : undefined;
+  const found = { job, paused: false, wasPaused, skipped, dropped, released };
   if (!wasPaused) return { found, lines: [`${shownName(job)} was not paused`] };
   const lines = [`${shownName(job)} is resumed`];
+  if (released) lines.push(`that releases ${counted(released, 'waiting run')}`);
   if (dropped) lines.push(`missed before the pause, and not caught up: ${spanOf(dropped)}`);
+  if (changedAt)
+    lines.push(`the schedule was changed at ${timeOf(changedAt)}; ticks of the former one are not caught up`);
   if (skipped) lines.push(`in the pause, and not caught up: ${spanOf(skipped)}`);
   const latest = skipped ?? dropped;
   if (latest) lines.push(`to make up a tick, use ${jobsCommand(['run', job, idOfTick(latest.last)], choices)}`);

@@ -1,5 +1,6 @@
 // What `synod kv jobs` says about a schedule and a pause.
 import { escapeLine } from '@synod/kernel';
+import { counted } from '@synod/kernel/internal/narrator';
 import type { ScheduleStatus } from '@synod/kv/internal/job-history';
 import { shownName } from '@synod/lab/internal/text';
 import { timeOf } from './kv-job-checks.js';
@@ -10,6 +11,8 @@ export interface PausedJob {
   readonly job: string;
   /** In Unix milliseconds; 0 if the store does not say. */
   readonly since: number;
+  /** The number of runs that start when the job is resumed. */
+  readonly waiting: number;
 }
 
 export function scheduleLine({ job, pattern, timeZone, nextTick, overdueTick, dropped }: ScheduleStatus): string {
@@ -19,9 +22,10 @@ export function scheduleLine({ job, pattern, timeZone, nextTick, overdueTick, dr
   return escapeLine(parts.join(', '));
 }
 
-export function pauseLine({ job, since }: PausedJob, choices: StoreChoices): string {
+export function pauseLine({ job, since, waiting }: PausedJob, choices: StoreChoices): string {
   const time = since === 0 ? '' : ` since ${timeOf(since)}`;
-  return escapeLine(`${shownName(job)} is paused${time}; ${jobsCommand(['resume', job], choices)} ends that`);
+  const runs = waiting === 0 ? '' : `, with ${counted(waiting, 'waiting run')}`;
+  return escapeLine(`${shownName(job)} is paused${time}${runs}; ${jobsCommand(['resume', job], choices)} ends that`);
 }
 
 export function overdueProblem({ job, overdueTick }: ScheduleStatus, choices: StoreChoices): string {

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
 import { defineJob, openKv, runOnce, scheduleJob, type FullKv, type JobContext } from '@synod/kv';
+import { pauseJob, queueRun } from '@synod/kv/internal/job-commands';
 import { runMain } from '../../test/run-main.js';
 import { exitCodes } from '../exit-codes.js';
 
@@ -129,6 +130,8 @@ describe('on call', () => {
   test.each([
     [['run', 'invoices', '2999-01-04T05:00Z'], 'in the future'],
     [['run', 'invoices', '2020-01-04T06:00Z'], 'is no tick'],
+    [['run', 'invoices', '24.1.2020'], 'nearest are 2020-01-24T05:00:00.000Z and 2020-01-25T05'],
+    [['run', 'invoices', 'yesterday'], 'the nearest are'],
     [['run', 'invoces'], 'knows no job'],
     [['pause', 'invoces'], 'knows no job'],
     [['resume', 'invoces'], 'knows no job'],
@@ -139,6 +142,24 @@ describe('on call', () => {
     const { code, stderr } = await jobs(...words);
     expect([code === exitCodes.done, stderr]).toEqual([false, expect.stringContaining(problem)]);
     expect(await kv.list('run-once/')).toHaveLength(1);
+  });
+
+  test('without a schedule, `run` refuses the time of a known run in another spelling, and `retry` takes it', async () => {
+    const id = '2020-01-04T06:00:00.000Z';
+    await defineJob(kv, 'invoices', () => {}).run(id);
+    expect((await jobs('run', 'invoices', '2020/1/4 7:00+01')).stderr).toContain(`is the time of the run ${id}`);
+    expect(await json('retry', 'invoices', '2020-01-04T06:00:00Z')).toMatchObject({ id });
+    expect(await json('run', 'invoices', '2020-01-05')).toMatchObject({ id: '2020-01-05' });
+  });
+
+  test('the runs that wait in a pause are counted, and the advice of `pause` cancels them', async () => {
+    await schedule();
+    const { stdout } = await jobs('pause', 'invoices');
+    await jobs('run', 'invoices', 'a');
+    await runMain(.../`synod (kv delete.*)`/.exec(stdout)![1]!.split(' '));
+    for (const id of 'bc') await jobs('run', 'invoices', id);
+    expect((await jobs()).stdout).toContain('with 2 waiting runs');
+    expect((await jobs('resume', 'invoices')).stdout).toContain('releases 2 waiting runs');
   });
 
   test('one word alone is the name of a job', async () => {
@@ -242,6 +263,17 @@ describe('--check', () => {
     expect(await problems()).toEqual([expect.stringContaining('no worker takes it up')]);
   });
 
+  test.each([
+    ['fails', 0, [expect.stringContaining('has failed'), expect.stringContaining('was last done at')]],
+    ['passes', 12, []],
+  ])('%s by the newest tick, however many older ones are made up', async (_, failingDay, expected) => {
+    const ticks = Array.from({ length: 13 }, (_, day) => new Date(longAgo - day * 86_400_000).toISOString());
+    const task = ({ id }: JobContext) => (id === ticks[failingDay] ? Promise.reject(new Error('bad row')) : undefined);
+    const job = defineJob(kv, 'invoices', task, { attempts: 1 });
+    await Promise.allSettled(ticks.map((id) => job.run(id)));
+    expect(await json('invoices', '--max-age', '2h')).toMatchObject({ problems: expected });
+  });
+
   test('fails for a stuck run', async () => {
     await kv.lock('run-once/job-lock/invoices', async ({ token }) => {
       await queue({ attempts: [{ ...attempt(1, 'stuck'), token }] });
@@ -287,6 +319,47 @@ describe('--check', () => {
     expect(await jobs('retry', 'invoices', 'bad')).toMatchObject({ code: exitCodes.done });
     await until(async () => (await job.runs())[0]!.state === 'done', 'the retry is done');
     expect(await problems()).toEqual([]);
+  });
+});
+
+describe('--metrics', () => {
+  const samplesIn = (text: string) => text.replaceAll(/,?store="[^"]*"/g, '').match(/^synod_(?!jobs_checked).*/gm);
+
+  test('gives the facts of each job under its escaped name, and omits an unknown success', async () => {
+    const odd = 'a"\\\n\u001b';
+    await defineJob(kv, '007', () => {}).run('2020-01-01T00:00:00.000Z');
+    await Promise.allSettled([defineJob(kv, odd, failsOnce, { attempts: 1 }).run('bad')]);
+    await pauseJob(kv, '007', Date.now);
+    await queueRun(kv, '007', 'later', Date.now);
+    const { code, stdout } = await jobs('--metrics');
+    const label = String.raw`{job_name="a\"\\\n\\u001b"}`;
+    expect(code).toBe(exitCodes.done);
+    expect(samplesIn(stdout)).toEqual([
+      'synod_jobs_store_up{} 1',
+      'synod_job_last_success_timestamp_seconds{job_name="007"} 1577836800',
+      'synod_job_check_ok{job_name="007"} 1',
+      `synod_job_check_ok${label} 0`,
+      'synod_job_waiting_runs{job_name="007"} 1',
+      `synod_job_waiting_runs${label} 0`,
+      'synod_job_paused{job_name="007"} 1',
+      `synod_job_paused${label} 0`,
+    ]);
+    const strict = await jobs('007', '--metrics', '--max-age', '1h');
+    expect(samplesIn(strict.stdout)).toContain('synod_job_check_ok{job_name="007"} 0');
+  });
+
+  test('fails the check of a misspelt name', async () => {
+    expect(samplesIn((await jobs('typo', '--metrics')).stdout)).toContain('synod_job_check_ok{job_name="typo"} 0');
+  });
+
+  test('says that a stopped store has not answered, and exits with 0', async () => {
+    await defineJob(kv, 'invoices', () => {}).run('good');
+    await kv.close();
+    const remote = await jobs('--metrics', '--timeout', '1');
+    expect([remote.code, samplesIn(remote.stdout)]).toEqual([exitCodes.done, ['synod_jobs_store_up{} 0']]);
+    const copy = await runMain('kv', 'jobs', '--metrics', '--data', folder, '--timeout', '1');
+    const expected = expect.arrayContaining(['synod_jobs_store_up{} 0', 'synod_job_check_ok{job_name="invoices"} 0']);
+    expect([copy.code, samplesIn(copy.stdout)]).toEqual([exitCodes.done, expected]);
   });
 });
 

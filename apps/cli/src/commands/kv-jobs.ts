@@ -1,4 +1,4 @@
-import { InvalidArgumentError, type Command } from 'commander';
+import { InvalidArgumentError, Option, type Command } from 'commander';
 import { SynodError } from '@synod/kernel';
 import type { FullKv, JobRun, Kv } from '@synod/kv';
 import { describeAttempt, jobNames, lastOutcomeOf, onceRunsOf, runsOf } from '@synod/kv/internal/job-history';
@@ -6,17 +6,19 @@ import { isJob, pauseOf, scheduleOf, type ScheduleStatus } from '@synod/kv/inter
 import { shownName, table } from '@synod/lab/internal/text';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
 import { countOf, wholeNumber } from './arguments.js';
-import { backToLastDone, problemsOf, timeOf, type Series } from './kv-job-checks.js';
+import { backToLastDone, lastSuccessIn, problemsOf, timeOf, waitingRunsOf, type Series } from './kv-job-checks.js';
 import { changeJob, jobWords } from './kv-job-commands.js';
 import type { JobSource } from './kv-job-copy.js';
+import { metricsText, type JobFacts, type StoreFacts } from './kv-job-metrics.js';
 import { overdueProblem, pauseLine, scheduleLine, type PausedJob } from './kv-job-schedules.js';
 import { clientOf, keyText, onStore, storeIn, useAndClose, withStore, type StoreChoices } from './kv-store.js';
 import { request } from './request.js';
-import { writeErr, writeFound } from './write-out.js';
+import { writeErr, writeFound, writeOut } from './write-out.js';
 
 interface JobsChoices extends StoreChoices {
   readonly limit: number;
   readonly check?: boolean;
+  readonly metrics?: boolean;
   /** In milliseconds. */
   readonly maxAge?: number;
   readonly maxWaiting?: number;
@@ -39,9 +41,15 @@ export function addJobCommands(group: Command, end: (code: ExitCode) => void): v
       '--check',
       'exit with 1 if the last run of a job has failed, one is stuck or has no worker, or a tick is overdue',
     )
-    .option('--max-age <time>', 'like --check, and also if no run was done within this time, such as 90m or 26h', age)
+    .option(
+      '--max-age <time>',
+      'like --check, and also if the newest done run is older than this, such as 90m or 26h',
+      age,
+    )
     .option('--max-waiting <n>', 'like --check, and also if more runs of a job than this are waiting', wholeNumber)
+    .addOption(new Option('--metrics', 'print the facts of --check for Prometheus, and exit with 0').conflicts('json'))
     .action((words: string[], choices: JobsChoices) => {
+      if (choices.metrics) return request(() => printMetrics(words, choices), { json: false, end });
       if (words.length <= 1) {
         const list = async (source: JobSource): Promise<void> =>
           end(await listRuns(source, words.map(keyText)[0], choices));
@@ -73,8 +81,8 @@ async function withSource(choices: JobsChoices, use: (source: JobSource) => Prom
   await useAndClose(kv, (client) => use({ kv: client, look: async () => client, outage: undefined }));
 }
 
-function asksForCheck({ check, maxAge, maxWaiting }: JobsChoices): boolean {
-  return check === true || maxAge !== undefined || maxWaiting !== undefined;
+function asksForCheck({ check, metrics, maxAge, maxWaiting }: JobsChoices): boolean {
+  return check === true || metrics === true || maxAge !== undefined || maxWaiting !== undefined;
 }
 
 async function listRuns(
@@ -82,7 +90,7 @@ async function listRuns(
   name: string | undefined,
   choices: JobsChoices,
 ): Promise<ExitCode> {
-  const { limit, maxAge, json } = choices;
+  const { limit, json } = choices;
   const isCheck = asksForCheck(choices);
   const runs: (JobRun & Pick<Series, 'job'>)[] = [];
   const problems: string[] = isCheck && outage ? [outage] : [];
@@ -95,18 +103,14 @@ async function listRuns(
     const newest = withOneMore.slice(0, limit);
     if (withOneMore.length > limit) shortened.push(series.job);
     const pause = series.job === null ? undefined : await pauseOf(kv, series.job);
-    if (pause) paused.push({ job: series.job!, ...pause });
+    if (pause) paused.push({ job: series.job!, ...pause, waiting: await waitingRunsOf(kv, series.job!) });
     runs.push(...newest.map((run) => ({ job: series.job, ...run })));
     const mayHideBacklog = newest.length === limit && newest.at(-1)!.state === 'waiting';
     if (mayHideBacklog && !json) backlogs.push(await backlogOf(series));
-    const demands = { maxAgeMs: maxAge, maxWaiting: choices.maxWaiting, isPaused: pause !== undefined };
-    if (isCheck && newest.length > 0) problems.push(...(await problemsOf(look, series, demands)));
     const schedule = series.job === null ? undefined : await scheduleOf(kv, series.job, Date.now());
-    if (!schedule) continue;
-    schedules.push(schedule);
-    // `--max-age` says how late a job may be. Until there is a run to measure, the ticks decide.
-    const checksTicks = isCheck && (maxAge === undefined || newest.length === 0);
-    if (checksTicks && schedule.overdueTick !== undefined) problems.push(overdueProblem(schedule, choices));
+    if (schedule) schedules.push(schedule);
+    const seen = { hasRuns: newest.length > 0, isPaused: pause !== undefined, schedule };
+    if (isCheck) problems.push(...(await checkSeries(look, series, seen, choices)));
   }
   const nothing = name === undefined ? 'the store knows no run' : `the store knows no run of ${shownName(name)}`;
   // A misspelt name, or a job that has never run, must not pass for a healthy one.
@@ -131,6 +135,73 @@ async function listRuns(
   if (outage && !isCheck) writeErr(`synod: ${outage}\n`);
   if (!json) for (const problem of problems) writeErr(`synod: ${problem}\n`);
   return problems.length > 0 ? exitCodes.failed : exitCodes.done;
+}
+
+/** The facts about a job that the caller of `checkSeries` has read already. */
+interface Seen {
+  readonly hasRuns: boolean;
+  readonly isPaused: boolean;
+  readonly schedule: ScheduleStatus | undefined;
+}
+
+async function checkSeries(
+  look: JobSource['look'],
+  series: Series,
+  seen: Seen,
+  choices: JobsChoices,
+): Promise<string[]> {
+  const { hasRuns, isPaused, schedule } = seen;
+  const { maxAge, maxWaiting } = choices;
+  const problems = hasRuns ? await problemsOf(look, series, { maxAgeMs: maxAge, maxWaiting, isPaused }) : [];
+  // `--max-age` says how late a job may be. Until there is a run to measure, the ticks decide.
+  const checksTicks = maxAge === undefined || !hasRuns;
+  if (checksTicks && schedule?.overdueTick !== undefined) problems.push(overdueProblem(schedule, choices));
+  return problems;
+}
+
+/** A store that fails is reported as a metric, because an error would leave the last good file in place. */
+async function printMetrics(words: readonly string[], choices: JobsChoices): Promise<void> {
+  if (words.length > 1) throw new SynodError('invalid_argument', '--metrics takes at most the name of one job');
+  const [name] = words.map(keyText);
+  let facts: StoreFacts = { hasAnswered: false, jobs: [] };
+  try {
+    await withSource(choices, async (source) => {
+      if (source.outage) writeErr(`synod: ${source.outage}\n`);
+      facts = { hasAnswered: source.outage === undefined, jobs: await factsOfJobs(source, name, choices) };
+    });
+  } catch (error) {
+    if (!(error instanceof SynodError) || error.code === 'config') throw error;
+    writeErr(`synod: ${error.message}\n`);
+  }
+  await writeOut(metricsText({ store: choices.data ?? choices.connect, name }, facts, Date.now()));
+}
+
+async function factsOfJobs(
+  { kv, look, outage }: JobSource,
+  name: string | undefined,
+  choices: JobsChoices,
+): Promise<JobFacts[]> {
+  const facts: JobFacts[] = [];
+  for (const series of await seriesIn(kv, name)) {
+    const { job } = series;
+    // The names of `runOnce` are no job. They get a label only if the caller has named their beginning.
+    const label = job ?? name;
+    if (label === undefined) continue;
+    const runs = await backToLastDone(series);
+    const hasRuns = runs.length > 0;
+    const isPaused = job !== null && (await pauseOf(kv, job)) !== undefined;
+    const schedule = job === null ? undefined : await scheduleOf(kv, job, Date.now());
+    const problems = await checkSeries(look, series, { hasRuns, isPaused, schedule }, choices);
+    const isKnown = hasRuns || isPaused || schedule !== undefined;
+    facts.push({
+      name: label,
+      lastSuccess: lastSuccessIn(series, runs),
+      passesCheck: isKnown && outage === undefined && problems.length === 0,
+      waiting: job === null ? runs.filter(({ state }) => state === 'waiting').length : await waitingRunsOf(kv, job),
+      isPaused,
+    });
+  }
+  return facts;
 }
 
 /** A name means its job if there is one, and otherwise the names of `runOnce` that begin with it. */
