@@ -10,7 +10,7 @@
 //    others by position. That counts only if all are valid, and the first row allows it (`mayBeHeader`, `contradictsPositions`).
 //
 // "By position" means the default order: set, transactions (or sender, receiver, amount), live servers. The user gets a note
-// about that after step 5, or if the heading names neither the transactions nor their sender or receiver.
+// about that after step 5, and whenever a column is used under a heading that is not known.
 import { isDefaultOrder, isIgnored, regroup, roleOf, type Role } from './column-names.js';
 import type { CsvRecord } from './csv.js';
 import { hasReversedGroup, headingsReverseParties, reversesTransaction } from './parties.js';
@@ -25,7 +25,10 @@ export function readHeader(header: CsvRecord, problems: Problems): Role[] | unde
   // Spreadsheets pad a row with empty cells.
   while (names.at(-1) === '') names.pop();
   for (const name of names.filter(putsReceiverFirst)) {
-    problems.add(line, `${quote(name)} puts the receiver first: write transactions as (sender, receiver, amount)`);
+    problems.add(
+      line,
+      `${quote(name)} puts the receiver first: write transactions as (sender, receiver, amount). If they are in that order already, name the column Transactions`,
+    );
   }
   const roles = assignRoles(names);
   switch (readingOf(roles, names)) {
@@ -146,8 +149,44 @@ export function refuseReversedParties(record: CsvRecord, isHeading: boolean): vo
     headingsReverseParties(names.slice(firstNamed), isHeading) ||
     (firstNamed > 0 && headingsReverseParties(names.slice(firstNamed - 1), false));
   if (!isReversed) return;
-  const advice = 'name the columns Set, Receiver, Sender, Amount, Live Servers, or write (sender, receiver, amount)';
+  const advice =
+    'name the columns Set, Receiver, Sender, Amount, Live Servers if the second party pays, ' +
+    'or Set, Sender, Receiver, Amount, Live Servers if the first one does. In one cell, write (sender, receiver, amount)';
   throw refusal([`line ${record.line}: this heading puts the receiver before the sender: ${advice}`]);
+}
+
+const meanings: Readonly<Partial<Record<Role, string>>> = {
+  set: 'the set',
+  from: 'the sender',
+  to: 'the receiver',
+  amount: 'the amount',
+  live: 'the live servers',
+};
+
+/**
+ * Says how each column was read whose heading does not name its role. Returns undefined if there is no such column.
+ *
+ * @param rolesByName - The result of `readHeader`, which is undefined if the rows were read by position.
+ */
+export function noteOnUnknownNames(header: CsvRecord, rolesByName: readonly Role[] | undefined): string | undefined {
+  const names = namesIn(header);
+  const roles = rolesByName ?? rolesByPosition(names);
+  const readings = roles.flatMap((role, column) => {
+    const name = names[column]!;
+    const isAssumed = name !== '' && !isIgnored(role) && roleOf(name) !== role;
+    return isAssumed ? [`${quote(name)} as ${meanings[role]}`] : [];
+  });
+  if (readings.length === 0) return undefined;
+  return `line ${header.line}: unknown column names, read by position: ${readings.join(', ')}`;
+}
+
+/** The roles under a heading that names the transactions, or one of their parties. */
+function rolesByPosition(names: readonly string[]): Role[] {
+  const known = names.map(roleOf);
+  if (known.includes('transaction')) return assignRoles(names);
+  const setColumn = known.includes('from') ? known.indexOf('from') - 1 : known.indexOf('to') - 2;
+  const flat: readonly Role[] = ['set', 'from', 'to', 'amount'];
+  return names.map((_, column) => (column < setColumn ? 'unknown' : (flat[column - setColumn] ?? 'live')));
 }
 
 /** Whether a row names at least two kinds of column. */

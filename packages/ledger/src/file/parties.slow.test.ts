@@ -41,6 +41,13 @@ describe.each(Object.entries(forms))('in %s', (_, form) => {
     expect(pairs.filter(([sender, receiver]) => payerIn(form(receiver, sender)) === 'S1')).toEqual([]);
   });
 
+  test('a word of business does not count beside a heading that names no party, or the same one', () => {
+    const firsts = ['Deposit Account', 'Credit Card', 'Merchant ID', 'Vendor', 'Borrower', 'Deposit Source'];
+    const read = firsts.flatMap((first) => ['Beneficiary', 'Merchant', 'Shop'].map((second) => [first, second]));
+    read.push(['Customer', 'Lender'], ['Sender', 'Debit Card'], ['Credit Card Payer', 'Sponsor']);
+    expect(read.filter(([first, second]) => payerIn(form(first!, second!)) !== 'S1')).toEqual([]);
+  });
+
   test('every heading that names the sender first is read', () => {
     expect(pairs.filter(([sender, receiver]) => payerIn(form(sender, receiver)) !== 'S1')).toEqual([]);
   });
@@ -50,7 +57,7 @@ test.each(['Phase,Payee,Other,Total,Up', 'Phase,Other,Giver,Total,Up', 'Phase,To
   'the refusal of %s names the headings to use',
   (header) => {
     expect(() => readTransactionFile(`${header}\n1,S1,S2,5,S1,S2`, options)).toThrow(
-      /line 1: .* receiver before the sender: name the columns Set, Receiver, Sender, Amount, Live Servers/,
+      /line 1: .* receiver before the sender: name the columns Set, Receiver, Sender, Amount, Live Servers .* or Set, Sender, Receiver/,
     );
   },
 );
@@ -67,4 +74,14 @@ test.each([
   '# here, the receiver is down, so, nothing happens',
 ])('%s names no receiver first', (header) => {
   expect(payerIn(`${header}\n1,"(S1, S2, 5)","[S1, S2]"`)).toBe('S1');
+});
+
+test.each([
+  ['Set,Sender,Receiver,Amount,Failed Servers', /: .Failed Servers. as the live servers$/],
+  ['Set,Transactions,,,Failed Servers', /: .Failed Servers. as the live servers$/],
+  ['Set,To,From,Amount,Down', /: .Down. as the live servers$/],
+  ['Set,Deposit Account,Beneficiary,Amount,Live', /: .Deposit Account. as the sender$/],
+  ['Day,Sender,Shop,Fee,Live', /: .Day. as the set, .Shop. as the receiver, .Fee. as the amount$/],
+])('the note on %s says how each unknown heading was read', (header, note) => {
+  expect(readTransactionFile(`${header}\n1,S1,S2,5,S1`, options).notes).toEqual([expect.stringMatching(note)]);
 });

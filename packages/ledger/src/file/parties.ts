@@ -3,11 +3,25 @@
 
 type Party = 'sender' | 'receiver';
 
-const wordsOf: Readonly<Record<Party, RegExp>> = {
+type Words = Readonly<Record<Party, RegExp>>;
+
+/** Words that say which way the money goes. */
+const plainWords: Words = {
   sender:
-    /^(from|send(s|ers?|ing)?|sent|sndr|sources?|src|pay(s|[eo]rs?|ing)|origin(at(or|ing))?|debit(s|ed|or)?|debtors?|dr|giv(es?|ers?|ing)|spend(s|ers?|ing)|donors?|remitt(er|ing)|transferor|grantor|drawer|funder|funding|sponsor|charged?|withdrawn?|withdrawals?|buyer|outgoing|outbound|out|lender|loses|loser|owes)$/,
+    /^(from|send(s|ers?|ing)?|sent|sndr|sources?|src|pay(s|[eo]rs?|ing)|origin(at(or|ing))?|debited|giv(es?|ers?|ing)|spend(s|ers?|ing)|remitt(er|ing)|transferor|outgoing|outbound|out|loses|owes)$/,
   receiver:
-    /^(rec(ei|ie)v(e[sdr]?|ers|ing)|rec[ie]pients?|re?cvr?|rcpt|rx|destinations?|de?st|targets?|payees?|beneficiary|beneficiaries|credit(s|ed|ors?)?|cr|get(s|ter|ting)?|tak(es|ers?)|collect(s|or)|donee|remittee|transferee|grantee|addressee|acceptor|deposit(ed)?|seller|merchant|vendor|incoming|inbound|borrower|gains|winner|owed|whom|into|towards?)$/,
+    /^(rec(ei|ie)v(e[sdr]?|ers|ing)|rec[ie]pients?|re?cvr?|rcpt|rx|destinations?|de?st|targets?|payees?|beneficiary|beneficiaries|credited|get(s|ter|ting)?|tak(es|ers?)|collects|remittee|transferee|addressee|incoming|inbound|gains|owed|whom|into|towards?)$/,
+};
+
+/**
+ * Words of business only suggest a party, because a `Credit Card` or a `Merchant` can pay too. Such a word counts only if the
+ * other heading points to the opposite party, as in `Creditor,Debtor`.
+ */
+const businessWords: Words = {
+  sender:
+    /^(debit(s|or)?|debtors?|dr|donors?|grantor|drawer|funder|funding|sponsor|charged?|withdrawn?|withdrawals?|buyer|lender|loser)$/,
+  receiver:
+    /^(credit(s|ors?)?|cr|collector|donee|grantee|acceptor|deposit(ed)?|seller|merchant|vendor|borrower|winner)$/,
 };
 
 /** `To` names a party only alone or before one of these. `Transfers to run` names none. */
@@ -21,24 +35,30 @@ const nouns =
  */
 export function headingsReverseParties(headings: readonly string[], isCertain: boolean): boolean {
   const [first = '', second = '', third = ''] = headings;
-  if (reversesTransaction(second)) return true;
   // A short row has no heading for the set, or none for each party.
-  if (headings.length < 4 || third === '') return areBothReversed(first, second) || areBothReversed(second, third);
+  const isShort = headings.length < 4 || third === '';
+  if (reversesTransaction(second, !isShort)) return true;
+  if (isShort) return areBothReversed(first, second) || areBothReversed(second, third);
   if (!isCertain) return areBothReversed(second, third);
-  return partyOf(second) === 'receiver' || partyOf(third) === 'sender';
+  return isEitherReversed(second, third);
 }
 
-/** The same for a heading over cells of three, such as `Transfer (to, from, amount)` or `Payee / Giver / Total`. */
-export function reversesTransaction(heading: string): boolean {
+/**
+ * The same for a heading over cells of three, such as `Transfer (to, from, amount)` or `Payee / Giver / Total`.
+ *
+ * @param mayBeOneParty - The row has room for a heading for each party, so `Deposit Source` may just name the sender.
+ */
+export function reversesTransaction(heading: string, mayBeOneParty = false): boolean {
   if (groupsIn(heading).some(reversesParts)) return true;
   const parts = heading.split(/[,;:/|>→<←]|-+>?| and /).filter((part) => /\p{L}/u.test(part));
   if (parts.length >= 3 && !/[([]/.test(heading)) return reversesParts(parts.slice(-3));
   if (groupsIn(heading).some((group) => group.some(partyOf))) return false;
   // In `To From Amount`, each word is a heading. `Received From` and `Account to Debit` are only one.
   const words = splitWords(heading).filter((word) => !nouns.test(word) && word !== 'received');
-  const sender = words.findIndex((word) => wordsOf.sender.test(word));
+  const sender = words.findIndex((word) => plainWords.sender.test(word) || businessWords.sender.test(word));
   const before = words[sender - 1] ?? '';
-  return before === 'to' ? words[sender] === 'from' : wordsOf.receiver.test(before);
+  if (before === 'to') return words[sender] === 'from';
+  return plainWords.receiver.test(before) || (!mayBeOneParty && businessWords.receiver.test(before));
 }
 
 /** Whether a text has a group like `(receiver, sender, amount)` anywhere. */
@@ -55,15 +75,25 @@ function groupsIn(text: string): string[][] {
 function reversesParts([first = '', second = '', third = '']: readonly string[]): boolean {
   // In `Transfer: from / to`, the first part is only a label.
   const isShifted = partyOf(first) === undefined && partyOf(third) === 'receiver';
-  return partyOf(first) === 'receiver' || (partyOf(second) === 'sender' && !isShifted);
+  return !isShifted && isEitherReversed(first, second);
+}
+
+function isEitherReversed(first: string, second: string): boolean {
+  return plainPartyOf(first) === 'receiver' || plainPartyOf(second) === 'sender' || areBothReversed(first, second);
 }
 
 function areBothReversed(first: string, second: string): boolean {
   return partyOf(first) === 'receiver' && partyOf(second) === 'sender';
 }
 
-/** The party that one heading names. A remark in parentheses counts only if the rest names none. */
+/** The party that one heading names, or else suggests. */
 function partyOf(heading: string): Party | undefined {
+  const [suggested] = splitWords(heading).flatMap((word) => partyAmong(businessWords, word) ?? []);
+  return plainPartyOf(heading) ?? suggested;
+}
+
+/** The party that one heading names in plain words. A remark in parentheses counts only if the rest names none. */
+function plainPartyOf(heading: string): Party | undefined {
   const withoutRemark = heading.replace(/(?<=\p{L}.*)[([].*/su, '');
   return partyIn(splitWords(withoutRemark)) ?? partyIn(splitWords(heading));
 }
@@ -84,8 +114,12 @@ function partyIn(words: readonly string[]): Party | undefined {
 
 function partyOfWord(word: string, next: string | undefined): Party | undefined {
   if (word === 'to') return next === undefined || nouns.test(next) ? 'receiver' : undefined;
-  if (wordsOf.sender.test(word)) return 'sender';
-  return wordsOf.receiver.test(word) ? 'receiver' : undefined;
+  return partyAmong(plainWords, word);
+}
+
+function partyAmong({ sender, receiver }: Words, word: string): Party | undefined {
+  if (sender.test(word)) return 'sender';
+  return receiver.test(word) ? 'receiver' : undefined;
 }
 
 /** `ToAcct`, `to_acct` and `TOACCT` all have the words `to` and `acct`. */

@@ -2,7 +2,13 @@ import { compareNatural, type NodeId } from '@synod/kernel';
 import type { AccountId } from '../transfer.js';
 import { Columns, transferPattern } from './columns.js';
 import { readRecords, type CsvRecord } from './csv.js';
-import { contradictsPositions, namesTransfers, readHeader, refuseReversedParties } from './header.js';
+import {
+  contradictsPositions,
+  namesTransfers,
+  noteOnUnknownNames,
+  readHeader,
+  refuseReversedParties,
+} from './header.js';
 import { CommandReader, menuCommands, type MenuCommand } from './menu-command.js';
 import { Names } from './names.js';
 import { isComment, mayBeHeader, readPreamble } from './preamble.js';
@@ -100,8 +106,9 @@ export function readTransactionFile(text: string, options: TransactionFileOption
   if (!columns) {
     for (const record of preamble) refuseReversedParties(record, record === heading);
   }
-  // Add a note if no column name shows who pays whom.
-  return !heading || namesTransfers(heading) ? { sets } : { sets, notes: [positionNote(heading)] };
+  if (!heading) return { sets };
+  const note = namesTransfers(heading) ? noteOnUnknownNames(heading, roles) : positionNote(heading);
+  return note === undefined ? { sets } : { sets, notes: [note] };
 }
 
 function positionNote({ line }: CsvRecord): string {
