@@ -2,7 +2,10 @@ import { afterEach, expect, jest, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { runServer } from './run-server.js';
 
-afterEach(() => void jest.restoreAllMocks());
+afterEach(() => {
+  jest.restoreAllMocks();
+  process.removeAllListeners('SIGHUP');
+});
 
 /** Runs without the handlers of the process, which real processes of the servers test; returns what was printed on stderr. */
 async function run(start: Parameters<typeof runServer>[1]): Promise<{ code: number; said: string }> {
@@ -22,4 +25,18 @@ test('a start that is refused is reported in one line, after the name of the pro
 
 test('where nothing is to be run nothing is said', async () => {
   expect(await run(() => Promise.resolve(undefined))).toEqual({ code: 0, said: '' });
+});
+
+test.each([
+  ['no handler', 1],
+  ['an earlier handler', 0],
+  ['a later handler', 0],
+])('in a program with %s, SIGHUP stops the server %i times', async (handler, stops) => {
+  const stop = jest.fn(async () => {});
+  if (handler === 'an earlier handler') process.once('SIGHUP', () => {});
+  await run(async () => ({ ended: Promise.resolve(undefined), stop, fail() {} }));
+  if (handler === 'a later handler') process.addListener('SIGHUP', () => {});
+  process.emit('SIGHUP');
+  await new Promise(setImmediate);
+  expect(stop).toHaveBeenCalledTimes(stops);
 });

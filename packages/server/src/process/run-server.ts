@@ -11,6 +11,8 @@ interface ServerProcess extends Pick<RunningServer, 'ended' | 'stop' | 'fail'> {
 }
 
 const hangUpMessage = 'SIGHUP stops this server. It needs no signal to reload its certificates or to rotate its log';
+/** One process may run several servers, each with a listener. */
+const ownHangUpListeners = new WeakSet<object>();
 
 /** How long a failed server may take to finish its writes and close, in milliseconds. */
 const lastWordsMs = 1000;
@@ -18,7 +20,7 @@ const lastWordsMs = 1000;
 /**
  * Runs the process of one server until it ends, and takes its signals and uncaught errors. `start` returns undefined if
  * there is nothing to run, as for `--help`. Returns the exit code; a failure is printed in one line on stderr, after
- * the name of the program.
+ * the name of the program. SIGHUP is left to the program if that has a handler for it.
  */
 export async function runServer(program: string, start: () => Promise<ServerProcess | undefined>): Promise<number> {
   silenceGrpcLog(); // it would print a failure to bind a second time
@@ -55,7 +57,12 @@ function endWithProcess(program: string, started: Promise<ServerProcess | undefi
       void whenStarted.then((server) => server?.stop());
     });
   }
-  process.on('SIGHUP', () => {
+  // This listener runs first, so that it still sees one that the program has added with `once`.
+  process.prependListener('SIGHUP', onHangUp);
+  ownHangUpListeners.add(onHangUp);
+  function onHangUp(): void {
+    // A program with a handler of its own uses the signal for something else, such as reopening its log.
+    if (process.listeners('SIGHUP').some((listener) => !ownHangUpListeners.has(listener))) return;
     // Both the shell and the system send it when a terminal closes, so a repeat does not cut the stop short.
     if (isStopping) return;
     isStopping = true;
@@ -63,7 +70,7 @@ function endWithProcess(program: string, started: Promise<ServerProcess | undefi
       server?.warn?.('server-hung-up', hangUpMessage);
       return server?.stop();
     });
-  });
+  }
   process.on('uncaughtException', (error) => {
     if (running) return running.fail(error);
     say(program, error);
