@@ -175,18 +175,43 @@ const routes = {
   'GET /balance': async (input) => ({ balance: await ledger.committedBalance(word(input, 'account')) }),
 };
 
+/** Any other field is refused. Otherwise a misspelt `amount` would capture the whole hold. */
+const fieldsOfRoutes = {
+  'POST /accounts': ['account', 'home'],
+  'POST /deposit': ['id', 'to', 'amount'],
+  'POST /pay': ['id', 'from', 'to', 'amount', 'fee'],
+  'POST /hold': ['id', 'from', 'to', 'amount'],
+  'POST /capture': ['id', 'from', 'amount'],
+  'POST /void': ['id', 'from'],
+  'GET /balance': ['account'],
+  'GET /feed': ['account', 'after'],
+};
+
 async function serve(request, response) {
   try {
     const url = new URL(request.url, 'http://localhost');
     const route = `${request.method} ${url.pathname}`;
-    const input = request.method === 'POST' ? await json(request) : Object.fromEntries(url.searchParams);
+    if (!fieldsOfRoutes[route]) throw new Failure(404, 'unknown_route', `there is no route ${route}`);
+    const input = await inputOf(request, url, fieldsOfRoutes[route]);
     if (route === 'GET /feed') return await serveFeed({ after: 0, ...input }, response);
-    if (!routes[route]) throw new Failure(404, 'unknown_route', `there is no route ${route}`);
     response.end(lineOf(await routes[route](input)));
   } catch (error) {
     if (!response.headersSent) response.statusCode = statusOf(error);
     response.end(lineOf({ error: error.code ?? error.name, message: error.message }));
   }
+}
+
+/** A POST has its fields in a JSON body, and a GET in its query. */
+async function inputOf(request, { searchParams }, fields) {
+  const wrong = (message) => new Failure(400, 'invalid_argument', message);
+  const isPost = request.method === 'POST';
+  const query = Object.fromEntries(searchParams);
+  if (isPost && searchParams.size > 0) throw wrong('a POST takes its fields in the body, and no query');
+  if (searchParams.size > Object.keys(query).length) throw wrong('a parameter is given twice');
+  const input = isPost ? await json(request) : query;
+  const unknown = Object.keys(input ?? {}).find((field) => !fields.includes(field));
+  if (unknown !== undefined) throw wrong(`unknown field ${unknown}: this route takes ${fields.join(', ')}`);
+  return input;
 }
 
 async function serveFeed(input, response) {

@@ -78,7 +78,7 @@ test('a wrong request moves no money', async () => {
     expect(await ask('pay', { ...payment, ...wrong })).toBe(400);
   }
   expect(await ask('pay', { ...payment, to: 'nobody' })).toBe(404);
-  expect(await ask('capture', payment)).toBe(404);
+  expect(await ask('capture', { id: 'order', from: 'ann' })).toBe(404);
   expect(await balancesOf(['ann', 'clearing'])).toEqual({ ann: 100, clearing: 0 });
 }, 60_000);
 
@@ -89,6 +89,10 @@ test('a capture of a part returns the rest once, and refuses every other end of 
   for (const amount of [0, -1, 51, 1.5, '', 'ten', null, true, [30]]) {
     expect([amount, await ask('capture', { ...room, amount })]).toEqual([amount, 400]);
   }
+  expect(await ask('capture', { ...room, ammount: 30 })).toBe(400);
+  expect(await ask('capture?amount=30', room)).toBe(400);
+  expect(await ask('void', { ...room, amount: 30 })).toBe(400);
+  expect(await ask('feed?account=ann&since=3')).toBe(400);
   expect(await ask('capture', { ...room, amount: 30 })).toBe(200);
   expect(await ask('capture', { ...room, amount: 30 })).toBe(200);
   for (const amount of [20, 50, undefined]) {
@@ -188,7 +192,7 @@ test(`1,000 operations under kills leave right balances, one release per hold an
   const ends = [];
   const operations = {
     async deposit(request) {
-      expect(await ask('deposit', request)).toBe(200);
+      expect(await ask('deposit', { id: request.id, to: request.to, amount: request.amount })).toBe(200);
       move('treasury', request.to, request.amount);
       return 'deposited';
     },
@@ -199,7 +203,7 @@ test(`1,000 operations under kills leave right balances, one release per hold an
       return 'paid';
     },
     async hold(request) {
-      if (await isRejected('hold', request)) return 'rejected';
+      if (await isRejected('hold', { ...request, fee: undefined })) return 'rejected';
       const { id, from, to, amount } = request;
       const releases = [
         { name: 'void', path: 'void', body: { id, from }, paid: 0 },
