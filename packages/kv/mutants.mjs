@@ -1912,7 +1912,7 @@ export const mutants = [
     name: "an import that misses the source's last write",
     rule: 'only a verified copy is served',
     file: 'src/import.ts',
-    find: '    await this.#range({ countOnly: true });\n',
+    find: '    if (expiries.refusal) throw this.#failure(expiries.refusal.message);\n',
     replace: '',
     killedBy: importing('after the last page'),
   },

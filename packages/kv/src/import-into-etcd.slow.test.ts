@@ -4,10 +4,12 @@ import { SynodError } from '@synod/kernel';
 import { gate, startCluster } from '../test/cluster.js';
 import { contend } from '../test/store.js';
 import type { Kv } from './api.js';
+import { EtcdError } from './errors.js';
 import { ImportIntoEtcd, unfinishedKey } from './import-into-etcd.js';
 import type { Backend } from './protocol.js';
+import { wireOf } from './wire.js';
 
-type Carry = (send: () => Promise<unknown>, stage: string) => Promise<unknown>;
+type Carry = (send: () => Promise<unknown>, stage: string, method: string, request: object) => Promise<unknown>;
 
 const queued = ['c', 'a', 'b'].map((id) => `run-once/open/job/${id}`);
 const contentOf = async (kv: Kv) => (await kv.list('')).map(({ key, value, lease }) => ({ key, value, lease }));
@@ -24,7 +26,8 @@ async function setUp() {
   /** `carry` stands between the import and its target, and is given the last stage that was reported. */
   const run = (carry: Carry = (send) => send()) => {
     let stage = '';
-    const call = ((...given) => carry(() => target.backend.call(...given), stage)) as Backend['call'];
+    const call = ((...given) =>
+      carry(() => target.backend.call(...given), stage, given[0], given[1])) as Backend['call'];
     const listener = { progress: (what: string) => (stage = what), advice: (text: string) => advice.push(text) };
     return new ImportIntoEtcd(source.backend, { call }, listener).run();
   };
@@ -55,7 +58,7 @@ test('keys arrive above the revision of the source, queued runs in their order, 
 
 test('wherever a run is cut off, the copy is marked, and the next run completes it from the changed source', async () => {
   const { source, target, run } = await setUp();
-  for (let cutAt = 2; ; cutAt++) {
+  for (let cutAt = 3; ; cutAt++) {
     await source.transaction({ then: [{ delete: `changed/${cutAt - 1}` }, { put: `changed/${cutAt}`, value: '' }] });
     let calls = 0;
     const error = await run((send) => (++calls < cutAt ? send() : send().then(() => Promise.reject(lost)))).catch(
@@ -99,6 +102,32 @@ test.each<[string, 'source' | 'target', (kv: Kv) => Promise<unknown>, string]>([
   const stores = await setUp();
   await expect(stores.run(onceAfter('keys copied', () => write(stores[side])))).rejects.toThrow(message);
   expect(await stores.target.get(unfinishedKey)).toBeDefined();
+});
+
+test('the revision exceeds the last one of the source, however many keys have expired', async () => {
+  const { source, run, advance } = await setUp();
+  for (let i = 0; i < 20; i++) await source.put(`record/${i}`, '', { ttl: 5 });
+  const { revision } = await run(onceAfter('revisions raised', () => advance(7_000)));
+  expect(revision).toBeGreaterThan(await source.revision());
+});
+
+test('a user who may not compact is refused before anything is written, and learns the role', async () => {
+  const { target, run } = await setUp();
+  const denied = new EtcdError('permissionDenied');
+  await expect(run((send, _, method) => (method === 'compact' ? Promise.reject(denied) : send()))).rejects.toThrow(
+    'role root',
+  );
+  expect(await target.revision()).toBe(1);
+});
+
+test('the key of a value that is too large is named, also if it shares its step', async () => {
+  const { source, run } = await setUp();
+  await source.put('big', 'x'.repeat(5_000));
+  const limited: Carry = (send, _, method, request) => {
+    const isTooLarge = method === 'txn' && wireOf('txn').requestSerialize(request as never).length > 4_000;
+    return isTooLarge ? Promise.reject(new EtcdError('tooLarge')) : send();
+  };
+  await expect(run(limited)).rejects.toThrow('the value of "big" is too large');
 });
 
 test('a held lock is refused before anything is written', async () => {

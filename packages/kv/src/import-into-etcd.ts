@@ -12,10 +12,20 @@ import type { Operation } from './api.js';
 import { lockOfKey } from './client/locks/queue.js';
 import { keysOf, rangeOf, revisionOf, txnOf } from './client/requests.js';
 import { scan, type Listing } from './client/scans.js';
-import { hasCode, ignoring } from './errors.js';
+import { EtcdError, hasCode, ignoring } from './errors.js';
 import { jobPrefixes } from './jobs/keys.js';
-import { bytesOf, reasonOf, stepBytes, type Imported, type ImportListener } from './import-parts.js';
-import type { Backend, KeyValue } from './protocol.js';
+import {
+  bytesOf,
+  expiriesSince,
+  hasLease,
+  nameOf,
+  reasonOf,
+  stepBytes,
+  type Imported,
+  type ImportListener,
+  type Store,
+} from './import-parts.js';
+import type { KeyValue } from './protocol.js';
 
 export const unfinishedKey = 'synod/unfinished-import';
 const marker = keysOf(unfinishedKey);
@@ -27,8 +37,6 @@ const callsAtOnce = 256;
 const gaps = { worthAdvice: 500_000, largest: 10_000_000 };
 /** The dummy writes must not fill etcd's quota. */
 const compactEvery = 100_000;
-
-type Store = Pick<Backend, 'call'>;
 
 /** One run. It only reads the source, and holds its keys in memory. */
 export class ImportIntoEtcd {
@@ -64,7 +72,11 @@ export class ImportIntoEtcd {
     const leases = await this.#copyLeases();
     await this.#copyKeys(original.kvs);
     const keys = await this.#verify(original.kvs);
-    await this.#requireUnwrittenSource(original);
+    const leased = original.kvs.filter(({ lease }) => lease !== 0n);
+    const leasesByKey = new Map(leased.map((kv) => [nameOf(kv), kv.lease]));
+    const expiries = await expiriesSince(this.#source, original.revision, leasesByKey);
+    if (expiries.refusal) throw expiries.refusal;
+    if (expiries.revision > original.revision) await this.#raiseRevisionAbove(expiries.revision);
     return { keys, leases };
   }
 
@@ -72,6 +84,7 @@ export class ImportIntoEtcd {
   async #claimTarget(sourceRevision: number): Promise<void> {
     const found = await this.#target.call('range', rangeOf(marker), {});
     this.#adviseOnGap(sourceRevision, revisionOf(found));
+    await this.#requireRightToCompact();
     const markedAt = Number(found.kvs[0]?.modRevision ?? 0);
     const request = txnOf({
       if: [
@@ -93,6 +106,21 @@ export class ImportIntoEtcd {
     throw refusal(
       'etcd holds an unfinished import, and has been written to since: stop its writers, and import into an empty etcd',
     );
+  }
+
+  /** Asks for a compaction at a future revision. That changes nothing, but etcd checks the caller's rights first. */
+  async #requireRightToCompact(): Promise<void> {
+    const request = { revision: BigInt(Number.MAX_SAFE_INTEGER), physical: false };
+    try {
+      await this.#target.call('compact', request, { isIdempotent: true });
+    } catch (cause) {
+      if (refusalIn(cause) === 'futureRevision') return;
+      if (!hasCode(cause, 'permission_denied')) throw cause;
+      const problem = 'the import must compact etcd, which allows that only to the role root';
+      throw new SynodError('permission_denied', `${problem}: run it as a user with that role. Nothing was written`, {
+        cause,
+      });
+    }
   }
 
   #adviseOnGap(sourceRevision: number, targetRevision: number): void {
@@ -161,11 +189,23 @@ export class ImportIntoEtcd {
     try {
       await this.#write(kvs.map(({ key, value, lease }) => ({ put: key, value, lease })));
     } catch (error) {
+      if (refusalIn(error) === 'tooLarge') return this.#putOneByOne(kvs, error);
       if (!hasCode(error, 'unknown_lease')) throw error;
       const left = await withoutExpired(this.#target, kvs);
       if (left.length === kvs.length) throw error;
       await this.#putUnexpired(left);
     }
+  }
+
+  /** etcd has refused these keys as too large together. Its limit may just be lower than the size of a step. */
+  async #putOneByOne(kvs: readonly KeyValue[], cause: unknown): Promise<void> {
+    if (kvs.length === 1) {
+      const problem = `the value of ${JSON.stringify(kvs[0]!.key.toString())} is too large`;
+      throw new SynodError('invalid_argument', `${problem}: shorten it, or raise etcd's --max-request-bytes`, {
+        cause,
+      });
+    }
+    for (const kv of kvs) await this.#putUnexpired([kv]);
   }
 
   /** Reads the copy back. Returns the number of its keys. */
@@ -182,17 +222,6 @@ export class ImportIntoEtcd {
     if (wrong) throw refusal(`the key ${JSON.stringify(wrong.key.toString())} differs in etcd: stop its writers`);
     this.#listener.progress('keys verified', originals.length, originals.length);
     return originals.length - unmatched.size;
-  }
-
-  /** Records of jobs expire all the time, so the source may move on, but only by one revision for each expired lease. */
-  async #requireUnwrittenSource(original: Listing): Promise<void> {
-    const { kvs: names, revision } = await scan(this.#source, rangeOf(allKeys, { keysOnly: true }), {}, nameOf);
-    const present = new Set(names);
-    const gone = original.kvs.filter((kv) => !present.has(nameOf(kv)));
-    const deleted = await withoutExpired(this.#source, gone);
-    const expiries = new Set(gone.map(({ lease }) => lease)).size;
-    if (deleted.length === 0 && revision === original.revision + expiries) return;
-    throw refusal(`the source's revision moved from ${original.revision} to ${revision}: stop its writers`);
   }
 
   /** It may be repeated, because a copy puts the same values, and fails once the marker has gone. */
@@ -249,14 +278,15 @@ function inStepsByCreation(kvs: readonly KeyValue[]): KeyValue[][] {
 async function withoutExpired(store: Store, kvs: readonly KeyValue[]): Promise<KeyValue[]> {
   const left: KeyValue[] = [];
   for (const kv of kvs) {
-    const lease = kv.lease === 0n ? undefined : await store.call('leaseTimeToLive', { ID: kv.lease, keys: false }, {});
-    if (!lease || lease.grantedTTL > 0n) left.push(kv);
+    if (kv.lease === 0n || (await hasLease(store, kv.lease))) left.push(kv);
   }
   return left;
 }
 
-function nameOf({ key }: KeyValue): string {
-  return key.toString('latin1');
+/** The name of etcd's own error, in one that `explaining` has wrapped. */
+function refusalIn(error: unknown): EtcdError['refusal'] | undefined {
+  const { cause } = error as Error;
+  return cause instanceof EtcdError ? cause.refusal : undefined;
 }
 
 function refusal(message: string): SynodError {

@@ -9,7 +9,7 @@ import { startTestCluster } from '@synod/replica/testing';
 import { startCluster } from '../test/cluster.js';
 import { keysOf, putOf, rangeOf, txnOf } from './client/requests.js';
 import { isTransient } from './errors.js';
-import { Importer } from './import.js';
+import { Importer, importInto } from './import.js';
 import { KvNode, type KvNodeOptions } from './node/kv-node.js';
 import { defaults } from './options.js';
 import { pb, type Backend } from './protocol.js';
@@ -26,7 +26,7 @@ afterEach(() => stop());
 
 /** A source whose time stands still, with keys of all kinds, and an empty cluster that takes many snapshots. */
 async function setUp(options: (id: string) => Partial<KvNodeOptions> = () => ({})) {
-  const { a: source } = await startCluster();
+  const { a: source, clock: sourceClock } = await startCluster();
   await source.node.call('leaseGrant', { ID: -7n, TTL: 600n }, {});
   const keyOf = (i: number) => Buffer.of(((i % 60) * 37) % 256, 0xff);
   await Promise.all(Array.from({ length: 90 }, (_, i) => source.put(keyOf(i), Buffer.of(i, 0x80))));
@@ -60,7 +60,7 @@ async function setUp(options: (id: string) => Partial<KvNodeOptions> = () => ({}
     }
   };
   const restart = (id: string) => clock.advanceUntil(cluster.restart(id)).then(() => attach(id));
-  return { source, clock, cluster, call, run, restart, assertClosed, assertCopied };
+  return { source, sourceClock, clock, cluster, call, run, restart, assertClosed, assertCopied };
 }
 
 async function importThroughFaults(seed: number) {
@@ -161,6 +161,44 @@ test("a watch resumes after the source's revision, and an earlier one is compact
 test('a write to the source after the last page fails the import', async () => {
   const { source, run, assertClosed } = await setUp();
   await expect(run(({ check }, send) => (check ? source.put('a', '').then(send) : send()))).rejects.toThrow('moved');
+  await assertClosed();
+});
+
+test.each([
+  ['before its lease is read', 0, false],
+  ['after its lease is copied', 1, false],
+  ['before a compaction', 2, true],
+])('a key that expires %s is left out, and the revision exceeds the last one', async (_, step, compacts) => {
+  const { source, sourceClock, call } = await setUp();
+  await source.put('brief', '', { ttl: 2 });
+  let calls = 0;
+  const delayed: Backend['call'] = async (...given) => {
+    if (calls++ === step) {
+      await sourceClock.advance(4_000);
+      if (compacts) await source.compact(await source.revision());
+    }
+    return call(...given);
+  };
+  const advice: string[] = [];
+  const imported = await importInto({ call: delayed }, source.node, {
+    progress() {},
+    advice: (text) => advice.push(text),
+  });
+  const original = await source.node.call('range', everything, {});
+  const copy = await call('range', everything, {});
+  assert.deepEqual(copy.kvs, original.kvs);
+  expect(imported).toMatchObject({ keys: copy.kvs.length, leases: 1, revision: Number(copy.header!.revision) });
+  expect(imported.revision).toBeGreaterThan(original.header!.revision);
+  expect(advice).toHaveLength(compacts ? 1 : 0);
+});
+
+test('a key is not taken for expired because the source has not listed its lease', async () => {
+  const { source, call, assertClosed } = await setUp();
+  const behind: Backend['call'] = async (method, ...rest) => {
+    const response = await source.node.call(method, ...rest);
+    return method === 'leaseLeases' ? { ...response, leases: [] } : response;
+  };
+  await expect(new Importer({ call: behind }, { call }, () => {}).run()).rejects.toThrow('has not listed');
   await assertClosed();
 });
 

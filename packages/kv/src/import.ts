@@ -5,9 +5,10 @@ import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { RemoteBackend } from './client/remote/remote-backend.js';
 import { rangeOf } from './client/requests.js';
 import { realClock, sleep } from './clock.js';
-import { EtcdError } from './errors.js';
+import { EtcdError, hasCode, ignoring } from './errors.js';
 import { ImportIntoEtcd } from './import-into-etcd.js';
-import { bytesOf, reasonOf, stepBytes, type Imported, type ImportListener, type OnProgress } from './import-parts.js';
+import { bytesOf, expiriesSince, nameOf, reasonOf, stepBytes } from './import-parts.js';
+import type { Expiries, Imported, ImportListener, OnProgress, Store } from './import-parts.js';
 import type { RemoteOptions } from './options.js';
 import { newLeaseId, pb, type Backend, type Method, type Request, type Response } from './protocol.js';
 import type { AttachOptions } from './shared/attach.js';
@@ -17,6 +18,7 @@ import { checksumOf, toChange } from './store/import-steps.js';
 const page = { firstKeys: 16, mostKeys: 8_192, bytes: 8 << 20, leases: 128 };
 /** A cluster that has just started takes some seconds to learn that all its members support imports. */
 const levelWait = { attempts: 32, pauseMs: 250 };
+const restartsAfterCompaction = 4;
 const allKeys = { key: Buffer.of(0), rangeEnd: Buffer.of(0) };
 
 export type { Imported, OnProgress };
@@ -39,19 +41,37 @@ export async function importStore(
   let target: Backend | undefined;
   try {
     target = await backendOf(to);
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await new Importer(source, target, progress, to.timeoutMs).run();
-      } catch (error) {
-        if (error instanceof TakesNoImports)
-          return await new ImportIntoEtcd(source, target, { progress, advice }, to.timeoutMs).run();
-        const mayPass = error instanceof EtcdError && error.refusal === 'oldMember';
-        if (!mayPass || attempt === levelWait.attempts) throw error;
-        await sleep(realClock, levelWait.pauseMs);
-      }
-    }
+    return await importInto(target, source, { progress, advice }, to.timeoutMs);
   } finally {
     await Promise.all([source.close(), target?.close()]);
+  }
+}
+
+/** Makes attempts until one is complete, or fails for a reason that will not pass. */
+export async function importInto(
+  target: Store,
+  source: Store,
+  listener: ImportListener,
+  timeoutMs?: number,
+): Promise<Imported> {
+  let waitsLeft = levelWait.attempts;
+  let restartsLeft = restartsAfterCompaction;
+  for (;;) {
+    try {
+      return await new Importer(source, target, listener.progress, timeoutMs).run();
+    } catch (error) {
+      if (error instanceof TakesNoImports) return new ImportIntoEtcd(source, target, listener, timeoutMs).run();
+      const hasOldMember = error instanceof EtcdError && error.refusal === 'oldMember';
+      if (hasOldMember && waitsLeft > 0) {
+        waitsLeft--;
+        await sleep(realClock, levelWait.pauseMs);
+      } else if (hasCode(error, 'compacted') && restartsLeft > 0) {
+        restartsLeft--;
+        listener.advice('the source has compacted the revision that was being read, so the import starts over');
+      } else {
+        throw error;
+      }
+    }
   }
 }
 
@@ -63,20 +83,18 @@ async function backendOf(store: RemoteOptions | AttachOptions): Promise<Backend>
 
 /** One attempt of an import. It only reads the source. */
 export class Importer {
-  readonly #source: Pick<Backend, 'call'>;
-  readonly #target: Pick<Backend, 'call'>;
+  readonly #source: Store;
+  readonly #target: Store;
   readonly #onProgress: OnProgress;
   readonly #timeoutMs: number | undefined;
   readonly #id = newLeaseId();
+  readonly #copiedLeases = new Set<bigint>();
+  readonly #leasesByKey = new Map<string, bigint>();
   #step = 0;
+  /** The header of the first read, at whose revision all keys are read. */
   #first: pb.ResponseHeader | undefined;
 
-  constructor(
-    source: Pick<Backend, 'call'>,
-    target: Pick<Backend, 'call'>,
-    onProgress: OnProgress,
-    timeoutMs?: number,
-  ) {
+  constructor(source: Store, target: Store, onProgress: OnProgress, timeoutMs?: number) {
     this.#source = source;
     this.#target = target;
     this.#onProgress = onProgress;
@@ -84,40 +102,48 @@ export class Importer {
   }
 
   async run(): Promise<Imported> {
-    const keys = Number((await this.#range({ countOnly: true })).count);
-    const { revision } = this.#first!;
+    const total = Number((await this.#range({ countOnly: true })).count);
+    const readAt = Number(this.#first!.revision);
     // This also keeps a store from being imported into itself.
-    if (revision <= 1) throw new SynodError('refused', 'the source has never held a key: there is nothing to import');
+    if (readAt <= 1) throw new SynodError('refused', 'the source has never held a key: there is nothing to import');
     await this.#send({});
-    const leases = await this.#copyLeases();
-    for (const { done, ...check } of await this.#copyKeys(keys)) {
+    await this.#copyLeases();
+    const checks = await this.#copyKeys(total);
+    const keys = checks.at(-1)?.done ?? 0;
+    for (const { done, ...check } of checks) {
       await this.#send({ check });
       this.#onProgress('keys verified', done, keys);
     }
-    await this.#range({ countOnly: true });
-    await this.#send({ totals: { revision, keys, leases } });
-    return { keys, leases, sourceRevision: Number(revision), revision: Number(revision) + 1 };
+    const { revision, leases: ended } = await this.#requireOnlyExpiries(readAt);
+    const leases = this.#copiedLeases.size;
+    await this.#send({ totals: { revision: BigInt(revision), keys, leases } });
+    return this.#revokeCopiesOf(ended, { keys, leases, sourceRevision: revision, revision: revision + 1 });
   }
 
-  async #copyLeases(): Promise<number> {
+  async #copyLeases(): Promise<void> {
     const { leases: listed } = await this.#read('leaseLeases', {});
-    let done = 0;
     for (let at = 0; at < listed.length; at += page.leases) {
       const ids = listed.slice(at, at + page.leases);
       const found = await Promise.all(ids.map(({ ID }) => this.#read('leaseTimeToLive', { ID, keys: false })));
-      // A lease may have ended meanwhile. If it had keys, the revision has moved.
+      // A lease that has ended meanwhile has no TTL.
       const leases = found.map(({ ID, grantedTTL: TTL }) => ({ ID, TTL })).filter(({ TTL }) => TTL > 0);
       await this.#send({ leases });
-      this.#onProgress('leases copied', (done += leases.length), listed.length);
+      for (const { ID } of leases) this.#copiedLeases.add(ID);
+      this.#onProgress('leases copied', at + ids.length, listed.length);
     }
-    return done;
   }
 
-  async #copyKeys(total: number): Promise<(pb.ImportCheck & { done: number })[]> {
+  async #copyKeys(keysInSource: number): Promise<(pb.ImportCheck & { done: number })[]> {
     const checks = [];
+    let total = keysInSource;
     for (let key = allKeys.key, limit = page.firstKeys, done = 0; ;) {
-      const { kvs: found, more } = await this.#range({ key, limit: BigInt(limit) });
-      for (const kvs of inSteps(found)) {
+      const { kvs: found, more } = await this.#range({ key, limit: BigInt(limit), revision: this.#first!.revision });
+      for (const kv of found) {
+        if (kv.lease !== 0n) this.#leasesByKey.set(nameOf(kv), kv.lease);
+      }
+      const unexpired = found.filter(({ lease }) => lease === 0n || this.#copiedLeases.has(lease));
+      total -= found.length - unexpired.length;
+      for (const kvs of inSteps(unexpired)) {
         await this.#send({ kvs });
         this.#onProgress('keys copied', (done += kvs.length), total);
         checks.push({ done, lastKey: Buffer.from(kvs.at(-1)!.key), checksum: checksumOf(kvs.map(toChange)) });
@@ -129,15 +155,41 @@ export class Importer {
     }
   }
 
+  async #requireOnlyExpiries(readAt: number): Promise<Expiries> {
+    const source: Store = { call: (method, request) => this.#read(method, request) };
+    const expiries = await expiriesSince(source, readAt, this.#leasesByKey);
+    if (expiries.refusal) throw this.#failure(expiries.refusal.message);
+    // A member of etcd that is behind lists too few leases. Their keys would be lost, although they have not expired.
+    for (const lease of this.#leasesByKey.values()) {
+      const isAccountedFor = this.#copiedLeases.has(lease) || expiries.leases.has(lease);
+      if (!isAccountedFor) throw this.#failure(`the source has not listed its lease ${lease}`);
+    }
+    return expiries;
+  }
+
+  /** Removes the leases that have ended in the source after they were copied. Otherwise their whole TTL would start again. */
+  async #revokeCopiesOf(ended: ReadonlySet<bigint>, imported: Imported): Promise<Imported> {
+    const revoked = new Set<bigint>();
+    try {
+      for (const ID of [...ended].filter((id) => this.#copiedLeases.has(id))) {
+        const options = { timeoutMs: this.#timeoutMs, isIdempotent: true };
+        await this.#target.call('leaseRevoke', { ID }, options).catch(ignoring('unknown_lease'));
+        revoked.add(ID);
+      }
+    } catch (error) {
+      // The import is complete, and cannot be run again. The remaining leases expire like all other copied ones.
+      if (!(error instanceof SynodError)) throw error;
+    }
+    const removedKeys = [...this.#leasesByKey.values()].filter((lease) => revoked.has(lease)).length;
+    const { keys, leases, revision } = imported;
+    return { ...imported, keys: keys - removedKeys, leases: leases - revoked.size, revision: revision + revoked.size };
+  }
+
   async #range(fields: Partial<pb.RangeRequest>): Promise<pb.RangeResponse> {
     const response = await this.#read('range', rangeOf(allKeys, fields));
-    const { clusterId, revision } = response.header!;
-    const first = (this.#first ??= response.header!);
-    if (clusterId !== first.clusterId) throw this.#failure("the source's endpoints belong to different clusters");
-    if (revision === first.revision) return response;
-    throw this.#failure(
-      `the source's revision moved from ${first.revision} to ${revision}: stop its writers, and let short leases expire`,
-    );
+    this.#first ??= response.header!;
+    if (response.header!.clusterId === this.#first.clusterId) return response;
+    throw this.#failure("the source's endpoints belong to different clusters");
   }
 
   #read<M extends Method>(method: M, request: Request<M>): Promise<Response<M>> {

@@ -49,7 +49,10 @@ export function addKv(program: Command, end: (code: ExitCode) => void): void {
       useTls({}, false); // otherwise a source without TLS would get the store's certificates as its default
       const progress = json ? (): void => {} : progressPrinter();
       const advice = (text: string): void => writeErr(`${text}\n`);
-      const imported = await importStore(await sourceIn(choices), store, progress, advice);
+      const source = await sourceIn(choices);
+      const imported = await importStore(source, store, progress, advice).catch((error: unknown) => {
+        throw withTlsAdvice(error, source, store);
+      });
       await writeFound(imported, { json, render });
     };
     return request(run, { json, end });
@@ -68,6 +71,20 @@ async function sourceIn(choices: ImportChoices): Promise<RemoteOptions | OpenSou
   if (ca === undefined && (cert !== undefined || from.includes('https://'))) throw wrong('TLS needs --from-ca');
   const credentials = credentialsOf(user, sourceUser);
   return { endpoints: endpointsIn('--from', from), tls: tlsOptionsOf({ ca, cert, key }), ...credentials };
+}
+
+/** A port with TLS just closes a connection in plain text, which looks like a server that is down. */
+function withTlsAdvice(
+  error: unknown,
+  source: RemoteOptions | OpenSource,
+  target: ReturnType<typeof storeIn>,
+): unknown {
+  if (!(error instanceof SynodError) || !['unavailable', 'deadline'].includes(error.code)) return error;
+  const isOfSource = error.message.startsWith('cannot read the source');
+  const side = isOfSource ? source : target;
+  if (!('endpoints' in side) || side.tls !== undefined) return error;
+  const advice = isOfSource ? 'If the source uses TLS, give --from-ca' : 'If the target uses TLS, give --ca';
+  return new SynodError(error.code, `${error.message}. ${advice}`, { definite: error.definite, cause: error });
 }
 
 function progressPrinter(): OnProgress {
