@@ -433,6 +433,24 @@ describe('with --data and no shared store', () => {
     expect(await jobsIn(folder, '--check')).toMatchObject({ code: exitCodes.failed, stdout });
   });
 
+  test.each(['get', 'list'])('`kv %s` reads a copy only with --stale, and says so', async (command) => {
+    await kv.put('colour', 'blue');
+    await kv.close();
+    const read = (...flags: string[]) => runMain('kv', command, 'colour', '--json', '--data', folder, ...flags);
+    expect(await read()).toMatchObject({ code: exitCodes.unreachable, stderr: expect.stringContaining('add --stale') });
+    const stderr = expect.stringContaining('a copy of its files');
+    expect(await read('--stale')).toEqual({ code: exitCodes.done, stdout: expect.stringContaining('blue'), stderr });
+  });
+
+  test('`kv import` names the flag for TLS of the side that it cannot reach', async () => {
+    await kv.put('colour', 'blue');
+    const [closed] = await freeAddresses(1);
+    const move = (from: string, to: string) =>
+      runMain('kv', 'import', '--from', from, '--connect', to, '--timeout', '2');
+    expect((await move(closed!, address)).stderr).toContain('give --from-ca');
+    expect((await move(address, closed!)).stderr).toContain('give --ca');
+  });
+
   test('a directory without a store is an error', async () => {
     const stderr = expect.stringContaining('there is no such directory');
     expect(await jobsIn(join(folder, 'typo'), '--check')).toMatchObject({ code: exitCodes.unreachable, stderr });

@@ -8,7 +8,7 @@ import { exitCodes, type ExitCode } from '../exit-codes.js';
 import { countOf, wholeNumber } from './arguments.js';
 import { backToLastDone, lastSuccessIn, problemsOf, timeOf, waitingRunsOf, type Series } from './kv-job-checks.js';
 import { changeJob, jobWords } from './kv-job-commands.js';
-import type { JobSource } from './kv-job-copy.js';
+import type { JobSource } from './kv-copy.js';
 import { metricsText, type JobFacts, type StoreFacts } from './kv-job-metrics.js';
 import { overdueProblem, pauseLine, scheduleLine, type PausedJob } from './kv-job-schedules.js';
 import { clientOf, keyText, onStore, storeIn, useAndClose, withStore, type StoreChoices } from './kv-store.js';
@@ -69,7 +69,7 @@ async function withSource(choices: JobsChoices, use: (source: JobSource) => Prom
     } catch (error) {
       const isUnserved = error instanceof SynodError && error.code === 'unavailable';
       if (choices.data === undefined || !isUnserved) throw error;
-      const { copyOf } = await import('./kv-job-copy.js'); // slow to load
+      const { copyOf } = await import('./kv-copy.js'); // slow to load
       const copy = await copyOf(choices.data);
       if (!copy) throw error;
       // Only a check waits for an owner that has not appeared yet, because it would raise a false alarm.

@@ -1,15 +1,25 @@
 import { Option, type Command } from 'commander';
 import { SynodError } from '@synod/kernel';
-import type { Kv } from '@synod/kv';
+import type { FullKv, Kv } from '@synod/kv';
 import { quoted, shownName } from '@synod/lab/internal/text';
 import type { ExitCode } from '../exit-codes.js';
 import { count } from '../shell/menu/count.js';
 import { entryAnswer, eventAnswer, keyAnswer, renderEntry, renderEvent, shownKey } from './answers/kv-answers.js';
 import { countOf, wholeNumberFrom } from './arguments.js';
-import { keyText, onStore, ttlSeconds, withStore, type StoreChoices } from './kv-store.js';
+import {
+  clientOf,
+  keyText,
+  onStore,
+  storeIn,
+  ttlSeconds,
+  useAndClose,
+  withStore,
+  type StoreChoices,
+} from './kv-store.js';
+import { request } from './request.js';
 import { untilInterrupted } from '../signals.js';
 import { valueIn } from './value-in.js';
-import { writeFound, writeOut } from './write-out.js';
+import { writeErr, writeFound, writeOut } from './write-out.js';
 
 /** Each command has only some of these flags. */
 type Choices = StoreChoices & { readonly file?: string } & Partial<
@@ -28,13 +38,20 @@ export function addKeyCommands(group: Command, end: (code: ExitCode) => void): v
   const reading = (name: string, description: string): Command =>
     command(name, description)
       .option('--revision <n>', 'read the store as it was at this revision', revisionNumber)
-      .option('--stale', "read one server's state, which needs no majority but may be out of date");
+      .option(
+        '--stale',
+        "read one server's state, which needs no majority but may be out of date; with --data, also a stopped store",
+      );
   const action = (run: typeof get) => (key: string, choices: Choices) =>
     onStore(choices, end, (kv) => run(kv, key, choices));
+  const readAction = (read: typeof get) => (key: string, choices: Choices) => {
+    const run = async (): Promise<void> => useAndClose(await readerOf(choices), (kv) => read(kv, key, choices));
+    return request(run, { json: choices.json, end });
+  };
 
   reading('get', 'print the value of a key; into a pipe or a file, its exact bytes')
     .argument('<key>', 'key to read', keyText)
-    .action(action(get));
+    .action(readAction(get));
   command('put', 'write a key')
     .argument('<key>', 'key to write', keyText)
     .argument('[value]', 'text to write; - reads bytes from stdin')
@@ -51,7 +68,7 @@ export function addKeyCommands(group: Command, end: (code: ExitCode) => void): v
     .argument('[prefix]', 'only the keys that begin with this', keyText, '')
     .option('--keys-only', 'leave out the values')
     .option('--limit <n>', 'print at most this many keys', countOf('keys'))
-    .action(action(list));
+    .action(readAction(list));
   command('watch', 'print each change of a key until Ctrl-C')
     .argument('<key>', 'key to watch', keyText)
     .option('--prefix', 'watch all keys that begin with it')
@@ -59,6 +76,26 @@ export function addKeyCommands(group: Command, end: (code: ExitCode) => void): v
     .addOption(new Option('--initial', 'begin with the current values').conflicts('fromRevision'))
     .option('--count <n>', 'exit after this many changes', countOf('changes'))
     .action(action(watch));
+}
+
+/** With `--stale`, a copy of the files stands in for a store in `--data` that no process serves. */
+async function readerOf(choices: Choices): Promise<FullKv> {
+  const { data, stale } = choices;
+  try {
+    return await clientOf(storeIn(choices));
+  } catch (error) {
+    const isUnserved = error instanceof SynodError && error.code === 'unavailable';
+    if (data === undefined || !isUnserved) throw error;
+    const { hasStore, readCopy } = await import('./kv-copy.js'); // slow to load
+    if (!hasStore(data)) throw error;
+    if (!stale)
+      throw new SynodError(error.code, `${error.message}. To read a copy of its files, add --stale`, { cause: error });
+    const copy = await readCopy(data, { dropsLocks: false });
+    writeErr(
+      `synod: no process answers for the store in ${data}; this is from a copy of its files, in which no key expires\n`,
+    );
+    return copy;
+  }
 }
 
 async function get(kv: Kv, key: string, { revision, stale, json }: Choices): Promise<void> {

@@ -1,6 +1,7 @@
+// Reads a store that no process serves from a copy of its files. Nothing in its directory is changed.
 import { existsSync } from 'node:fs';
 import { SynodError } from '@synod/kernel';
-import type { Kv } from '@synod/kv';
+import type { FullKv, Kv } from '@synod/kv';
 import { isKeyValueStore } from '@synod/kv/internal/restored-store';
 import { clientOfCopy } from '@synod/kv/internal/store-copy';
 import { storeIn } from '@synod/server';
@@ -21,17 +22,24 @@ interface JobCopy extends JobSource {
   readonly hasOwner: boolean;
 }
 
-/** Reads a copy of the store's files, and changes nothing in the directory. Resolves to undefined if that has no store. */
+export function hasStore(directory: string): boolean {
+  return existsSync(storeIn(directory));
+}
+
+export function readCopy(directory: string, { dropsLocks }: { readonly dropsLocks: boolean }): Promise<FullKv> {
+  return readCopies([directory], async (disks) => {
+    if (!(await isKeyValueStore(disks))) throw new SynodError('config', `${directory} holds no key-value store`);
+    return clientOfCopy(disks, dropsLocks);
+  }).catch(adviseOnDamage);
+}
+
+/** The copy for `synod kv jobs`. Resolves to undefined if the directory has no store. */
 export async function copyOf(directory: string): Promise<JobCopy | undefined> {
-  if (!existsSync(storeIn(directory))) return undefined;
+  if (!hasStore(directory)) return undefined;
   // A process may have opened the store without `shared: true`, and run its jobs.
   const isAbandoned = !(await isInUse(directory));
   const hasOwner = await SharedDirectory.hasOwner(directory);
-  const copy = (): Promise<Kv> =>
-    readCopies([directory], async (disks) => {
-      if (!(await isKeyValueStore(disks))) throw new SynodError('config', `${directory} holds no key-value store`);
-      return clientOfCopy(disks, isAbandoned);
-    }).catch(adviseOnDamage);
+  const copy = (): Promise<Kv> => readCopy(directory, { dropsLocks: isAbandoned });
   const kv = await copy();
   if (!isAbandoned && !hasOwner) return { kv, look: copy, outage: undefined, hasOwner };
   const problem = hasOwner
