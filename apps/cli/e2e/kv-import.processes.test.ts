@@ -113,6 +113,15 @@ testWithEtcd(
       stderr: expect.stringContaining('invalid user ID or password'),
     });
     const imported = await importWith('example');
+    await etcdctl(from, '--user=root:example', 'put', 'synod/unfinished-import', 'half');
+    const unread = { code: 0, stderr: expect.stringMatching(/cannot tell whether an import is unfinished.*--user/) };
+    expect(await runMain('status', '--connect', from)).toMatchObject(unread);
+    process.env['SYNOD_PASSWORD'] = 'example';
+    const asRoot = await runMain('status', '--connect', from, '--user', 'root').finally(
+      () => delete process.env['SYNOD_PASSWORD'],
+    );
+    expect(asRoot).toMatchObject({ code: 1, stdout: expect.stringContaining('an import is unfinished') });
+    await etcdctl(from, '--user=root:example', 'del', 'synod/unfinished-import');
     await etcdctl(from, '--user=root:example', 'auth', 'disable');
     expect(imported).toMatchObject({ code: 0, stderr: expect.stringContaining('20 of 20 keys verified') });
 

@@ -1,7 +1,12 @@
 // The states in which a cluster refuses or stalls writes (docs/operating/troubleshooting.md). In each, `synod status` must
 // name the cause, and the advised step must make the cluster serve again.
 import { readFileSync } from 'node:fs';
-import { afterEach, expect, test } from '@jest/globals';
+import { once } from 'node:events';
+import { createServer, type Socket } from 'node:net';
+import { afterEach, expect, jest, test } from '@jest/globals';
+import { freeAddresses } from '@synod/cluster';
+import { until } from '@synod/kernel/testing';
+import { LevelStorage } from '@synod/storage';
 import { openKv } from '@synod/kv';
 import { importStore } from '@synod/kv/internal/import';
 import { successorOf } from '@synod/register/internal/layouts';
@@ -17,7 +22,8 @@ interface State {
   readonly name: string;
   readonly systems: readonly System[];
   readonly enter: () => Promise<unknown>;
-  readonly exitCode: number;
+  /** Several, if the systems differ. */
+  readonly exitCode: number | readonly number[];
   readonly says: RegExp;
   /** What both S1 and S3 log. */
   readonly logs?: RegExp;
@@ -30,7 +36,12 @@ const smallQuota = { quotaBytes: 20_000 };
 const secondVersion = { version: 2, earlierVersions: [{ version: 1, apply: (word: string) => word }] };
 
 let cluster: TroubledCluster;
-afterEach(() => cluster.close(), timeoutMs);
+/** Ends a fault that lies outside the servers. */
+let endFault = (): unknown => undefined;
+afterEach(async () => {
+  await endFault();
+  await cluster.close();
+}, timeoutMs);
 
 const states: readonly State[] = [
   {
@@ -181,6 +192,63 @@ const states: readonly State[] = [
     exitCode: 5,
     says: /S1 .* no majority.*\n.* S2 .* it does not respond: start it/,
     repair: () => cluster.start(['S2', 'S3']),
+  },
+  {
+    name: 'a hung disk',
+    systems: [...all, 'replica'],
+    async enter() {
+      await cluster.bootstrap();
+      hangDisks();
+      await cluster.write().catch(() => {});
+    },
+    exitCode: [1, 5],
+    says: /not-ready .* is stalled: its disk has not finished a write/,
+    repair: async () => endFault(),
+  },
+  {
+    name: 'a frozen server',
+    systems: ['ledger'],
+    async enter() {
+      await cluster.bootstrap();
+      await cluster.stop('S3');
+      await listenSilently(cluster.addressOf('S3'));
+      const alone = await runMain('status', '--connect', cluster.addressOf('S3'), '--timeout', '1');
+      expect(alone.stderr).toContain('accepts connections, but gives no answer');
+    },
+    exitCode: 1,
+    says: /^(?![^]*start it)[^]*S3 .* down .* accepts connections, but gives no answer.* frozen/,
+    async repair() {
+      await endFault();
+      await cluster.start(['S3']);
+    },
+  },
+  {
+    name: 'a server that listens on another address',
+    systems: all,
+    async enter() {
+      await cluster.bootstrap();
+      const [listen] = await freeAddresses(1);
+      await cluster.start(['S3'], { listen });
+    },
+    exitCode: 1,
+    says: /S3 .* down .* it runs, .* the address on which it listens/,
+    repair: () => cluster.start(['S3']),
+  },
+  {
+    name: 'a replacement that a restored cluster cannot accept',
+    systems: ['ledger', 'kv'],
+    async enter() {
+      await startRestoredWithoutS3();
+      await cluster.start(['S3'], { replacement: true });
+      const { stderr } = await runMain('cluster', 'replace', 'S3', cluster.addressOf('S3'), '--timeout', '3');
+      expect(stderr).toMatch(/^(?![^]*cannot reach)[^]*estore the same backup for S3/);
+    },
+    exitCode: 5,
+    says: /estore the same backup for S3/,
+    async repair() {
+      await restore('S3');
+      await cluster.start(['S3']);
+    },
   },
   {
     name: 'a replacement that is not accepted',
@@ -363,6 +431,67 @@ test(
   },
   timeoutMs,
 );
+
+test(
+  'a shared store with a hung disk fails its probes, and one that cannot write has its last error quoted',
+  async () => {
+    cluster = await TroubledCluster.make('kv');
+    const dataDirectory = cluster.path('single');
+    const [admin] = await freeAddresses(1);
+    const logger = { debug() {}, info() {}, warn() {}, error() {} };
+    const kv = await openKv({ dataDirectory, shared: true, client: cluster.clientPort, admin, logger });
+    const probes = [`${admin}/readyz`, `${cluster.clientPort}/readyz`, `${cluster.clientPort}/health`];
+    const untilProbes = (status: number) =>
+      Promise.all(probes.map((probe) => until(async () => (await fetch(`http://${probe}`)).status === status)));
+    try {
+      await kv.put('key', 'before');
+      hangDisks();
+      const write = kv.put('key', 'during', { timeoutMs });
+      await untilProbes(503);
+      await cluster.untilStatus(1, /not-ready .* its disk has not finished a write/, ['--data', dataDirectory]);
+      expect(await (await fetch(`http://${admin}/metrics`)).text()).toMatch(/^synod_ready\S* 0$/m);
+      endFault();
+      await write;
+      await untilProbes(200);
+
+      jest
+        .spyOn(LevelStorage.prototype, 'write')
+        .mockImplementation((_, done) => void setImmediate(done, new Error('ENOSPC')));
+      kv.put('key', 'full').catch(() => {});
+      await cluster.untilStatus(5, /server\.log says ".*ENOSPC/, ['--data', dataDirectory]);
+      jest.restoreAllMocks();
+      await cluster.untilStatus(0, /healthy/, ['--data', dataDirectory]);
+    } finally {
+      endFault();
+      await kv.close();
+    }
+    await cluster.untilStatus(5, /start a program/, ['--data', dataDirectory]);
+  },
+  timeoutMs,
+);
+
+/** Holds back the writes of all stores in this process. */
+function hangDisks(): void {
+  const held: (() => void)[] = [];
+  jest.spyOn(LevelStorage.prototype, 'write').mockImplementation(function (this: LevelStorage, ...given) {
+    held.push(() => this.write(...given));
+  });
+  endFault = () => {
+    jest.restoreAllMocks();
+    for (const write of held.splice(0)) write();
+  };
+}
+
+/** Accepts connections and never answers, as the system does for a frozen process. */
+async function listenSilently(address: string): Promise<void> {
+  const sockets: Socket[] = [];
+  const server = createServer((socket) => sockets.push(socket.on('error', () => {})));
+  await once(server.listen(Number(address.split(':')[1]), '127.0.0.1'), 'listening');
+  endFault = () => {
+    for (const socket of sockets) socket.destroy();
+    return new Promise((closed) => server.close(closed));
+  };
+}
 
 function joinS3(through = cluster.addressOf('S1')): Promise<void> {
   return cluster.start(['S3'], { servers: undefined, address: cluster.addressOf('S3'), join: [through] });

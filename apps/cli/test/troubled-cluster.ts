@@ -115,15 +115,19 @@ export class TroubledCluster {
     await until(() => this.write().then(() => true), 'a write succeeds', { ignoreErrors: true });
   }
 
-  async untilStatus(code: number, text: RegExp, flags = ['--connect', this.addressOf('S1')]): Promise<void> {
+  async untilStatus(
+    code: number | readonly number[],
+    text: RegExp,
+    flags = ['--connect', this.addressOf('S1')],
+  ): Promise<void> {
     let last = '';
     const isShown = async (): Promise<boolean> => {
       const ran = await runMain('status', ...flags);
       last = ran.stdout + ran.stderr;
-      return ran.code === code && text.test(last);
+      return [code].flat().includes(ran.code) && text.test(last);
     };
     await until(isShown, 'the status fits', { timeoutMs: 20_000 }).catch((cause: unknown) => {
-      throw new Error(`expected the exit code ${code} and ${text}, but the status is:\n${last}`, { cause });
+      throw new Error(`expected the exit code ${String(code)} and ${text}, but the status is:\n${last}`, { cause });
     });
   }
 

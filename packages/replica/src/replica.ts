@@ -34,6 +34,8 @@ const warnOfUnknownFields = unknownFieldCheck(process, callOptions);
 export interface ReplicaHost extends Pick<Replica<never, never>, 'id' | 'ended' | 'stop'> {
   /** The records of its store, as of one moment. A simulated host has none. */
   backupPages?(): AsyncIterable<BackupPage>;
+  /** @internal */
+  diskProblem?(): string | undefined;
 }
 
 /** What a package that builds on the replica adds to its servers. */
@@ -262,6 +264,11 @@ export class Replica<Command, Result> {
   /** Stops the replica at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop();
+  }
+
+  /** @internal Set while its writes do not become durable. It is meant only for probes and the status. */
+  get diskProblem(): string | undefined {
+    return this.#host.diskProblem?.();
   }
 
   /** @internal The records of its store, for a backup from within its process. */

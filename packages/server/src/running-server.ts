@@ -28,6 +28,8 @@ export interface ServerParts extends Instruments {
   readonly troubleLogs?: readonly { close(): void }[];
   /** @internal */
   readonly backups?: { pages(fromKey: string): AsyncIterable<BackupPage> };
+  /** @internal */
+  readonly monitor?: { readonly diskProblem: string | undefined };
   /** @internal Adds advice to an error about damage. */
   readonly explain?: (error: Error) => Error;
   /** @internal See `Application.isRoutineEnd`. */
@@ -56,6 +58,11 @@ export class RunningServer {
   /** Whether it has ended because of a failure. */
   get failed(): boolean {
     return this.#failed;
+  }
+
+  /** @internal Set while its writes do not become durable. */
+  get diskProblem(): string | undefined {
+    return this.#parts.monitor?.diskProblem;
   }
 
   /** @internal The records of its store, for a backup from within its process. */

@@ -100,6 +100,7 @@ async function open<P extends ServedProtocol>(
   await application.beforeRecovery?.({ storage, tls: assembly.security.tls });
   const report = events.add.bind(events);
   const slowdowns = opened.keep(new Slowdowns(report));
+  assembly.monitor.writeWaitMs = () => slowdowns.writeWaitMs;
   const loop = await recover(options, assembly, slowdowns.watched(storage), (error) => server.fail(error));
   const { join, instances } = application.dynamic ?? {};
   const parts = { ...assembly, cluster: cluster.id, tls: assembly.security.tls };

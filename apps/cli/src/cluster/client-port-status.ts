@@ -1,22 +1,30 @@
 // The status of a key-value store that is reached through etcd's protocol: at a client port, or at a shared store's socket.
 import { SynodError } from '@synod/kernel';
-import { openKv } from '@synod/kv';
+import { openKv, type RemoteOptions } from '@synod/kv';
 import { unfinishedKey } from '@synod/kv/internal/import';
 import { alone } from '@synod/server/internal/alone';
 import { remoteTls, tlsOptionsOf } from '@synod/transport/internal/client-tls';
 import type { ClusterStatus, ServerStatus } from '../commands/answers/status-answer.js';
+import { storeUser } from '../commands/etcd-user.js';
+import { writeErr } from '../commands/write-out.js';
 import { clusterStatus, healthOf } from './cluster-status.js';
 import { RemoteKvServers, type ServersOverview } from './remote-cluster/remote-kv-servers.js';
 
 /** How etcd's protocol reports the lack of a majority among a server's errors. */
 const noLeader = 'etcdserver: no leader';
+/** Marks the error of a Synod server whose disk hangs. */
+const stalled = ' is stalled: ';
+
+type User = Pick<RemoteOptions, 'user' | 'password'>;
 
 /** Undefined if none of the addresses is a client port. */
 export async function clientPortStatus(
   addresses: readonly string[],
   timeoutMs: number,
+  login: User,
 ): Promise<ClusterStatus | undefined> {
-  const servers = await RemoteKvServers.find(addresses);
+  const credentials = login.user === undefined ? undefined : { name: login.user, password: login.password! };
+  const servers = await RemoteKvServers.find(addresses, credentials);
   if (!servers) return undefined;
   const overview = await servers.inspect(timeoutMs).finally(() => servers.close());
   if (overview.members.length === 0) {
@@ -30,7 +38,7 @@ export async function clientPortStatus(
   }
   return (
     (await statusAtPeerPorts(overview, timeoutMs)) ??
-    statusFrom(await withImportWarning(overview, addresses, timeoutMs))
+    statusFrom(await withImportWarning(overview, addresses, timeoutMs, login))
   );
 }
 
@@ -39,10 +47,21 @@ async function withImportWarning(
   overview: ServersOverview,
   endpoints: readonly string[],
   timeoutMs: number,
+  login: User,
 ): Promise<ServersOverview> {
-  const kv = await openKv({ endpoints, tls: tlsOptionsOf(remoteTls()), timeoutMs });
-  // A caller who may not read the key still gets the status.
-  const marker = await kv.get(unfinishedKey, { stale: true }).catch(() => undefined);
+  // Only Synod reports a build, and it warns of an unfinished import by itself.
+  if (overview.members.some(({ build }) => build !== undefined)) return overview;
+  const kv = await openKv({ endpoints, tls: tlsOptionsOf(remoteTls()), timeoutMs, ...login });
+  const marker = await kv.get(unfinishedKey, { stale: true }).catch((error: SynodError) => {
+    // A caller who may not read the key still gets the status, and its exit code.
+    const advice =
+      error.code === 'permission_denied'
+        ? `. Give a --user who may read it, with the password in ${storeUser.variable}`
+        : '';
+    writeErr(
+      `synod: cannot tell whether an import is unfinished, because ${unfinishedKey} cannot be read: ${error.message}${advice}\n`,
+    );
+  });
   await kv.close();
   if (!marker) return overview;
   const warning = 'an import is unfinished, so keys are missing: wait for `synod kv import`, or run it again';
@@ -68,9 +87,10 @@ export function statusFrom({ cluster, leader, members, errors }: ServersOverview
     if (state !== 'up') return { id, address, state: 'down', problem: 'no client port of it responds' };
     const reported = errors?.get(id) ?? [];
     const hasMajority = !reported.includes(noLeader);
-    const warning = reported.filter((error) => error !== noLeader).join('; ') || undefined;
+    const problem = reported.find((error) => error.includes(stalled)) ?? (hasMajority ? undefined : 'no majority');
+    const warning = reported.filter((error) => error !== noLeader && error !== problem).join('; ') || undefined;
     const server = { id, address, role: id === leader ? ('leader' as const) : role, hasMajority, warning, build };
-    return hasMajority ? { ...server, state: 'ready' } : { ...server, state: 'not-ready', problem: 'no majority' };
+    return problem === undefined ? { ...server, state: 'ready' } : { ...server, state: 'not-ready', problem };
   });
   return { cluster, health: healthOf(servers), leader, servers };
 }

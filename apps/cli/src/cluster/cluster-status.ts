@@ -4,6 +4,7 @@ import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { ServerConnection, type NodeStatus } from '@synod/transport/client';
 import type { FixedMember, MemberList } from '../commands/answers/member-answers.js';
 import type { ClusterStatus, ServerStatus } from '../commands/answers/status-answer.js';
+import { explainAbsence, portStateAt } from './absence.js';
 import { membersOf } from './list-members.js';
 import { explainLostMajority } from './lost-majority.js';
 import {
@@ -14,9 +15,6 @@ import {
   type NamedServers,
 } from './remote-cluster/find-clusters.js';
 import { explainSplits } from './split-group.js';
-
-const silent = 'it does not respond: start it, and if it exits, read its error or server.log';
-const outOfReach = 'it does not respond to this command, although the leader has a link to it';
 
 /** What is found at a member's address. */
 type Finding =
@@ -45,13 +43,10 @@ export async function clusterStatus(named: NamedServers, timeoutMs: number): Pro
       const finding: Finding = hasAnswered
         ? { type: 'member', build: member.build }
         : await lookFor(found.id, id, askedAt, timeoutMs);
-      if (finding.type === 'absent') {
-        const problem = finding.problem ?? (state === 'unreachable' ? outOfReach : silent);
-        return { id, address, role, state: 'down', problem };
-      }
+      if (finding.type === 'absent') return { id, address, role, state: 'down', problem: finding.problem };
       const { build } = finding;
       const own = await ask(askedAt, timeoutMs);
-      if (own === 'down') return { id, address, role, state: own, problem: silent };
+      if (own === 'down') return { id, address, role, state: own };
       if (own === 'up' && state === 'waiting')
         return { id, address, state: 'not-ready', problem: 'it waits to be accepted', build };
       if (own === 'up') return { id, address, role, state: own, build };
@@ -62,7 +57,12 @@ export async function clusterStatus(named: NamedServers, timeoutMs: number): Pro
     }),
   );
   const addressOf = ({ id, address }: ServerStatus): string => reachedAt(id) ?? address;
-  let servers: readonly ServerStatus[] = reported;
+  const withAbsenceExplained = async (server: ServerStatus): Promise<ServerStatus> => {
+    if (server.state !== 'down' || server.problem !== undefined) return server;
+    const port = await portStateAt(addressOf(server), timeoutMs);
+    return { ...server, problem: explainAbsence(server.id, port, reported) };
+  };
+  let servers: readonly ServerStatus[] = await Promise.all(reported.map(withAbsenceExplained));
   if (found.hasRegisters) {
     const withId = reported.flatMap((server) => {
       const founding = clusterIds.get(server.id);

@@ -1,5 +1,6 @@
 // The user of an etcd that demands one. A password on the command line would show in the list of processes and in the
 // shell's history, so it comes from the environment. No error quotes either value.
+import { Option } from 'commander';
 import { SynodError } from '@synod/kernel';
 import type { RemoteOptions } from '@synod/kv';
 
@@ -13,6 +14,10 @@ export interface UserFlag {
 
 export const storeUser: UserFlag = { flag: '--user', variable: 'SYNOD_PASSWORD', allowsColon: false };
 export const sourceUser: UserFlag = { flag: '--from-user', variable: 'SYNOD_FROM_PASSWORD', allowsColon: true };
+
+export function userOption(): Option {
+  return new Option('--user <name>', `user at an etcd, whose password is in ${storeUser.variable}`).conflicts('data');
+}
 
 /** The options of `openKv` for the value of such a flag. Throws `SynodError` `invalid_argument`. */
 export function credentialsOf(

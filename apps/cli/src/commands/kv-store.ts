@@ -7,7 +7,7 @@ import type { AttachOptions } from '@synod/kv/internal/attach';
 import { remoteTls, tlsOptionsOf } from '@synod/transport/internal/client-tls';
 import type { ExitCode } from '../exit-codes.js';
 import { wholeNumberFrom } from './arguments.js';
-import { credentialsOf, storeUser } from './etcd-user.js';
+import { credentialsOf, storeUser, userOption } from './etcd-user.js';
 import { request } from './request.js';
 import { dataOption, withRequest, type RequestChoices } from './target-options.js';
 
@@ -24,8 +24,7 @@ export const ttlSeconds: (text: string) => number = wholeNumberFrom(2, 9_000_000
 /** Adds the flags of {@link StoreChoices}. The TLS flags come with `--connect`. */
 export function withStore(command: Command): Command {
   const connect = new Option('--connect <host:port,…>', "client addresses or URLs of the store's servers");
-  const user = new Option('--user <name>', `user at an etcd, whose password is in ${storeUser.variable}`);
-  command.addOption(connect.default('127.0.0.1:2379')).addOption(dataOption()).addOption(user.conflicts('data'));
+  command.addOption(connect.default('127.0.0.1:2379')).addOption(dataOption()).addOption(userOption());
   return withRequest(command);
 }
 

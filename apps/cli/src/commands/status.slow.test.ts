@@ -97,8 +97,8 @@ test(
       `cluster ${cluster.id}: no majority`,
       '  server  state      height  lag  peers  problem',
       '  S1      not-ready       1    0  0/2    no majority',
-      '  S2      down            -    -  -      it does not respond: start it, and if it exits, read its error or server.log',
-      '  S3      down            -    -  -      it does not respond: start it, and if it exits, read its error or server.log',
+      '  S2      down            -    -  -      its port refuses connections, so it does not respond: start it, and if it exits, read its error or server.log',
+      '  S3      down            -    -  -      its port refuses connections, so it does not respond: start it, and if it exits, read its error or server.log',
       '',
     ]);
   },

@@ -382,7 +382,7 @@ export class KvNode implements Omit<Backend, 'close'> {
       const errors = leader === undefined ? ['etcdserver: no leader'] : [];
       if (divergence) errors.push(divergence.message);
       // Only Synod's own commands get the warning, because etcd's tools may take a server with errors out of service.
-      const warning = withSynodBuild ? writeWarning(this) : undefined;
+      const warning = withSynodBuild ? (this.#replica.diskProblem ?? writeWarning(this)) : undefined;
       if (warning !== undefined) errors.push(warning);
       const bytes = BigInt(Math.max(1, this.machine.bytes)); // etcdctl divides by it
       return {

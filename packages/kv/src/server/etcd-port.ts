@@ -30,6 +30,7 @@ export async function openEtcdPort(node: KvNode, scheme: string, place: Place): 
     const { members, divergence } = replica.status();
     return {
       whyClosed: whyClosed(node)?.message,
+      whyStalled: replica.diskProblem,
       isLearner: members.some((member) => member.id === id && member.role !== 'voter'),
       whyDiverged: divergence?.verdict === 'diverged' ? divergence.message : undefined,
     };
@@ -50,7 +51,7 @@ export async function openEtcdPort(node: KvNode, scheme: string, place: Place): 
   const reportHealth = (): void => {
     const { hasMajority, ready } = replica.status();
     const isServing = replica.isInstance ? ready === true : hasMajority;
-    const isHealthy = isServing && !whyClosed(node);
+    const isHealthy = isServing && !whyClosed(node) && replica.diskProblem === undefined;
     if (isHealthy !== wasHealthy) port.setServing(isHealthy);
     wasHealthy = isHealthy;
   };

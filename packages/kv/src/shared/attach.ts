@@ -1,4 +1,5 @@
 // Reaches a shared store that other processes run, for the command `synod`. It creates no file, and never takes over.
+import { SynodError } from '@synod/kernel';
 import { Connection } from '@synod/rpc/internal/etcd-connection';
 import { alone } from '@synod/server/internal/alone';
 import { SharedDirectory } from '@synod/server/internal/shared-directory';
@@ -6,6 +7,7 @@ import type { FullKv } from '../api.js';
 import { KvClient } from '../client/kv-client.js';
 import { sharedReporter } from '../client/reporter.js';
 import { realClock } from '../clock.js';
+import { isTransient } from '../errors.js';
 import { pb, type Backend } from '../protocol.js';
 import { OwnStore } from './own-store.js';
 import { addressOfSocket, SocketBackend } from './socket-backend.js';
@@ -34,7 +36,12 @@ export async function attachShared({ dataDirectory, timeoutMs }: AttachOptions):
   const leave = (): Promise<void> => ownStore.close().finally(() => directory.close());
   try {
     const address = addressOfSocket(directory.socket);
-    const peers = await peersAt(address, timeoutMs);
+    const peers = await peersAt(address, timeoutMs).catch((cause: unknown) => {
+      if (!isTransient(cause)) throw cause;
+      const finding = `a process listens for the shared store in ${dataDirectory}, but does not answer`;
+      const advice = 'It may be frozen, busy, or blocked by its disk; server.log names the process';
+      throw new SynodError((cause as SynodError).code, `${finding}. ${advice}`, { cause });
+    });
     if (peers.length === 0) await ownStore.bind();
     const backend = new SocketBackend({ socket: directory.socket, ownStore, leave });
     const kv = new KvClient(backend, timeoutMs, realClock, undefined, reporter);

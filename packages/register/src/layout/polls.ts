@@ -68,7 +68,7 @@ export function showNodes(nodes: readonly LayoutNode[]): string {
 export function silenceOf(nodes: readonly LayoutNode[]): string {
   const name = nodes.length === 1 ? nodes[0]!.id : 'NODE';
   const replace = `start a new one with --replacement and run \`synod cluster replace ${name} HOST:PORT\``;
-  return `no answer from ${showNodes(nodes)}: start ${nodes.length === 1 ? 'it' : 'each'}, or if it is lost, ${replace}`;
+  return `no answer from ${showNodes(nodes)}: start ${nodes.length === 1 ? 'it' : 'each'} unless it runs, or if it is lost, ${replace}`;
 }
 
 export function laterThan(layout: Layout, reports: readonly LayoutReport[]): Layout | undefined {

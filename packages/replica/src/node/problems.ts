@@ -47,7 +47,7 @@ export function whyNoMajority({ self, identity, linked }: Context): string {
   if (absent.length === 0) return `${noLeader}. Check that the voters respond and have their disks. ${recovery}`;
   absent.sort((a, b) => compareNatural(a.id, b.id));
   const names = absent.map(({ id, address }) => `${id} (last at ${address})`).join(', ');
-  return `${noLeader}. Start the absent voters on their disks: ${names}. ${recovery}`;
+  return `${noLeader}. Reconnect the absent voters, or start them on their disks: ${names}. ${recovery}`;
 }
 
 /** Warns of an instance that is the only voter, unless its options ask for that. */

@@ -359,7 +359,8 @@ describe('a stop', () => {
     nodesUpTo(5).forEach(stop);
     for (const node of nodesUpTo(3)) fleet.start(node);
     run(3_000);
-    const advice = /Start the absent voters on their disks: S4 \(last at S4\), S5 \(last at S5\)\. Only if .*recover/;
+    const advice =
+      /Reconnect the absent voters, or start them on their disks: S4 \(last at S4\), S5 \(last at S5\)\. Only if .*recover/;
     for (const node of nodesUpTo(3)) expect(status(node)!.problem).toMatch(advice);
     fleet.start('S4');
     ready();

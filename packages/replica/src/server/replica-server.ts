@@ -64,6 +64,7 @@ export class ReplicaServer<Command, Result> {
       ended: this.#ended,
       stop: () => this.#stop(),
       backupPages: () => this.#running!.backupPages(),
+      diskProblem: () => this.#running?.diskProblem,
     });
     return this.#replica;
   }

@@ -8,6 +8,8 @@ export interface ProbedState {
   readonly isLearner: boolean;
   /** What a majority has found against the server's state, if anything. */
   readonly whyDiverged?: string | undefined;
+  /** Set while the server's writes do not become durable. */
+  readonly whyStalled?: string | undefined;
 }
 
 /** Returns the problem, if there is one. `isServing` is gRPC's health status. */
@@ -17,8 +19,8 @@ const readinessChecks: Readonly<Record<string, Check>> = {
   // A server that finds its files damaged stops, so only a comparison of states can fail this check.
   data_corruption: ({ whyDiverged }) => whyDiverged,
   serializable_read: ({ whyClosed }) => whyClosed,
-  linearizable_read: ({ whyClosed }, isServing) =>
-    isServing ? undefined : (whyClosed ?? 'this server has no majority, or is not ready'),
+  linearizable_read: ({ whyClosed, whyStalled }, isServing) =>
+    isServing ? undefined : (whyClosed ?? whyStalled ?? 'this server has no majority, or is not ready'),
   non_learner: ({ isLearner }) => (isLearner ? 'this server is a learner' : undefined),
 };
 
@@ -52,7 +54,7 @@ export function answerReadiness(
   state: ProbedState,
   isServing: boolean,
 ): void {
-  if (path === '/health') return answerHealth(response, isServing);
+  if (path === '/health') return answerHealth(response, isServing, state.whyStalled);
   const excluded = query.getAll('exclude');
   // Unlike etcd's learners, ours serve all requests, so they are ready.
   if (state.isLearner) excluded.push('non_learner');
@@ -62,9 +64,9 @@ export function answerReadiness(
   answerChecks(response, query, results);
 }
 
-function answerHealth(response: Response, isHealthy: boolean): void {
+function answerHealth(response: Response, isHealthy: boolean, reason = 'RAFT NO LEADER'): void {
   response.statusCode = isHealthy ? 200 : 503;
-  response.end(JSON.stringify({ health: String(isHealthy), reason: isHealthy ? '' : 'RAFT NO LEADER' }));
+  response.end(JSON.stringify({ health: String(isHealthy), reason: isHealthy ? '' : reason }));
 }
 
 /** Lists the checks if one has failed, or with `?verbose`. */

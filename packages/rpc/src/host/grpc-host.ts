@@ -64,6 +64,8 @@ export interface GrpcHostOptions {
     readonly whyClosed: string | undefined;
     readonly isLearner: boolean;
     readonly whyDiverged?: string | undefined;
+    /** @internal */
+    readonly whyStalled?: string | undefined;
   };
 }
 

@@ -120,9 +120,11 @@ export class LinkHealth {
     return [...links.values()].filter(isNeeded).sort((a, b) => compareNatural(a.peer, b.peer));
   }
 
-  #whyDown({ peer, sends }: PeerLink): string {
+  #whyDown({ peer, sends, receives }: PeerLink): string {
     if (!this.#of.allows(peer)) return 'the link is switched off on this server';
     if (sends) return 'it answers, but has not connected to this server';
-    return this.#of.log.failureOf(peer) ?? 'connecting';
+    const failure = this.#of.log.failureOf(peer);
+    if (failure === undefined) return 'connecting';
+    return receives ? `${failure}, although it has connected to this server` : failure;
   }
 }

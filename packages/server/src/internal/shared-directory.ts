@@ -1,7 +1,20 @@
 // The folder `shared` of a data directory, through which the processes of one user share a server.
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { access, chmod, constants, lstat, mkdir, mkdtemp, open, realpath, rename, rm, symlink } from 'node:fs/promises';
+import {
+  access,
+  chmod,
+  constants,
+  lstat,
+  mkdir,
+  mkdtemp,
+  open,
+  realpath,
+  rename,
+  rm,
+  statfs,
+  symlink,
+} from 'node:fs/promises';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -12,6 +25,7 @@ import { isLocked } from '@synod/storage';
 import { lockDirectory, LocksUnavailable, type Unlock } from '@synod/storage/internal/lock';
 import { StoreWatch, type Displacement } from '@synod/storage/internal/store-watch';
 import { DataDirectoryError, logIn, storeIn } from '../data-directory.js';
+import { lastFailureIn } from '../observation/last-failure.js';
 import { ensureWritable } from '../writable.js';
 
 export type { Displacement, StoreWatch, Unlock };
@@ -215,12 +229,23 @@ async function notServed(path: string): Promise<SynodError> {
 
 async function whyNotServed(path: string): Promise<string> {
   if (!existsSync(path)) return 'there is no such directory';
+  const obstacle = existsSync(storeIn(path)) ? await obstacleToStart(path) : undefined;
+  if (obstacle) return `${obstacle}. Remove that cause; the processes that share the store then take it up again`;
   if (await isLocked(join(path, folderName))) return 'a process has locked it, but does not serve its socket';
   if (await isInUse(path)) return 'a process has opened the store without `shared: true`';
   if (existsSync(storeIn(path))) return 'start a program that opens it with `shared: true`';
   if (existsSync(logIn(path)))
     return 'its folder `store` is gone, although a store has run there. Put it back, or restore a backup';
   return 'it is not the `dataDirectory` of a store';
+}
+
+/** A process that cannot start the store keeps trying, and holds no lock in between. Only these traces show why. */
+async function obstacleToStart(path: string): Promise<string | undefined> {
+  const failure = await lastFailureIn(logIn(path));
+  if (failure !== undefined) return `its server has failed, and server.log says ${JSON.stringify(failure)}`;
+  // A full disk may have had no room for that line.
+  const space = await statfs(path).catch(() => undefined);
+  return space && space.blocks > 0 && space.bavail === 0 ? 'its disk is full' : undefined;
 }
 
 /** The socket checks no rights, so the folder must keep other users away from it. */

@@ -9,7 +9,7 @@ import type { ServedProtocol } from '../served-protocol.js';
 import { clockProblems, type ClockProblems } from './clock-problems.js';
 import { explainWait, type Wait } from './waiting.js';
 
-/** How long the application may take to answer. Its answers wait for earlier writes, so a hung disk withholds them. */
+/** How long the disk may take to finish a write, and the application to answer. Some answers wait for earlier writes. */
 const answerMs = 2_000;
 
 type Monitored = Pick<Application<ServedProtocol>, 'ready' | 'progress' | 'mayHaveOtherId' | 'dynamic'> & {
@@ -27,6 +27,8 @@ export interface Observation extends NodeStatus, ClockProblems {
 export class Monitor {
   /** Why the join addresses are of no use. It is set once they are asked. */
   joinProblems = (): readonly string[] => [];
+  /** How long the disk has not finished a write. It is set once the store is open. */
+  writeWaitMs = (): number => 0;
   readonly #self: NodeId;
   readonly #members: Members;
   readonly #application: Monitored;
@@ -41,6 +43,13 @@ export class Monitor {
     this.#links = links;
   }
 
+  /** Set while writes do not become durable. Only probes, metrics and the status may depend on it, and never the protocol. */
+  get diskProblem(): string | undefined {
+    const waitMs = this.writeWaitMs();
+    if (waitMs < answerMs) return undefined;
+    return `${this.#self} is stalled: its disk has not finished a write for ${Math.floor(waitMs / 1000)} s`;
+  }
+
   /** Never rejects, and resolves within two seconds. */
   async observe(): Promise<Observation> {
     this.#asking ??= this.#ask().finally(() => (this.#asking = undefined));
@@ -53,7 +62,7 @@ export class Monitor {
     const { states: peers, commonVersion, history } = this.#links;
     const responding = 1 + peers.filter(({ problem }) => problem === undefined).length;
     const { hasMajority = responding >= quorumSize(1 + peers.length), height, lag, leader } = progress;
-    const problem = progress.problem ?? (hasMajority ? undefined : 'no majority');
+    const problem = this.diskProblem ?? progress.problem ?? (hasMajority ? undefined : 'no majority');
     const [founding, otherHistoryPeers] = [history?.founding, history?.others.length];
     const status = { problem, hasMajority, height, lag, leader: leader?.id, peers, commonVersion, founding };
     const clocks = this.#clockProblems(progress);

@@ -74,3 +74,18 @@ test('a stop is not logged as a recovery', async () => {
   await timers.advance(6_000);
   expect(kinds).toEqual(['disk-slow']);
 });
+
+test('the wait for the disk grows only while no write ends, however long the queue lasts', async () => {
+  const { timers, slowdowns } = setUp();
+  const queue: (() => void)[] = [];
+  const write = (_batch: unknown, done: () => void) => void queue.push(done);
+  const storage = slowdowns.watched(Object.assign(new MemoryStorage(), { write }));
+  for (let i = 0; i < 10; i++) storage.write([], () => {});
+  for (const done of queue) {
+    await timers.advance(700);
+    expect(slowdowns.writeWaitMs).toBe(700);
+    done();
+  }
+  await timers.advance(700);
+  expect(slowdowns.writeWaitMs).toBe(0);
+});

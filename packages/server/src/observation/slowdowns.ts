@@ -70,6 +70,11 @@ export class Slowdowns {
     });
   }
 
+  /** How long the disk has had writes without finishing one. Any write that ends resets it, so a long snapshot does not count. */
+  get writeWaitMs(): number {
+    return this.#writesInFlight === 0 ? 0 : this.#clocks.disk.waited() - this.#writingSince;
+  }
+
   close(): void {
     this.#cancelTick();
     this.#slowDisk.close();
@@ -91,8 +96,7 @@ export class Slowdowns {
   }
 
   #judgeOpenWrite(): void {
-    if (this.#writesInFlight === 0) return;
-    const waitedMs = this.#clocks.disk.waited() - this.#writingSince;
+    const waitedMs = this.writeWaitMs;
     if (waitedMs >= loggedFromMs) this.#noteSlowDisk(`a write has been waiting for ${Math.round(waitedMs)} ms`);
   }
 

@@ -34,7 +34,7 @@ export function explainWait({ self, claims, missing, entry, address = 'HOST:PORT
   // Restored register servers take a cluster id as soon as a majority has met, but still wait for the rest.
   const isFirstStart = !hasServed || claims.get(self)?.view?.role === 'voter';
   const subject = isFirstStart ? 'the first start of a cluster' : 'a new disk';
-  const start = `start ${names} with the same configuration`;
+  const start = `start ${names} with the same configuration, or if that is done, check the address and the network`;
   const mayLackBackup = isFirstStart && isRestored(claims);
   const step = mayLackBackup ? `restore the same backup for ${names} unless that is done, and ${start}` : start;
   return `${self} is waiting for ${names}, because ${subject} needs more than a majority: ${step}`;

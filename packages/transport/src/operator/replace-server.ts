@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError, type ErrorCode } from '@synod/kernel';
 import { ServerConnection, type NodeDescription, type NodeStatus, type Replaced } from '../client/index.js';
 import { areOfOtherHistories } from './other-history.js';
+import { evidenceIn } from './peer-evidence.js';
 
 /** The result of `synod cluster replace`, as `--json` prints it (docs/reference/formats.md). */
 export interface ReplaceAnswer {
@@ -182,7 +183,7 @@ async function whyTimeRanOut(server: string, asked: readonly string[], last: Syn
   const problem = `no majority has accepted the new ${server} in time`;
   const obstacles = await obstaclesTo(server, asked);
   if (obstacles.length === 0) return `${problem}: ${last.message}`;
-  const advice = 'Start or reconnect the other servers on their own disks, and repeat the command';
+  const advice = 'Follow what `synod status` says of the other servers, and repeat the command';
   const lastResort = 'Only if half of the disks or more are lost, use `synod recover` (docs/operating/backups.md)';
   return `${problem}: ${obstacles.join('; ')}. ${advice}. ${lastResort}`;
 }
@@ -200,17 +201,26 @@ async function obstaclesTo(server: string, asked: readonly string[]): Promise<st
     if (!state) return [`${id} does not answer at ${address}`];
     if (state.waits) return [`${id} is a replacement that has no vote yet`];
     const cutOff = state.unreachable.filter((peer) => running.includes(peer));
-    return cutOff.length > 0 ? [`${id} cannot reach ${cutOff.join(', ')}`] : [];
+    if (cutOff.length > 0) return [`${id} cannot reach ${cutOff.join(', ')}`];
+    // The lack of a majority only follows from the obstacles of the others.
+    const hasOwnProblem = state.problem !== undefined && state.problem !== 'no majority';
+    return hasOwnProblem ? [`${id} runs, but is not ready (${state.problem})`] : [];
   });
 }
 
+interface MemberState {
+  readonly waits: boolean;
+  readonly problem: string | undefined;
+  readonly unreachable: readonly string[];
+}
+
 /** Undefined if the server does not answer. */
-async function stateOf(address: string): Promise<{ waits: boolean; unreachable: string[] } | undefined> {
+async function stateOf(address: string): Promise<MemberState | undefined> {
   const description = await describe(address, waitLimitMs).catch(() => undefined);
   if (!description) return undefined;
-  const { peers = [] } = await statusOf(address);
-  const unreachable = peers.filter(({ problem }) => problem !== undefined).map(({ peer }) => peer);
-  return { waits: description.waits, unreachable };
+  const { problem, peers = [] } = await statusOf(address);
+  const unreachable = peers.filter((state) => evidenceIn(state) !== 'reached').map(({ peer }) => peer);
+  return { waits: description.waits, problem, unreachable };
 }
 
 /** Awaits `work`. If that takes long, it passes each new explanation to `onWait`. */

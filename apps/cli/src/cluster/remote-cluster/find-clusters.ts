@@ -1,6 +1,7 @@
 import { SynodError } from '@synod/kernel';
 import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { ServerConnection, type NodeDescription, type ServerAddress } from '@synod/transport/client';
+import { explainPort, portStateAt } from '../absence.js';
 
 /** How long a server may take to describe itself. */
 const waitLimitMs = 5000;
@@ -67,7 +68,14 @@ export async function findClusters(
     const message = `${otherPort} is a client port, or another program's: give a server's peer address, as in cluster.yaml`;
     throw connectionErrors.with(new SynodError('unavailable', message), { isUnknownMethod: true });
   }
-  throw new SynodError('unavailable', `no server is responding at ${addresses.join(', ')}`);
+  const explained = await Promise.all(addresses.map((address) => withFinding(address, timeoutMs)));
+  throw new SynodError('unavailable', `no server is responding at ${explained.join(', ')}`);
+}
+
+/** A refused connection is what "no server" suggests anyway. Any other finding is added to the address. */
+async function withFinding(address: string, timeoutMs: number): Promise<string> {
+  const state = await portStateAt(address, timeoutMs);
+  return state === 'refused' ? address : `${address} (${explainPort(state)})`;
 }
 
 function isDenial(error: unknown): boolean {

@@ -1,4 +1,5 @@
 import { olderBuild, type SeenBuild } from '@synod/kernel/internal/build-info';
+import { Login, type Credentials } from '@synod/kv/internal/login';
 import { Connection } from '@synod/rpc/client';
 import { ClusterService, MaintenanceService, type Member, type StatusResponse } from '@synod/rpc/etcd';
 import type { KvOverview, ReplicaOverview, ReplicaRow } from '@synod/tui';
@@ -21,12 +22,13 @@ interface Answer extends StatusResponse {
 export class RemoteKvServers {
   readonly endpoints: readonly string[];
   readonly #connections = new Map<string, Connection>();
+  readonly #credentials: Credentials | undefined;
   #latest: Answer | undefined;
   #isClosed = false;
 
   /** Resolves to undefined if no endpoint is a store's client port. */
-  static async find(endpoints: readonly string[]): Promise<RemoteKvServers | undefined> {
-    const servers = new RemoteKvServers(endpoints);
+  static async find(endpoints: readonly string[], credentials?: Credentials): Promise<RemoteKvServers | undefined> {
+    const servers = new RemoteKvServers(endpoints, credentials);
     try {
       servers.#latest = await Promise.any(endpoints.map((address) => servers.#ask(address, findMs)));
       return servers;
@@ -36,7 +38,8 @@ export class RemoteKvServers {
     }
   }
 
-  private constructor(endpoints: readonly string[]) {
+  private constructor(endpoints: readonly string[], credentials: Credentials | undefined) {
+    this.#credentials = credentials;
     this.endpoints = endpoints;
   }
 
@@ -84,9 +87,13 @@ export class RemoteKvServers {
   async #ask(address: string, timeoutMs: number): Promise<Answer> {
     const connection = this.#connections.get(address) ?? new Connection(address, {});
     this.#connections.set(address, connection);
+    // Newer releases of etcd want a user for these calls too. Older ones answer although the login has failed.
+    const login = this.#credentials && new Login(connection, this.#credentials);
+    const metadata = await login?.sign(undefined, { timeoutMs }).catch(() => undefined);
+    const options = { readOnly: true, timeoutMs, metadata };
     const [status, { members }] = await Promise.all([
-      connection.unary(MaintenanceService.status, { withSynodBuild: true }, { readOnly: true, timeoutMs }),
-      connection.unary(ClusterService.memberList, { linearizable: false }, { readOnly: true, timeoutMs }),
+      connection.unary(MaintenanceService.status, { withSynodBuild: true }, options),
+      connection.unary(ClusterService.memberList, { linearizable: false }, options),
     ]);
     return { ...status, address, members };
   }

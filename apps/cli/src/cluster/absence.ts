@@ -1,0 +1,77 @@
+// Explains a server that has not answered. It advises a start only if nothing shows that the server runs.
+import { connect } from 'node:net';
+import type { NodeId } from '@synod/kernel';
+import { evidenceIn, type PeerEvidence } from '@synod/transport/internal/peer-evidence';
+import type { ServerStatus } from '../commands/answers/status-answer.js';
+
+/** The outcome of a plain TCP connection. gRPC reports all of these alike. */
+export type PortState = 'refused' | 'open' | 'silent' | 'unknown name';
+
+/** The command has waited for the server already, so this further look is short. */
+const mostWaitMs = 1_000;
+
+const findings: Readonly<Record<PortState, string>> = {
+  refused: 'its port refuses connections',
+  open: 'its port accepts connections, but gives no answer',
+  silent: 'nothing comes back from its address',
+  'unknown name': 'its name does not resolve',
+};
+
+const conclusions: Readonly<Record<PortState, string>> = {
+  refused: ', so it does not respond: start it, and if it exits, read its error or server.log',
+  open: ': the process is frozen or blocked by its disk, or it needs TLS (--ca), or it is another program',
+  silent: ': check its host, the firewall and the address',
+  'unknown name': ': check the address',
+};
+
+export function portStateAt(address: string, timeoutMs: number): Promise<PortState> {
+  const [, host, port] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? [];
+  if (host === undefined || Number(port) > 65_535) return Promise.resolve('unknown name');
+  return new Promise((resolve) => {
+    const socket = connect({ host, port: Number(port), timeout: Math.min(timeoutMs, mostWaitMs) });
+    const end = (state: PortState): void => {
+      socket.destroy();
+      resolve(state);
+    };
+    socket.on('connect', () => end('open'));
+    socket.on('timeout', () => end('silent'));
+    socket.on('error', (error) => end(stateAfter(error)));
+  });
+}
+
+function stateAfter(error: NodeJS.ErrnoException): PortState {
+  if (error.syscall === 'getaddrinfo') return 'unknown name';
+  // A name with several addresses has one error for each.
+  const errors = error instanceof AggregateError ? (error.errors as NodeJS.ErrnoException[]) : [error];
+  return errors.some(({ code }) => code === 'ECONNREFUSED') ? 'refused' : 'silent';
+}
+
+/** The finding and the next step, if no other server can say more. */
+export function explainPort(state: PortState): string {
+  return findings[state] + conclusions[state];
+}
+
+/** Weighs the state of a server's port against what the other servers report of their links to it. */
+export function explainAbsence(id: NodeId, state: PortState, servers: readonly ServerStatus[]): string {
+  const witnessesOf = (evidence: PeerEvidence): string =>
+    servers
+      .filter(({ peers = [] }) => peers.some((link) => link.peer === id && evidenceIn(link) === evidence))
+      .map((server) => server.id)
+      .join(', ');
+  const reaching = witnessesOf('reached');
+  if (reaching) {
+    const finding = `it runs, and is still reached by ${reaching}, but from here ${findings[state]}`;
+    return `${finding}: check the firewall, and whether the address is right for this host`;
+  }
+  const hearing = witnessesOf('one way');
+  if (hearing) {
+    const finding = `it runs, and has a link in one direction with ${hearing}, but ${findings[state]}`;
+    return `${finding}: check the firewall, and the address on which it listens`;
+  }
+  const waiting = witnessesOf('silent');
+  if (waiting) {
+    const finding = `${findings[state]}, and it is connected to ${waiting}, but silent`;
+    return `${finding}: the process is frozen or blocked by its disk, or its host is cut off`;
+  }
+  return explainPort(state);
+}
