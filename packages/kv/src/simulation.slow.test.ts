@@ -108,6 +108,12 @@ test('(large) every tick of a schedule is run or reported, through crashes, outa
   }
 }, 300_000);
 
+test('(large) two workers that pass a pause together drop the ticks before it once', async () => {
+  const plan = kvSystem.plan(20);
+  const { violation } = await Tape.of(kvSystem, { ...plan, operations: plan.operations.filter(isOfSchedule) });
+  expect(violation?.message).toBeUndefined();
+}, 60_000);
+
 test('(large) every call counts at most once, and once if it is acknowledged', async () => {
   for (let seed = 1; seed <= 20; seed++) {
     const plan = kvSystem.plan(seed);

@@ -157,10 +157,12 @@ export class Scheduler {
   /** Moves past the ticks of a pause, so that they are not caught up even if somebody just deletes its key. */
   async #passPause(stored: StoredSchedule, until: number, limits: CallOptions): Promise<void> {
     const { ticks } = this.#parts.schedule;
+    // Another worker may have moved the schedule past `until` meanwhile. That time must not be taken for one in the future.
+    const { now } = this.#parts.store;
     const own = this.#ownRecordIn(stored);
-    const isBehind = own !== undefined && ticks.after(Math.max(0, stored.settledUntil(until))) <= until;
+    const isBehind = own !== undefined && ticks.after(Math.max(0, stored.settledUntil(now))) <= until;
     if (isBehind) {
-      const missedBefore = await stored.missedUntil(ticks, until, until);
+      const missedBefore = await stored.missedUntil(ticks, until, now);
       const moved = { ...own, lastTick: until };
       const record = missedBefore ? withDrop(moved, newDrop(missedBefore, ticks, 'pause')) : moved;
       if (!(await this.#write(stored, record, limits))) return;
