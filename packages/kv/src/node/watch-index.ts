@@ -1,14 +1,14 @@
 import { invariant } from '@synod/kernel';
 import type { Span } from '../protocol.js';
-import { countBefore } from '../store/index-node.js';
 import type { Revisions } from '../store/revisions.js';
+import { SpanTree } from './span-tree.js';
 
 export interface Subscriber {
   readonly span: Span;
   /** Its keys may have changed, first at this revision. It must only take note. */
   changed(revision: number): void;
   /** The history before this revision is gone, so its client must not resume from there. */
-  compacted(revision: number): void;
+  readonly compacted?: ((revision: number) => void) | undefined;
   /** Called after a round of `changed`. */
   readonly flush: () => void;
 }
@@ -21,7 +21,11 @@ export class WatchIndex {
   /** `store` only stands in for one that was dropped, and has none of its changes. Watchers wait for `replace`. */
   isSuspended = false;
   readonly #ofKey = new Map<string, Set<Subscriber>>();
-  readonly #ofRange = new Set<Subscriber>();
+  readonly #ofRange = new SpanTree<Subscriber>();
+  /** The subscribers that have a `compacted` function. */
+  readonly #ofCompactions = new Set<Subscriber>();
+  /** The number of subscribers in `#ofKey`. */
+  #keySubscribers = 0;
 
   constructor(store: Revisions) {
     this.store = store;
@@ -30,21 +34,27 @@ export class WatchIndex {
 
   /** @internal The number of subscribers. */
   get size(): number {
-    let size = this.#ofRange.size;
-    for (const subscribers of this.#ofKey.values()) size += subscribers.size;
-    return size;
+    return this.#keySubscribers + this.#ofRange.size;
   }
 
+  /** The subscriber must not be in the index. */
   add(subscriber: Subscriber): void {
     const { from, to } = subscriber.span;
-    if (to === `${from}\0`) this.#ofKey.set(from, (this.#ofKey.get(from) ?? new Set()).add(subscriber));
-    else this.#ofRange.add(subscriber);
+    if (to === `${from}\0`) {
+      this.#ofKey.set(from, (this.#ofKey.get(from) ?? new Set()).add(subscriber));
+      this.#keySubscribers++;
+    } else {
+      this.#ofRange.add(subscriber);
+    }
+    if (subscriber.compacted) this.#ofCompactions.add(subscriber);
   }
 
   remove(subscriber: Subscriber): void {
     const others = this.#ofKey.get(subscriber.span.from);
-    if (others?.delete(subscriber) && others.size === 0) this.#ofKey.delete(subscriber.span.from);
+    if (others?.delete(subscriber)) this.#keySubscribers--;
+    if (others?.size === 0) this.#ofKey.delete(subscriber.span.from);
     this.#ofRange.delete(subscriber);
+    this.#ofCompactions.delete(subscriber);
   }
 
   /** Notifies the subscribers of what has changed. It must run before every compaction. */
@@ -52,7 +62,7 @@ export class WatchIndex {
     const { store, revision } = this;
     invariant(store.revision >= revision, 'watchers have heard of no revision that the store lacks');
     this.revision = store.revision;
-    if (this.#ofKey.size + this.#ofRange.size === 0) return;
+    if (this.size === 0) return;
     const touched = new Set<Subscriber['flush']>();
     for (let mod = revision + 1, place = store.placeOf(mod); mod <= store.revision; mod++) {
       const keys: string[] = [];
@@ -63,11 +73,7 @@ export class WatchIndex {
       };
       for (const key of keys) this.#ofKey.get(key)?.forEach(touch);
       // One transaction can change many keys, so they are not compared with each range one by one.
-      if (this.#ofRange.size > 0) keys.sort();
-      for (const subscriber of this.#ofRange) {
-        const first = keys[countBefore(keys, subscriber.span.from)];
-        if (first !== undefined && first < subscriber.span.to) touch(subscriber);
-      }
+      if (this.#ofRange.size > 0) this.#ofRange.forEachIncluding(keys.sort(), touch);
     }
     for (const flush of touched) flush();
   };
@@ -92,10 +98,10 @@ export class WatchIndex {
 
   /** Notifies the subscribers of a compaction. */
   compacted(): void {
-    for (const subscriber of this.#all) subscriber.compacted(this.store.compacted);
+    for (const subscriber of this.#ofCompactions) subscriber.compacted!(this.store.compacted);
   }
 
   get #all(): Subscriber[] {
-    return [...this.#ofRange, ...[...this.#ofKey.values()].flatMap((set) => [...set])];
+    return [...this.#ofRange.items(), ...[...this.#ofKey.values()].flatMap((set) => [...set])];
   }
 }

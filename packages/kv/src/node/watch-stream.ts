@@ -60,7 +60,7 @@ export interface WatchSource {
 interface Watcher extends Subscriber {
   readonly id: bigint;
   /** Its options, without the keys. */
-  readonly request: Pick<pb.WatchCreateRequest, 'prevKv' | 'fragment' | 'progressNotify' | 'filters'>;
+  readonly request: Pick<pb.WatchCreateRequest, 'prevKv' | 'fragment' | 'filters'>;
   readonly bytes: number;
   /** It needs no revision before this one. */
   next: number;
@@ -92,6 +92,8 @@ export class WatchStream {
   readonly #behind = new Set<Watcher>();
   /** The watchers that were to start after the next revision. `isAhead` forgets those that the store has reached. */
   readonly #ahead = new Set<Watcher>();
+  /** The watchers that have asked for progress reports. */
+  readonly #wantingProgress = new Set<Watcher>();
   #nextId = 0n;
   #unreadBytes = 0;
   #progressRequests = 0;
@@ -149,17 +151,18 @@ export class WatchStream {
     if (id === 0n)
       do id = this.#nextId++;
       while (this.#watchers.has(id));
+    const reportCompaction = (revision: number): void => {
+      if (watcher.reported < revision) this.#report(watcher);
+    };
     const watcher: Watcher = {
       id,
-      request: { prevKv, fragment, progressNotify, filters },
+      request: { prevKv, fragment, filters },
       bytes,
       span,
       next: request.startRevision === 0n ? index.revision + 1 : Number(request.startRevision),
       isIdle: true,
       reported: (Number(request.startRevision) || index.revision + 1) - 1,
-      compacted: (revision) => {
-        if (watcher.reported < revision) this.#report(watcher);
-      },
+      compacted: progressNotify ? reportCompaction : undefined,
       isCompacted: false,
       flush: this.#flush,
       changed: (revision) => {
@@ -170,6 +173,7 @@ export class WatchStream {
     };
     this.#watchers.set(id, watcher);
     if (watcher.next > index.revision + 1) this.#ahead.add(watcher);
+    if (progressNotify) this.#wantingProgress.add(watcher);
     index.add(watcher);
     this.#send(index.revision, { watchId: id, created: true });
     if (watcher.next <= index.revision) this.#behind.add(watcher);
@@ -198,7 +202,7 @@ export class WatchStream {
 
   /** Sends the revision to the idle watchers that asked for it, so that they can resume from there. */
   reportProgress(): void {
-    for (const watcher of this.#watchers.values()) {
+    for (const watcher of this.#wantingProgress) {
       if (watcher.isIdle) this.#report(watcher);
       watcher.isIdle = true;
     }
@@ -318,7 +322,7 @@ export class WatchStream {
   #report(watcher: Watcher): void {
     const { revision } = this.#source.index;
     const isCurrent = !watcher.isCompacted && !this.#behind.has(watcher) && watcher.next <= revision + 1;
-    if (!watcher.request.progressNotify || !isCurrent || this.isFull) return;
+    if (!isCurrent || this.isFull) return;
     watcher.reported = revision;
     this.#send(revision, { watchId: watcher.id });
   }
@@ -327,6 +331,7 @@ export class WatchStream {
     this.#source.index.remove(watcher);
     this.#behind.delete(watcher);
     this.#ahead.delete(watcher);
+    this.#wantingProgress.delete(watcher);
   }
 }
 

@@ -112,7 +112,6 @@ export class ElectionCall {
     const subscribers = keys.map(({ key }) => ({
       span: spanOf({ key, rangeEnd: noBytes }),
       changed() {},
-      compacted() {},
       flush: () => this.#wake(),
     }));
     for (const each of subscribers) index.add(each);

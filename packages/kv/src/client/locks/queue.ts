@@ -92,15 +92,20 @@ export async function holdersOf(backend: Backend, name: string, most: number, op
 export function leaders(name: string): (changes: readonly WatchEvent[]) => (Entry | undefined)[] {
   const queue = new Map<string, Entry>();
   let reported: Entry | undefined | 'nothing yet' = 'nothing yet';
+  let first: Entry | undefined;
+  /** Changes behind the oldest contender need no search through the queue. */
+  let needsSearch = false;
   return (changes) => {
     const found: (Entry | undefined)[] = [];
     const report = (): void => {
-      let first: Entry | undefined;
-      for (const each of queue.values()) if (!first || each.createRevision < first.createRevision) first = each;
+      if (needsSearch) first = oldestOf(queue.values());
+      needsSearch = false;
       if (first !== reported) found.push(first && unmarked(first));
       reported = first;
     };
     for (const { key, entry, last } of changes) {
+      const mayPrecede = !first || (entry !== undefined && entry.createRevision <= first.createRevision);
+      if (mayPrecede || queue.get(key) === first) needsSearch = true;
       if (entry && isQueued(name, entry)) queue.set(key, entry);
       else queue.delete(key);
       if (last) report();
@@ -109,6 +114,12 @@ export function leaders(name: string): (changes: readonly WatchEvent[]) => (Entr
     if (changes.length === 0) report();
     return found;
   };
+}
+
+function oldestOf(entries: Iterable<Entry>): Entry | undefined {
+  let oldest: Entry | undefined;
+  for (const each of entries) if (!oldest || each.createRevision < oldest.createRevision) oldest = each;
+  return oldest;
 }
 
 /** The lease that a key is named after, if it may be a contender's that somebody has written without that lease. */
