@@ -20,6 +20,8 @@ const spares = (test) => ({ file: 'src/client/leases/spare-leases.test.ts', test
 const job = (test) => ({ file: 'src/define-job.slow.test.ts', test });
 const attempts = (test) => ({ file: 'src/jobs/once-attempts.slow.test.ts', test });
 const upkeep = (test) => ({ file: 'src/node/upkeep.slow.test.ts', test });
+const leaseClock = (test) => ({ file: 'src/node/lease-clock.test.ts', test });
+const ages = (test) => ({ file: 'src/store/lease-ages.test.ts', test });
 const importing = (test) => ({ file: 'src/import.slow.test.ts', test });
 const once = (test) => ({ file: 'src/run-once.slow.test.ts', test });
 const releases = (test) => ({ file: 'src/client/etcd-releases.slow.test.ts', test });
@@ -1083,7 +1085,7 @@ export const mutants = [
     name: 'a lease that outlives its revocation',
     rule: 'a lease that has ended takes no keys',
     file: 'src/store/kv-machine.ts',
-    find: '    leases.delete(lease.id);\n',
+    find: '    this.#endLease(lease.id);\n',
     replace: '',
     killedBy: machine('a lease takes the keys that it has'),
   },
@@ -1110,6 +1112,54 @@ export const mutants = [
     find: 'lease?.ttl ?? 0',
     replace: 'lease?.ttl ?? minTtl',
     killedBy: model('that has ended is not renewed'),
+  },
+  {
+    name: 'a lease that ends at the deadline from before its renewal',
+    rule: 'a lease lasts for its whole TTL',
+    file: 'src/node/deadline-queue.ts',
+    find: 'deadline > this.#deadlines[0]!',
+    replace: 'deadline < this.#deadlines[0]!',
+    killedBy: leaseClock('those that a walk'),
+  },
+  {
+    name: 'a renewed lease that ages with its former cohort',
+    rule: 'a lease lasts for its whole TTL',
+    file: 'src/store/kv-machine.ts',
+    find: 'lease.cohort = agesOf',
+    replace: 'lease.cohort ??= agesOf',
+    killedBy: ages('all granted leases'),
+  },
+  {
+    name: 'a restored lease that ages during its import',
+    rule: 'a lease lasts for its whole TTL',
+    file: 'src/store/state.ts',
+    find: 'if (!state.import?.copy) beginAgeing',
+    replace: 'beginAgeing',
+    killedBy: ages('all imported leases'),
+  },
+  {
+    name: 'an order of deadlines that ignores the logged ages',
+    rule: 'a lease ends when its time is up',
+    file: 'src/node/lease-clock.ts',
+    find: 'ms > now - this.#agedAt',
+    replace: 'ms < 0',
+    killedBy: leaseClock('those that a walk'),
+  },
+  {
+    name: 'an ended lease that stays among the deadlines',
+    rule: 'a lease ends when its time is up',
+    file: 'src/node/upkeep.ts',
+    find: 'this.leaseClock.ended(lease)',
+    replace: 'void lease',
+    killedBy: { file: 'src/node/stall.test.ts', test: 'a key expires once' },
+  },
+  {
+    name: 'a search for watchers that overlooks a long range',
+    rule: 'a watch has no gaps',
+    file: 'src/node/span-tree.ts',
+    find: 'left.highestTo > node.highestTo',
+    replace: 'left.to > node.highestTo',
+    killedBy: { file: 'src/node/span-tree.test.ts', test: 'finds each span' },
   },
   {
     name: 'a lease that ends early',
@@ -1504,7 +1554,7 @@ export const mutants = [
     name: 'a join that does not renew its lease',
     rule: 'a holder gives up before any server ends its lease',
     file: 'src/store/kv-machine.ts',
-    find: '    if (request.renews) renew(lease!, index);\n',
+    find: '    if (request.renews) renew(this.state, lease!, index);\n',
     replace: '',
     killedBy: lockCommands('they leave the state'),
   },
@@ -1776,8 +1826,8 @@ export const mutants = [
     name: 'a stalled store that spares its own leases',
     rule: 'the guard of a blocked holder fails',
     file: 'src/node/upkeep.ts',
-    find: ' && !ownLeases.has(lease.id)',
-    replace: ' && ownLeases.size >= 0',
+    find: '(lease) => !ownLeases.has(lease.id)',
+    replace: '() => ownLeases.size >= 0',
     killedBy: { file: 'src/node/stall.test.ts', test: 'the guard of the process' },
   },
   {

@@ -188,6 +188,7 @@ export class KvNode implements Omit<Backend, 'close'> {
     store.compacted = dropped.compacted;
     this.index.suspend(store);
     this.machine.state = { store, leases: new Map(), clientUrls, level };
+    this.#upkeep.leaseClock.dropIndex();
     this.#isDropped = true;
   }
 

@@ -1,8 +1,11 @@
 import type { Clock } from '@synod/kernel';
 import type { Lease } from '../store/state.js';
+import { LeaseIndex } from './lease-index.js';
 
 /** The leader logs the age of the leases after a share of the shortest TTL, within these bounds. */
 const ageing = { leastMs: 1_000, mostMs: 60_000, shareOfTtl: 1 / 5, shareOfLead: 1 / 8 };
+/** A TTL of so many seconds or more does not make the leader log the age sooner. */
+const longTtl = Math.ceil(ageing.mostMs / 1000 / ageing.shareOfTtl);
 
 /** The longest time after a stall that the holders of leases get to renew them. */
 const reprieveMs = 2_000;
@@ -14,7 +17,7 @@ const reprieveMs = 2_000;
  */
 export class LeaseClock {
   readonly #clock: Clock;
-  readonly #renewedAt = new WeakMap<Lease, number>();
+  readonly #leases: () => Iterable<Lease>;
   /** The later deadlines that stalls have given. */
   readonly #reprievedUntil = new WeakMap<Lease, number>();
   /** The time that does not count, and since when it has been growing. */
@@ -23,12 +26,12 @@ export class LeaseClock {
   #restoredAt: number;
   /** When this server learned the leases' ages. */
   #agedAt: number;
-  /** No lease runs out before this. */
-  #next = 0;
-  #shortestTtl = Infinity;
+  /** Only a leader needs the index. It is built at its first use, and then follows the grants and the ends of leases. */
+  #index: LeaseIndex | undefined;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, leases: () => Iterable<Lease>) {
     this.#clock = clock;
+    this.#leases = leases;
     this.#restoredAt = this.#agedAt = this.#now;
   }
 
@@ -44,27 +47,45 @@ export class LeaseClock {
     if (this.#pausedAt === undefined) this.#pausedMs += ms;
   }
 
-  /** This server was stalled for the last `ms` milliseconds. They do not count for this lease until a moment from now. */
-  reprieve(lease: Lease, ms: number): void {
-    this.#reprievedUntil.set(lease, Math.min(this.#deadlineOf(lease) + ms, this.#now + reprieveMs));
+  /**
+   * This server was stalled for the last `ms` milliseconds. Until a moment from now, they do not count for the leases that
+   * other processes renew. A lease that lasts beyond that moment gains nothing.
+   */
+  reprieve(ms: number, isRenewedElsewhere: (lease: Lease) => boolean): void {
+    const latest = this.#now + reprieveMs;
+    this.#ensureIndex().forEachRenewable(latest, (lease) => {
+      if (isRenewedElsewhere(lease)) this.#reprievedUntil.set(lease, Math.min(this.#deadlineOf(lease) + ms, latest));
+    });
   }
 
+  /** The lease has been granted or renewed. */
   renewed(lease: Lease): void {
-    this.#renewedAt.set(lease, this.#now);
-    this.#next = Math.min(this.#next, this.#deadlineOf(lease));
-    this.#shortestTtl = Math.min(this.#shortestTtl, lease.ttl);
+    lease.renewedAt = this.#now;
+    this.#index?.add(lease);
   }
 
-  /** The ages of the leases have been logged. */
-  aged(): void {
-    this.#agedAt = this.#now;
-    this.#next = 0;
+  ended(lease: Lease): void {
+    this.#index?.remove(lease);
+  }
+
+  /** The log has added `ms` milliseconds to the ages of the leases. */
+  aged(ms: number): void {
+    const now = this.#now;
+    // Deadlines become earlier only if the log reports more time than this server has counted. Its own reports never do.
+    if (ms > now - this.#agedAt) this.dropIndex();
+    this.#agedAt = now;
   }
 
   /** A snapshot or a replay has brought the leases. */
   restored(): void {
     this.#restoredAt = this.#now;
-    this.aged();
+    this.#agedAt = this.#restoredAt;
+    this.dropIndex();
+  }
+
+  /** Lets go of all leases until their order is next needed. */
+  dropIndex(): void {
+    this.#index = undefined;
   }
 
   remainingMs(lease: Lease): number {
@@ -74,23 +95,21 @@ export class LeaseClock {
   /** The time to log as the leases' further age, or 0 if that is not due. A new leader may be restarted soon. */
   dueAgeMs(leadMs: number): number {
     const ms = Math.floor(this.#now - this.#agedAt);
-    const everyMs = Math.min(this.#shortestTtl * 1000 * ageing.shareOfTtl, leadMs * ageing.shareOfLead, ageing.mostMs);
+    const { shortestTtl } = this.#ensureIndex();
+    const everyMs = Math.min(shortestTtl * 1000 * ageing.shareOfTtl, leadMs * ageing.shareOfLead, ageing.mostMs);
     return ms >= Math.max(everyMs, ageing.leastMs) ? ms : 0;
   }
 
-  /** The leases that have run out, oldest deadline first. */
-  overdue(leases: Iterable<Lease>): Lease[] {
-    const now = this.#now;
-    if (now < this.#next) return [];
-    const overdue: Lease[] = [];
-    this.#next = this.#shortestTtl = Infinity;
-    for (const lease of leases) {
-      const deadline = this.#deadlineOf(lease);
-      this.#next = Math.min(this.#next, deadline);
-      this.#shortestTtl = Math.min(this.#shortestTtl, lease.ttl);
-      if (deadline <= now) overdue.push(lease);
-    }
-    return overdue.sort((a, b) => this.#deadlineOf(a) - this.#deadlineOf(b));
+  /** At most `limit` of the leases that have run out, oldest deadline first. */
+  overdue(limit: number): Lease[] {
+    return this.#ensureIndex().firstDueBy(this.#now, limit);
+  }
+
+  #ensureIndex(): LeaseIndex {
+    if (this.#index) return this.#index;
+    this.#index = new LeaseIndex((lease) => this.#deadlineOf(lease), longTtl);
+    for (const lease of this.#leases()) this.#index.add(lease);
+    return this.#index;
   }
 
   get #now(): number {
@@ -99,7 +118,7 @@ export class LeaseClock {
 
   #deadlineOf(lease: Lease): number {
     const byLog = lease.ageMs ? this.#agedAt - lease.ageMs : Infinity;
-    const deadline = Math.min(this.#renewedAt.get(lease) ?? this.#restoredAt, byLog) + lease.ttl * 1000;
+    const deadline = Math.min(lease.renewedAt ?? this.#restoredAt, byLog) + lease.ttl * 1000;
     return Math.max(deadline, this.#reprievedUntil.get(lease) ?? -Infinity);
   }
 }

@@ -1,5 +1,5 @@
 // Leases on a server whose own process was blocked.
-import { afterEach, expect, test } from '@jest/globals';
+import { afterEach, expect, jest, test } from '@jest/globals';
 import { TestClock } from '@synod/kernel/testing';
 import { startTestCluster } from '@synod/replica/testing';
 import { KvClient } from '../client/kv-client.js';
@@ -36,7 +36,7 @@ async function start() {
     skippedMs += ms;
   };
   const isAlive = async () => (await kv.timeToLive(ID)) !== undefined;
-  return { clock, kv, stall, isAlive, renew: () => node.call('leaseKeepAlive', { ID }, {}) };
+  return { clock, node, kv, stall, isAlive, renew: () => node.call('leaseKeepAlive', { ID }, {}) };
 }
 
 test('the lease of another process can be renewed for a moment after a stall', async () => {
@@ -69,4 +69,16 @@ test('the guard of the process that has blocked the store fails, and a key with 
   });
   await expect(blocking).rejects.toMatchObject({ code: 'lock_lost' });
   expect([isGuarded, await kv.get('cached')]).toEqual([false, undefined]);
+});
+
+test('a key expires once, and neither that nor a stall makes the server walk over its leases', async () => {
+  const { clock, node, kv, stall } = await start();
+  const walks = jest.spyOn(node.machine.state.leases, 'values');
+  const applied = jest.spyOn(node.machine, 'apply');
+  await kv.put('cached', '', { ttl: 2 });
+  stall(500);
+  await clock.advance(3_000);
+  expect(await kv.get('cached')).toBeUndefined();
+  expect(applied.mock.calls.filter(([{ type }]) => type === 'expire')).toHaveLength(1);
+  expect(walks).not.toHaveBeenCalled();
 });

@@ -1,7 +1,6 @@
 import type { Replica, ReplicaStatus } from '@synod/replica';
 import { ownLeases } from '../client/leases/own-leases.js';
 import { poll, type KvClock } from '../clock.js';
-import { isTtlLease } from '../protocol.js';
 import { knownLevel, type Command } from '../store/commands.js';
 import type { KvMachine } from '../store/kv-machine.js';
 import { currentBytesOf, dueCompaction, isHistoryTooLarge } from './compaction.js';
@@ -59,15 +58,14 @@ export class Upkeep {
   constructor(server: Server, options: UpkeepOptions) {
     this.#server = server;
     this.#options = options;
-    this.leaseClock = new LeaseClock(server.clock);
+    this.leaseClock = new LeaseClock(server.clock, () => server.machine.state.leases.values());
     this.#poll = new LevelPoll(server.clock, options.level ?? knownLevel);
-    server.machine.beginReplay();
+    server.machine.onLeaseEnded = (lease) => this.leaseClock.ended(lease);
   }
 
   /** Runs until the replica ends. */
   start(replica: Replica<Command, unknown>): void {
     this.#replica = replica;
-    this.#server.machine.endReplay();
     this.leaseClock.restored();
     this.leaseClock.setRunning(replica.status().hasMajority);
     replica.on('majority', ({ hasMajority }) => this.leaseClock.setRunning(hasMajority));
@@ -93,7 +91,9 @@ export class Upkeep {
       if (lease?.renewal === index) this.leaseClock.renewed(lease);
     } else if (command.type === 'advertise') {
       this.#poll.applied(command, index, this.#options.id);
-    } else if (agedAt === index) this.leaseClock.aged();
+    } else if (agedAt === index) {
+      this.leaseClock.aged(command.type === 'age' ? command.ms : 0);
+    }
     // A short program may end before the timer runs.
     if (command.type === 'enable' && this.#replica) this.#logLevel(this.#replica, this.#replica.status());
   }
@@ -116,17 +116,9 @@ export class Upkeep {
     this.#awakeAt = now;
     const { leader, hasMajority, members } = replica.status();
     if (leader !== this.#options.id || !hasMajority) return;
-    if (members.length === 1) this.#reprieveOthers(stalledMs);
+    // Other processes had no other server at which to renew. Their renewals may still wait in the sockets of this one.
+    if (members.length === 1) this.leaseClock.reprieve(stalledMs, (lease) => !ownLeases.has(lease.id));
     this.#submitExpiries(replica, this.#expiries());
-  }
-
-  /** Other processes had no other server at which to renew. Their renewals may still wait in the sockets of this one. */
-  #reprieveOthers(stalledMs: number): void {
-    for (const lease of this.#server.machine.state.leases.values()) {
-      // Nobody renews the lease of a key with a `ttl`.
-      const isRenewedElsewhere = !isTtlLease(lease.id) && !ownLeases.has(lease.id);
-      if (isRenewedElsewhere) this.leaseClock.reprieve(lease, stalledMs);
-    }
   }
 
   /** Settles when the expiries after a stall have been applied or have failed. Undefined if there are none. */
@@ -175,8 +167,7 @@ export class Upkeep {
 
   /** A server that wrongly believes that it leads does no harm: an expiry names the renewal that it has waited for. */
   #expiries(): Command[] {
-    const overdue = this.leaseClock.overdue(this.#server.machine.state.leases.values());
-    return overdue.slice(0, expiriesAtOnce).map(({ id, renewal }) => ({ type: 'expire', id, renewal }));
+    return this.leaseClock.overdue(expiriesAtOnce).map(({ id, renewal }) => ({ type: 'expire', id, renewal }));
   }
 
   /** Forgets the addresses of former members. One that has joined again meanwhile advertises its address again. */

@@ -4,7 +4,7 @@ import type { Refusal } from '../errors.js';
 import { isTtlLease, type KeyValue, type pb } from '../protocol.js';
 import { CompactLease } from './lease.js';
 import { overheadBytes, Revisions, sizeOf, type Change } from './revisions.js';
-import { record, type Contents, type Import, type State } from './state.js';
+import { beginAgeing, record, type Contents, type Import, type State } from './state.js';
 
 /** Revisions are numbers here, and must have room to grow. */
 const maxRevision = 2 ** 52;
@@ -94,6 +94,7 @@ function finish(state: State, current: Import, copy: Contents, totals: pb.Import
   // The copy lacks the deletes of the source's last revision, so a watch may begin only after that one.
   store.revision = Number(totals.revision) + 1;
   store.compact(store.revision);
+  for (const lease of leases.values()) beginAgeing(state, lease);
   return { ...state, ...copy, import: { ...current, step: current.step + 1, copy: undefined } };
 }
 

@@ -8,11 +8,20 @@ import type { Command, LoggedMethod } from './commands.js';
 import { ageEmptied, markEmptied } from './emptied-leases.js';
 import { deletionOf } from './history.js';
 import { importStep } from './import-steps.js';
-import { addAges } from './lease-ages.js';
 import { CompactLease } from './lease.js';
 import { holds, maxScannedKeys, range, refuseRange, refuseRanges } from './reads.js';
 import { overheadBytes, Revisions, toKeyValue, type Change } from './revisions.js';
-import { emptyState, readSnapshot, record, writeSnapshot, type Lease, type State } from './state.js';
+import {
+  agesOf,
+  beginAgeing,
+  emptyState,
+  readSnapshot,
+  record,
+  sharedLeaseId,
+  writeSnapshot,
+  type Lease,
+  type State,
+} from './state.js';
 
 /** etcd's bounds, in seconds. A shorter TTL is raised. */
 const [minTtl, maxTtl] = [2, 9_000_000_000];
@@ -36,9 +45,10 @@ export class KvMachine {
   state: State = emptyState();
   /** @internal For the log. It is no part of the state. */
   lastQuotaRefusal: QuotaRefusal | undefined;
+  /** @internal Gets each lease that a command ends. */
+  onLeaseEnded: ((lease: Lease) => void) | undefined;
   /** The bound leases that have lost a key in the current command. A later step of it may give them another. */
   readonly #left = new Set<Lease>();
-  #isReplaying = false;
 
   /** The size that the quota limits. Emptied leases have a bound of their own, and never cause a refusal. */
   get bytes(): number {
@@ -52,27 +62,9 @@ export class KvMachine {
     this.#checkRevisions(command, revision, compacted);
     if (this.#left.size === 0) return result;
     const emptied = [...this.#left].filter(({ id, keys }) => keys.size === 0 && this.state.leases.has(id));
-    markEmptied(this.state, emptied, index);
+    markEmptied(this.state, emptied, index, this.#endLease);
     this.#left.clear();
     return result;
-  }
-
-  /** @internal Until `endReplay`, nobody reads the ages of the leases, so they may lag behind. See `lease-ages.ts`. */
-  beginReplay(): void {
-    this.#isReplaying = true;
-  }
-
-  /** @internal */
-  endReplay(): void {
-    this.#isReplaying = false;
-    this.#settleAges();
-  }
-
-  #settleAges(): void {
-    const { leases, deferredAges } = this.state;
-    if (!deferredAges) return;
-    addAges(leases.values(), deferredAges);
-    this.state.deferredAges = undefined;
   }
 
   /** Watches resume by revision, and revisions are the fencing tokens of locks. */
@@ -90,8 +82,6 @@ export class KvMachine {
     if (this.state.import?.copy && 'request' in command && command.type !== 'import') return 'importing';
     switch (command.type) {
       case 'import': {
-        // The leases of a copy do not age before it becomes the store.
-        this.#settleAges();
         const state = importStep(this.state, command.request, command.quotaBytes, index);
         if (typeof state === 'string') return state;
         this.state = state;
@@ -123,7 +113,7 @@ export class KvMachine {
       case 'leaseKeepAlive': {
         const { ID } = command.request;
         const lease = leases.get(ID);
-        if (lease) renew(lease, index);
+        if (lease) renew(this.state, lease, index);
         return { header: headerAt(store.revision), ID, TTL: BigInt(lease?.ttl ?? 0) };
       }
       case 'leaseRevoke': {
@@ -145,7 +135,11 @@ export class KvMachine {
         return undefined;
       case 'enable':
         this.state.level = Math.max(this.state.level ?? 1, command.level);
-        this.state.agedAt ??= index;
+        if (this.state.agedAt === undefined) {
+          // The first interval begins here, and counts for all leases that exist.
+          agesOf(this.state).endInterval(0);
+          this.state.agedAt = index;
+        }
         for (const lease of leases.values()) lease.isBound ||= isTtlLease(lease.id);
         return undefined;
       case 'bind': {
@@ -155,10 +149,8 @@ export class KvMachine {
       }
       case 'age':
         if (command.since !== this.state.agedAt) return undefined;
-        this.state.deferredAges ??= [];
-        this.state.deferredAges.push(command);
-        if (!this.#isReplaying) this.#settleAges();
-        ageEmptied(this.state, command.since, command.ms);
+        agesOf(this.state).endInterval(command.ms);
+        ageEmptied(this.state, command.since, command.ms, this.#endLease);
         this.state.agedAt = index;
         return undefined;
       default:
@@ -197,7 +189,6 @@ export class KvMachine {
   }
 
   snapshot(): AsyncIterable<Uint8Array> {
-    this.#settleAges();
     return writeSnapshot(this.state);
   }
 
@@ -253,7 +244,7 @@ export class KvMachine {
     const key = request.key.toString('latin1');
     const previous = this.state.store.get(key);
     const value = request.ignoreValue && previous ? previous.value : request.value.toString('latin1');
-    const lease = request.ignoreLease && previous ? previous.lease : request.lease;
+    const lease = request.ignoreLease && previous ? previous.lease : sharedLeaseId(this.state, request.lease);
     const [create, version] = previous ? [previous.create, previous.version + 1] : [mod, 1];
     this.#record({ key: previous?.key ?? key, value, create, mod, version, lease }, previous);
     return { header: headerAt(mod), prevKv: request.prevKv && previous ? toKeyValue(previous) : undefined };
@@ -276,6 +267,7 @@ export class KvMachine {
     if (leases.has(id)) return 'leaseExists';
     const ttl = Math.max(minTtl, askedTtl);
     const lease = new CompactLease(id, ttl, index);
+    beginAgeing(this.state, lease);
     leases.set(id, lease);
     return lease;
   }
@@ -289,7 +281,7 @@ export class KvMachine {
     if (!existing && this.#exceeds(quotaBytes, key.length + request.value.length + overheadBytes)) return 'noSpace';
     const needsLease = request.renews || !existing;
     if (needsLease && !lease) return 'leaseNotFound';
-    if (request.renews) renew(lease!, index);
+    if (request.renews) renew(this.state, lease!, index);
     if (existing) return { header: undefined, token: existing.create, isAlone: false };
     const token = store.revision + 1;
     const value = request.value.toString('latin1');
@@ -315,16 +307,23 @@ export class KvMachine {
   }
 
   #revoke(lease: Lease, revision: number): pb.LeaseRevokeResponse {
-    const { store, leases } = this.state;
+    const { store } = this.state;
     for (const key of [...lease.keys].sort()) {
       const current = store.get(key);
       invariant(current?.lease === lease.id, 'a lease ends only the keys that are under it');
       this.#delete(current, revision);
     }
-    leases.delete(lease.id);
-    this.state.emptied?.delete(lease.id);
+    this.#endLease(lease.id);
     return { header: headerAt(store.revision) };
   }
+
+  readonly #endLease = (id: bigint): void => {
+    const { leases, emptied } = this.state;
+    const lease = leases.get(id);
+    leases.delete(id);
+    emptied?.delete(id);
+    if (lease) this.onLeaseEnded?.(lease);
+  };
 
   #delete(previous: Change, mod: number): void {
     this.#record(deletionOf(previous, mod), previous);
@@ -345,7 +344,8 @@ export class KvMachine {
   }
 }
 
-function renew(lease: Lease, index: number): void {
+function renew(state: State, lease: Lease, index: number): void {
+  lease.cohort = agesOf(state).current;
   lease.renewal = index;
   lease.ageMs = 0;
 }

@@ -1,37 +1,40 @@
-// Adds the time that `age` commands report to the leases.
+// The time that `age` commands add to the leases.
 //
-// Each such command concerns every lease, and the log gets one a minute or more, even while nobody writes. A replay therefore
-// collects them and visits each lease once. Otherwise a start would take the number of leases times the age of the log.
-import type { Lease } from './lease.js';
+// Each such command reports the interval since the one before, and concerns every lease. So the store keeps only the sum of the
+// intervals, and a lease derives its age from that sum. The interval in which a lease was renewed does not count for it, because
+// the log does not say when in that interval the renewal came.
 
-/** So much time has passed since the command with the index `since`. */
-export interface Interval {
-  readonly since: number;
-  readonly ms: number;
+/** The leases that were granted or renewed in the same interval. They age together from its end. */
+export interface Cohort {
+  readonly ages: LeaseAges;
+  /** The sum of the intervals when the cohort's own one ended. Undefined until then. */
+  startMs: number | undefined;
 }
 
-/**
- * Adds to each lease the intervals that began after its renewal. The one in which it was renewed is skipped, because the time
- * of the renewal is unknown. `intervals` are in the order of the log.
- */
-export function addAges(leases: Iterable<Lease>, intervals: readonly Interval[]): void {
-  let totalMs = 0;
-  const msBefore = [0];
-  for (const { ms } of intervals) {
-    totalMs += ms;
-    msBefore.push(totalMs);
-  }
-  for (const lease of leases) lease.ageMs! += totalMs - msBefore[countBegunBy(intervals, lease.renewal)]!;
-}
+export class LeaseAges {
+  #totalMs = 0;
+  #current: Cohort = { ages: this, startMs: undefined };
+  #previous: Cohort = { ages: this, startMs: 0 };
 
-/** How many of the intervals began at or before an index. */
-function countBegunBy(intervals: readonly Interval[], index: number): number {
-  let low = 0;
-  let high = intervals.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (intervals[middle]!.since <= index) low = middle + 1;
-    else high = middle;
+  /** The cohort for a lease that was renewed in the current interval. */
+  get current(): Cohort {
+    return this.#current;
   }
-  return low;
+
+  /** The cohort that has no age yet, but for which the current interval counts. */
+  get previous(): Cohort {
+    return this.#previous;
+  }
+
+  /** Ends the current interval, which has lasted for `ms` milliseconds, and begins the next. */
+  endInterval(ms: number): void {
+    this.#totalMs += ms;
+    this.#current.startMs = this.#totalMs;
+    this.#previous = this.#current;
+    this.#current = { ages: this, startMs: undefined };
+  }
+
+  ageOf({ startMs }: Cohort): number {
+    return startMs === undefined ? 0 : this.#totalMs - startMs;
+  }
 }

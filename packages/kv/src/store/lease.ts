@@ -1,4 +1,5 @@
 // A lease in the replicated state. Each write with a `ttl` has its own, so a store may have as many leases as keys.
+import type { Cohort } from './lease-ages.js';
 
 export interface Lease {
   readonly id: bigint;
@@ -11,6 +12,12 @@ export interface Lease {
   ageMs?: number;
   /** It ends with its last key, or some time after that. */
   isBound?: boolean;
+  /** @internal The leases with which this one ages. A lease in the copy of an import has none, and does not age. */
+  cohort?: Cohort | undefined;
+  /** @internal When this server applied the renewal, by its `LeaseClock`. This field is not replicated. */
+  renewedAt?: number | undefined;
+  /** @internal The lease's place in this server's `DeadlineQueue`. This field is not replicated. */
+  queuePlace?: number | undefined;
 }
 
 /** Makes its set of keys only when that is needed. Most leases have one key, and a set is larger than the rest of a lease. */
@@ -18,8 +25,15 @@ export class CompactLease implements Lease {
   readonly id: bigint;
   readonly ttl: number;
   renewal: number;
-  ageMs = 0;
   isBound = false;
+  /** @internal */
+  cohort: Cohort | undefined = undefined;
+  /** @internal */
+  renewedAt: number | undefined = undefined;
+  /** @internal */
+  queuePlace: number | undefined = undefined;
+  /** The age beyond that of the cohort, which a snapshot has brought. */
+  #ownAgeMs = 0;
   /** The set, or until there is one, the only key. */
   #keys: Set<string> | string | undefined;
 
@@ -35,9 +49,21 @@ export class CompactLease implements Lease {
     else lease.keys.add(key);
   }
 
+  get ageMs(): number {
+    return this.#ownAgeMs + ageOf(this.cohort);
+  }
+
+  set ageMs(ms: number) {
+    this.#ownAgeMs = ms - ageOf(this.cohort);
+  }
+
   get keys(): Set<string> {
     if (typeof this.#keys === 'string') this.#keys = new Set<string>().add(this.#keys);
     this.#keys ??= new Set();
     return this.#keys;
   }
+}
+
+function ageOf(cohort: Cohort | undefined): number {
+  return cohort ? cohort.ages.ageOf(cohort) : 0;
 }

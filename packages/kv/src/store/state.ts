@@ -1,7 +1,7 @@
 // The replicated state, and its snapshots.
 import { ByteReader, ByteWriter, SynodError } from '@synod/kernel';
 import { format, knownLevel } from './commands.js';
-import type { Interval } from './lease-ages.js';
+import { LeaseAges } from './lease-ages.js';
 import { CompactLease, type Lease } from './lease.js';
 import { Revisions, type Change } from './revisions.js';
 
@@ -24,8 +24,8 @@ export interface State {
   level?: number;
   /** The index of the last `age` command, or of the `enable` before the first. */
   agedAt?: number;
-  /** @internal During a replay: the `age` commands that the leases' `ageMs` does not include yet. */
-  deferredAges?: Interval[] | undefined;
+  /** @internal The time that the `age` commands have reported. Use `agesOf`. */
+  ages?: LeaseAges;
   /** From level 4 on: the bound leases without a key, by id, in the order in which they lost it. */
   emptied?: Map<bigint, Emptied>;
   /** The last import. It is kept after its end, because its last step may be repeated. */
@@ -55,6 +55,24 @@ const records = { start: 0, lease: 1, clientUrl: 2, change: 3, end: 4, level: 5,
 
 export function emptyState(): State {
   return { store: new Revisions(), leases: new Map(), clientUrls: new Map() };
+}
+
+export function agesOf(state: State): LeaseAges {
+  state.ages ??= new LeaseAges();
+  return state.ages;
+}
+
+/** Lets a lease age from now on. It must be a new one, or come from a snapshot or an import. */
+export function beginAgeing(state: State, lease: Lease): void {
+  const { current, previous } = agesOf(state);
+  const precedesInterval = state.agedAt !== undefined && lease.renewal < state.agedAt;
+  lease.cohort = precedesInterval ? previous : current;
+}
+
+/** Returns an equal id. Each bigint takes memory, so a change keeps the one that its lease already has. */
+export function sharedLeaseId({ leases }: Contents, id: bigint): bigint {
+  if (id === 0n) return 0n;
+  return leases.get(id)?.id ?? id;
 }
 
 /** Appends a change, and moves its key from the lease that it had to the one that it gets. */
@@ -162,7 +180,7 @@ function readChange(reader: ByteReader, state: State): void {
   const create = reader.number();
   const mod = reader.number();
   const version = reader.number();
-  const lease = reader.int64();
+  const lease = sharedLeaseId(state, reader.int64());
   const previous = state.store.get(key);
   record(state, { key: previous?.key ?? key, value, create, mod, version, lease }, previous);
 }
@@ -179,6 +197,7 @@ function readRecord(reader: ByteReader, state: State): number {
       lease.ageMs = reader.number();
       lease.isBound = reader.boolean();
     }
+    if (!state.import?.copy) beginAgeing(state, lease);
     leases.set(lease.id, lease);
   } else if (type === records.emptied) {
     state.emptied ??= new Map();

@@ -20,10 +20,12 @@ async function setUp(around: Around = (_, send) => send()) {
 describe('a server', () => {
   test('counts a TTL from the last renewal', async () => {
     const { clock, a } = await startCluster();
-    await a.put('earlier', '', { ttl: 2 }); // its expiry makes the leader look at all leases
+    await a.put('earlier', '', { ttl: 2 }); // another lease ends meanwhile
     await clock.advance(500);
     const { ID } = await a.node.call('leaseGrant', { ID: 0n, TTL: 2n }, {});
-    await clock.advance(1_999);
+    await clock.advance(900);
+    expect(await a.node.call('leaseTimeToLive', { ID, keys: false }, {})).toMatchObject({ TTL: 1n });
+    await clock.advance(1_099);
     await a.node.call('leaseKeepAlive', { ID }, {});
     await clock.advance(1_999);
     expect(await a.leases()).toEqual([ID]);
@@ -32,7 +34,8 @@ describe('a server', () => {
   test('gives each lease its whole TTL when it starts', async () => {
     const { clock } = await startCluster();
     await clock.advance(500);
-    expect(new LeaseClock(clock).remainingMs({ id: 1n, ttl: 2, renewal: 1, keys: new Set() })).toBeCloseTo(2_000);
+    const leaseClock = new LeaseClock(clock, () => []);
+    expect(leaseClock.remainingMs({ id: 1n, ttl: 2, renewal: 1, keys: new Set() })).toBeCloseTo(2_000);
   });
 
   test('gives each lease its whole TTL when it installs a snapshot', async () => {
