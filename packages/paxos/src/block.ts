@@ -61,6 +61,14 @@ export function sizeOf<T>(value: T, codec: ValueCodec<T>): number {
   return writer.length;
 }
 
+/** An entry takes about this much in a message, even if its codec gives its value no size. */
+const leastEntryBytes = 16;
+
+/** About how many bytes these entries take in a message. */
+export function sizeOfEntries<T>(entries: readonly Entry<T>[], codec: ValueCodec<T>): number {
+  return entries.reduce((bytes, { value }) => bytes + Math.max(leastEntryBytes, sizeOf(value, codec)), 0);
+}
+
 /**
  * Caches the bytes that a block's hash covers. A block is stored twice, as accepted and as committed, and encoding a
  * hundred thousand entries takes longer than hashing them. Blocks are immutable.

@@ -26,6 +26,32 @@ test('a block that travels for longer than a round waits at first is committed, 
   cluster.settle(10_000);
 });
 
+test('the first large block crosses each link once at 20 Mbit/s', () => {
+  const value = 'x'.repeat(900_000);
+  const copies: string[] = [];
+  const transitMs = (message: PaxosMessage<string>): number => {
+    if (entriesIn(message) === 0) return 0;
+    copies.push(message.type);
+    return value.length / 2_500;
+  };
+  const cluster = new Cluster({ seed: 1, servers: 3, transitMs });
+  cluster.simulation.run({ for: 1_000 });
+  cluster.ask('S1', { type: 'append', value });
+  expect(copies).toEqual(['accept', 'accept']);
+});
+
+test('a repeated Prepare gets no second large promise while the first may be in transit', () => {
+  const server = new LoneServer(members);
+  server.link('S2');
+  server.append('x'.repeat(900_000));
+  const promisesAfter = (ms: number): number => {
+    server.wait(ms);
+    server.deliver('S2', { type: 'prepare', ballot: { round: 1, server: 'S2' }, height: 1 });
+    return server.take('promise').length;
+  };
+  expect([0, 200, 400, 800].map(promisesAfter)).toEqual([1, 0, 0, 1]);
+});
+
 test('the waits grow by twice what a quorum took, shrink by half, and are the usual ones where no quorum is in reach', () => {
   const roundTimeout = new RoundTimeout(defaultTiming, members);
   const ask = (round: number, tookMs: number): number => {

@@ -84,6 +84,21 @@ test('that a write begins with a short question does not make its value travel t
   expect([write(), write(), write()]).toEqual(Array(3).fill(['written', 2]));
 });
 
+test('the first large value crosses each link once at 20 Mbit/s, when it is written and when it is read', () => {
+  const value = Buffer.alloc(900_000);
+  const copies: string[] = [];
+  const slowly = (message: RegisterMessage): number => {
+    if (bytesOf(message) > value.length) copies.push(message.type);
+    return 5 * transitMs(message);
+  };
+  const simulation = start({ transitMs: slowly });
+  simulation.invoke('S1', { type: 'write', key: 'a', value });
+  simulation.run({ for: 2_000 });
+  simulation.invoke('S1', { type: 'read', key: 'a' });
+  simulation.run({ for: 2_000 });
+  expect(copies).toEqual(['write', 'write', 'value', 'value']);
+});
+
 test.each(['write', 'read'] as const)(
   'values are sent once on a link that is full of them, and every %s is answered (large)',
   (type) => {

@@ -10,7 +10,10 @@ export type MemberLinks = Pick<PeerLinks<unknown>, 'setDisk' | 'setMember'> &
       PeerLinks<unknown>,
       'setPeers' | 'setFingerprint' | 'fingerprintsOf' | 'forgetMember' | 'addressOf' | 'health' | 'connected'
     >
-  >;
+  > & {
+    /** @internal */
+    partialBytesFrom?(peer: NodeId): number;
+  };
 
 /** Where the servers of a cluster are: as configured, until the application replaces one or changes the membership. */
 export class Members {
@@ -106,6 +109,11 @@ export class Members {
   /** The fingerprint and the alternatives of a linked peer. */
   fingerprintsOf(peer: NodeId): readonly string[] {
     return this.#links?.fingerprintsOf?.(peer) ?? [];
+  }
+
+  /** @internal The bytes that have arrived of a peer's incomplete message; 0 if there is none. */
+  partialBytesFrom(peer: NodeId): number {
+    return this.#links?.partialBytesFrom?.(peer) ?? 0;
   }
 
   /** Sets the whole membership, with or without this server. */

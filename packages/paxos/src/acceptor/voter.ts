@@ -1,5 +1,7 @@
 import { invariant, type NodeId, type Time } from '@synod/kernel';
-import type { Ballot } from '../ballot.js';
+import { transferMs } from '@synod/kernel/internal/transfer-time';
+import { sameBallot } from '../ballot.js';
+import { sizeOfEntries, type Entry } from '../block.js';
 import type { CatchUp } from '../learner/catch-up.js';
 import type { Accept, Prepare } from '../messages.js';
 import type { ConsensusOptions, Limits, PaxosEffects } from '../options.js';
@@ -11,6 +13,12 @@ interface VoterContext<T> extends DurableState<T> {
   readonly catchUp: CatchUp<T>;
 }
 
+/** An answer that carries entries, and until when it may be crossing the link. */
+interface Answer {
+  readonly request: Pick<Prepare | Accept<unknown>, 'type' | 'ballot' | 'height'>;
+  readonly inTransitUntil: Time;
+}
+
 /** How long a Commit may lag behind the next round's message. */
 const commitLateMs = 20;
 
@@ -19,6 +27,8 @@ export class Voter<T> {
   readonly #context: VoterContext<T>;
   /** What was asked for the height after the one that is open: that one is about to be committed here, too. */
   #early: { readonly from: NodeId; readonly message: Prepare | Accept<T>; readonly at: Time } | undefined;
+  /** The last promise or refusal that each proposer was sent. */
+  readonly #answers = new Map<NodeId, Answer>();
 
   constructor(context: VoterContext<T>) {
     this.#context = context;
@@ -27,8 +37,9 @@ export class Voter<T> {
   prepare(from: NodeId, message: Prepare, effects: PaxosEffects<T>, now: Time): void {
     const { options, limits, log: own, acceptor, proposer } = this.#context;
     const { ballot, height } = message;
+    if (this.#isAnswerInTransit(from, message, now)) return;
     if (!this.#isOpen(from, message, effects, now)) return;
-    if (!acceptor.prepare(message, effects)) return this.#refuse(from, ballot, height, effects);
+    if (!acceptor.prepare(message, effects)) return this.#refuse(from, message, effects, now);
     proposer.yieldTo(ballot, height, now);
     const { accepted } = acceptor;
     invariant(
@@ -40,14 +51,16 @@ export class Voter<T> {
     const time = options.application.timeOfDay?.();
     const rest = { ...proposer.shared.promising(), ...(time !== undefined && { time }) };
     effects.to(from, { type: 'promise', ballot, height, accepted, log, more, ...rest });
+    this.#noteAnswer(from, message, accepted?.block.entries ?? log, now);
   }
 
   accept(from: NodeId, message: Accept<T>, effects: PaxosEffects<T>, now: Time): void {
     const { chain, acceptor, proposer } = this.#context;
     const { ballot, height } = message;
+    if (this.#isAnswerInTransit(from, message, now)) return;
     if (!this.#isOpen(from, message, effects, now)) return;
     invariant(chain.fits(message.block), `${from} proposes a block that does not continue our chain`);
-    if (!acceptor.accept(message, effects)) return this.#refuse(from, ballot, height, effects);
+    if (!acceptor.accept(message, effects)) return this.#refuse(from, message, effects, now);
     proposer.yieldTo(ballot, height, now);
     effects.to(from, { type: 'accepted', ballot, height, ...proposer.shared.accepting() });
   }
@@ -65,6 +78,7 @@ export class Voter<T> {
 
   /** Drops the early message of a peer whose link is down. It needs no answer, and cannot be asked for a block. */
   linkDown(peer: NodeId): void {
+    this.#answers.delete(peer);
     if (this.#early?.from === peer) this.#early = undefined;
   }
 
@@ -95,14 +109,31 @@ export class Voter<T> {
       return false;
     }
     if (height <= chain.height) {
-      this.#refuse(from, ballot, height, effects);
+      this.#refuse(from, message, effects, now);
       return false;
     }
     return true;
   }
 
-  #refuse(to: NodeId, ballot: Ballot, height: number, effects: PaxosEffects<T>): void {
+  /** A proposer cannot know how large an answer is, and repeats its request too early for a large one. That needs no second answer. */
+  #isAnswerInTransit(to: NodeId, { type, ballot, height }: Answer['request'], now: Time): boolean {
+    const answer = this.#answers.get(to);
+    if (!answer || now >= answer.inTransitUntil) return false;
+    const { request } = answer;
+    return request.type === type && request.height === height && sameBallot(request.ballot, ballot);
+  }
+
+  #noteAnswer(to: NodeId, { type, ballot, height }: Answer['request'], entries: readonly Entry<T>[], now: Time): void {
+    const bytes = sizeOfEntries(entries, this.#context.options.codec);
+    this.#answers.set(to, { request: { type, ballot, height }, inTransitUntil: now + transferMs(bytes) });
+  }
+
+  #refuse(to: NodeId, request: Prepare | Accept<T>, effects: PaxosEffects<T>, now: Time): void {
     const { acceptor, chain, limits } = this.#context;
+    const { ballot, height } = request;
+    const blocks = chain.page(height, limits);
+    const entries = blocks.flatMap((block) => block.entries);
+    this.#noteAnswer(to, request, entries, now);
     effects.to(to, {
       type: 'nack',
       ballot,
@@ -110,7 +141,7 @@ export class Voter<T> {
       promised: acceptor.promised,
       promisedFor: acceptor.promisedFor,
       committed: chain.height,
-      blocks: chain.page(height, limits),
+      blocks,
     });
   }
 }

@@ -1,4 +1,5 @@
 import type { NodeId, Time } from '@synod/kernel';
+import { transferMs } from '@synod/kernel/internal/transfer-time';
 import type { Context } from './context.js';
 import { sizeOf, type Block, type Manifest } from './model.js';
 import { notForElection, type Body } from './protocol.js';
@@ -11,6 +12,14 @@ const pullAttempts = 8;
  * that is behind fetches one page in each. With one block in a page, that server would stay behind for as long as the load lasts.
  */
 const leastPageBlocks = 4;
+
+interface Request {
+  readonly to: NodeId;
+  /** When it was sent. */
+  readonly at: Time;
+  /** When the timeout for its answer begins. That is later than `at` if the answer takes time to cross the link. */
+  waitsFrom: Time;
+}
 
 interface Download {
   readonly from: NodeId;
@@ -25,7 +34,7 @@ interface Download {
  */
 export class CatchUp {
   readonly #context: Context;
-  #request: { readonly to: NodeId; readonly at: Time } | undefined;
+  #request: Request | undefined;
   #download: Download | undefined;
   /** The head at which this server learned that it is behind, and when. */
   #behind: { readonly height: number; readonly at: Time } | undefined;
@@ -61,20 +70,42 @@ export class CatchUp {
     if (this.#request?.to === peer && !this.#download) this.#request = undefined;
   }
 
+  /** A long message from this peer is arriving. It may be the answer, whose size this server cannot know if it is a page. */
+  arriving(peer: NodeId): void {
+    const { now, timeoutMs, peers, tuning } = this.#context;
+    const request = this.#request;
+    if (request?.to !== peer) return;
+    // A block may have been ahead of the answer. If other messages still come after that time, the request was lost.
+    const overtakenAt = request.at + timeoutMs + transferMs(tuning.blockBytes);
+    if ((peers.get(peer)?.heardAt ?? -Infinity) > overtakenAt) return;
+    request.waitsFrom = Math.max(request.waitsFrom, now);
+  }
+
   /** Gives up on a late answer. The next message from a peer that is ahead starts a new request. */
   tick(): void {
     const { now, timeoutMs, log, linked } = this.#context;
-    if (!this.#download && this.#behind?.height === log.head.height && now - this.#behind.at > 2 * timeoutMs) {
+    if (
+      !this.#download &&
+      !this.#isAnswerInTransit &&
+      this.#behind?.height === log.head.height &&
+      now - this.#behind.at > 2 * timeoutMs
+    ) {
       // The peer that is ahead does not get the requests. The answers to a probe show who else has the blocks.
       this.#behind = this.#request = undefined;
       this.#context.send(linked, { type: 'probe', at: notForElection });
     }
-    if (!this.#request || now - this.#request.at < timeoutMs) return;
+    if (!this.#request || now - this.#request.waitsFrom < timeoutMs) return;
     const download = this.#download;
     if (!download || this.#hasBetterSourceThan(download.from)) return this.#end();
     download.attempts++;
     if (download.attempts < pullAttempts) this.#pull(download);
     else this.#end();
+  }
+
+  get #isAnswerInTransit(): boolean {
+    const { now, timeoutMs } = this.#context;
+    const request = this.#request;
+    return request !== undefined && request.waitsFrom > request.at && now - request.waitsFrom < timeoutMs;
   }
 
   /** Whether the link to this peer is down, while a linked one is ahead too. Without such a peer, the chunks so far are worth a wait. */
@@ -146,15 +177,19 @@ export class CatchUp {
   }
 
   #pull({ from, manifest, draft }: Download): void {
-    if (draft.chunks < manifest.chunks) return this.#ask(from, { type: 'pull', id: manifest.id, index: draft.chunks });
+    if (draft.chunks < manifest.chunks) {
+      const chunkBytes = manifest.bytes / manifest.chunks;
+      return this.#ask(from, { type: 'pull', id: manifest.id, index: draft.chunks }, chunkBytes);
+    }
     this.#download = this.#request = undefined;
     const { log, snapshots } = this.#context;
     if (manifest.head.height <= log.head.height) snapshots.discard(draft);
     else snapshots.seal(draft, manifest.head, manifest.reserved, manifest.checksum);
   }
 
-  #ask(to: NodeId, message: Body): void {
-    this.#request = { to, at: this.#context.now };
+  #ask(to: NodeId, message: Body, answerBytes = 0): void {
+    const { now } = this.#context;
+    this.#request = { to, at: now, waitsFrom: now + transferMs(answerBytes) };
     this.#context.send(to, message);
   }
 

@@ -1,4 +1,5 @@
 import type { NodeId, Time } from '@synod/kernel';
+import { sameBallot } from '../ballot.js';
 import type { Context } from './context.js';
 import type { Election } from './election.js';
 import { isMajority, type Head } from './model.js';
@@ -17,6 +18,7 @@ export class Follower {
   readonly #presence: Presence;
   /** A proposal that arrived before the blocks below it. */
   #early: Body<'accept'> | undefined;
+  #lastHeartbeat: Body<'heartbeat'> | undefined;
   #hasSlowDisk = false;
 
   constructor(context: Context, election: Election, presence: Presence) {
@@ -39,7 +41,20 @@ export class Follower {
     if (log.accept({ ballot, block })) context.send(ballot.server, { type: 'accepted', ballot, height: block.height });
   }
 
-  acknowledge(to: NodeId, { ballot, round }: Body<'heartbeat'>): void {
+  /**
+   * A long message from this peer is arriving. If the peer leads, its heartbeats wait behind that message, so the last one is
+   * handled again, as if the network had duplicated it. Neither server then gives the other up, and no new read is confirmed.
+   */
+  arriving(peer: NodeId): void {
+    const heartbeat = this.#lastHeartbeat;
+    const { route } = this.#election;
+    if (heartbeat?.ballot.server !== peer || !route || !sameBallot(route.ballot, heartbeat.ballot)) return;
+    if (this.#election.follow(heartbeat.ballot)) this.acknowledge(peer, heartbeat);
+  }
+
+  acknowledge(to: NodeId, heartbeat: Body<'heartbeat'>): void {
+    this.#lastHeartbeat = heartbeat;
+    const { ballot, round } = heartbeat;
     const { self, linked, log, snapshots, options } = this.#context;
     // Between two writes even a very slow disk seems quick, and the leadership would go round in circles.
     const measuredMs = this.#hasSlowDisk ? delaySample.mostMs : this.#context.delayMs;

@@ -29,7 +29,10 @@ interface Proposal {
   readonly block: Block;
   readonly votes: Set<NodeId>;
   readonly at: Time;
-  resendAt: Time;
+  /** The number of the last heartbeat before the block was proposed. */
+  readonly proposedAfter: number;
+  /** For each voter that was sent the block again, the number of the last heartbeat before its last copy. */
+  readonly resentAfter: Map<NodeId, number>;
 }
 
 /** One leadership: phase 2 of Paxos for one block after another, under one ballot and one membership. */
@@ -116,6 +119,7 @@ export class Leader {
     if (!sameBallot(ballot, this.ballot) || heartbeat < (this.#followers.get(from)?.heartbeat ?? 0)) return;
     this.#progress.acknowledged(from, message);
     this.#followers.set(from, { at: this.#context.now, heartbeat, delayMs });
+    this.#resendIfLost(from, message);
     this.#reads.answer();
   }
 
@@ -157,21 +161,30 @@ export class Leader {
   }
 
   tick(): void {
-    const { now, linked, delayMs } = this.#context;
+    const { delayMs } = this.#context;
     this.#heartbeat();
     this.#progress.tick(this.#lastHeartbeat);
     this.reconfiguration.tick();
     this.#dropEarlyBatches();
-    const proposal = this.#proposal;
-    if (proposal && now >= proposal.resendAt) {
-      proposal.resendAt = now + Math.min(now - proposal.at, this.#context.timeoutMs);
-      const silent = [...linked].filter((id) => !proposal.votes.has(id) && memberOf(this.config, id)?.role === 'voter');
-      this.#context.send(silent, { type: 'accept', ballot: this.ballot, block: proposal.block });
-    }
     const isSlow = delayMs > slow.factor * (this.#quickest()?.delayMs ?? Infinity) + slow.marginMs;
     this.#slowTicks = Math.max(0, this.#slowTicks + (isSlow ? 1 : -1));
     if (this.#slowTicks >= slow.ticks) this.handOver();
     else if (this.#context.options.hasDiverged?.()) this.#handOverToSoundVoter();
+  }
+
+  /**
+   * A link delivers in order, and a follower answers in order. So a voter has missed the block if it answers a later heartbeat
+   * without having voted. A timer could not tell that from a large block that is still in transit.
+   */
+  #resendIfLost(to: NodeId, { round: heartbeat, sender }: Message<'ack'>): void {
+    const proposal = this.#proposal;
+    if (!proposal || proposal.votes.has(to) || memberOf(this.config, to)?.role !== 'voter') return;
+    // A follower that lacks the preceding block keeps the proposal, and votes once it has caught up.
+    if (sender.height !== proposal.block.height - 1) return;
+    const lastCopyAfter = proposal.resentAfter.get(to) ?? proposal.proposedAfter;
+    if (heartbeat <= lastCopyAfter) return;
+    proposal.resentAfter.set(to, this.#lastHeartbeat);
+    this.#context.send(to, { type: 'accept', ballot: this.ballot, block: proposal.block });
   }
 
   /** Without such a voter it goes on leading, because its log is as good as any. */
@@ -265,7 +278,7 @@ export class Leader {
   }
 
   #propose(block: Block): void {
-    const { self, now, log, tuning } = this.#context;
+    const { self, now, log } = this.#context;
     const { members } = this.config;
     invariant(!this.#proposal, 'a ballot proposes one block for a height');
     invariant(block.height === log.head.height + 1, 'a proposal follows the last committed block');
@@ -276,7 +289,7 @@ export class Leader {
     const recipients = members.map(({ id }) => id).filter((id) => (id === self ? !isSole : this.#context.isLive(id)));
     this.#context.send(recipients, { type: 'accept', ballot: this.ballot, block });
     this.#announced = log.head.height;
-    this.#proposal = { block, votes: new Set(), at: now, resendAt: now + tuning.heartbeatMs / 2 };
+    this.#proposal = { block, votes: new Set(), at: now, proposedAfter: this.#lastHeartbeat, resentAfter: new Map() };
     if (isSole) this.#commit(block);
   }
 

@@ -1,4 +1,5 @@
 import type { Input, Machine, NodeId, SynodError, Time } from '@synod/kernel';
+import { Arrivals } from './arrivals.js';
 import { CatchUp } from './catch-up.js';
 import { Commands } from './commands.js';
 import type { Context } from './context.js';
@@ -27,6 +28,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
   readonly #presence: Presence;
   readonly #commands: Commands;
   readonly #inbox: Inbox;
+  readonly #arrivals: Arrivals;
   #hasBegun = false;
   /** Whether the end of this disk's membership has been written. */
   #isEndDurable = false;
@@ -44,6 +46,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     this.#founding = new Founding(context);
     this.#presence = new Presence(context);
     this.#follower = new Follower(context, this.#election, this.#presence);
+    this.#arrivals = new Arrivals(context);
     const parts = {
       election: this.#election,
       requests: this.#requests,
@@ -192,6 +195,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     } else {
       linked.delete(peer);
       peers.delete(peer);
+      this.#arrivals.linkDown(peer);
       this.#catchUp.linkDown(peer);
       this.#follower.linkDown(peer);
     }
@@ -215,6 +219,10 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     this.#tickAt = now + (tuning.heartbeatMs * (1 + options.random())) / 2;
     context.identity.announce();
     this.#founding.tick();
+    for (const peer of this.#arrivals.tick()) {
+      this.#follower.arriving(peer);
+      this.#catchUp.arriving(peer);
+    }
     this.#election.tick();
     const leader = this.#election.isDirect ? this.route?.via : undefined;
     context.roles.tick(leader);

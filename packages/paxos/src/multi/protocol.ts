@@ -175,6 +175,8 @@ export interface MultiOptions {
   readonly hasDiverged?: (() => boolean) | undefined;
   /** @internal While this is false, a disk whose membership has ended does not stop its server yet. Each command asks again. */
   readonly mayStop?: (() => boolean) | undefined;
+  /** @internal The bytes that have arrived of a peer's incomplete message; 0 if there is none. */
+  readonly partialBytesFrom?: ((peer: NodeId) => number) | undefined;
   /** A new disk waits until a `replace` change names it. */
   readonly replacement?: boolean | undefined;
   /** @internal Whether a restore has written this disk, which then bootstraps in spite of `join` and `replacement`. */

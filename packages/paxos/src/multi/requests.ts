@@ -1,4 +1,5 @@
 import { SynodError, type NodeId, type OperationId, type Time } from '@synod/kernel';
+import { transferMs } from '@synod/kernel/internal/transfer-time';
 import { sameBallot, type Ballot } from '../ballot.js';
 import { membersAfter, unknownServer } from './changes.js';
 import type { Context } from './context.js';
@@ -141,9 +142,22 @@ export class Requests {
     const { now, timeoutMs } = this.#context;
     if (this.#syncs.length > 0) this.#sendSync();
     this.#sendChanges();
-    if (now - this.#progressAt < timeoutMs) return;
+    if (now - this.#progressAt < timeoutMs + this.#transferMs()) return;
     this.#progressAt = now;
     for (const at of this.#appends.keys()) this.#sendAppend(at);
+  }
+
+  /**
+   * No reply shows that a forwarded batch was lost, so its timer allows for the way to the leader and back in a block. The oldest
+   * batch may share that block with the ones behind it.
+   */
+  #transferMs(): number {
+    let bytes = 0;
+    for (const { batch } of this.#appends) {
+      if (bytes >= this.#context.tuning.blockBytes) break;
+      bytes += batch.data.length;
+    }
+    return 2 * transferMs(bytes);
   }
 
   /** If this disk is admitted a second time, the log forgets its batches, and would take one again. */

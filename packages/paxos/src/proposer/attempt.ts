@@ -1,6 +1,7 @@
 import { invariant, Quorum, quorumSize, type NodeId, type Time } from '@synod/kernel';
+import { transferMs } from '@synod/kernel/internal/transfer-time';
 import { compareBallots, sameBallot, type Ballot } from '../ballot.js';
-import { makeBlock, type Block, type Change, type Entry, type ValueCodec } from '../block.js';
+import { makeBlock, sizeOfEntries, type Block, type Change, type Entry, type ValueCodec } from '../block.js';
 import type { Chain } from '../log/chain.js';
 import { blockTime } from './block-time.js';
 import type { Accept, Prepare, PromiseMessage, RoundCoverage } from '../messages.js';
@@ -31,6 +32,8 @@ export class Attempt<T> {
   resendAt: Time;
   #resends = 0;
   readonly #resendMs: number;
+  /** How long the message of the running phase may take to cross a link. */
+  #transferMs = 0;
   /** Set in phase 2. */
   proposal: Proposal<T> | undefined;
   /** Whether a vote has reported a request that arrived after the promise of its server. */
@@ -98,13 +101,13 @@ export class Attempt<T> {
   /** A phase has begun: it is sent for the first time. */
   sent(now: Time): void {
     this.#resends = 0;
-    this.resendAt = now + this.#resendMs;
+    this.resendAt = now + this.#transferMs + this.#resendMs;
   }
 
   /** Doubles the interval after a resend, because a large block takes time and more resends would only slow it down. */
   resent(now: Time): void {
     this.#resends = Math.min(this.#resends + 1, mostDoublings);
-    this.resendAt = now + this.#resendMs * 2 ** this.#resends;
+    this.resendAt = now + this.#transferMs + this.#resendMs * 2 ** this.#resends;
   }
 
   /** Begins phase 2 by setting `proposal`. It stays in phase 1, and returns false, if there is nothing to propose. */
@@ -123,6 +126,7 @@ export class Attempt<T> {
     }
     this.heard = new Quorum(members);
     this.gatheredAt = undefined;
+    this.#transferMs = transferMs(sizeOfEntries(this.proposal.block.entries, codec));
     this.sent(now);
     return true;
   }

@@ -105,7 +105,7 @@ export abstract class Coordinator<O extends Operation> {
       this.#failOverdue(lane, now - noQuorumMs, effects);
       const { running } = lane;
       if (running && running.operations.length === 0) this.end(running);
-      else if (running?.phase && this.#isSlow(running.phase, running.set, now)) this.#resend(running, effects, now);
+      else if (running?.phase && this.#isSlow(running.phase, running, now)) this.#resend(running, effects, now);
       else this.#startNext(lane, effects, now);
     }
   }
@@ -266,9 +266,21 @@ export abstract class Coordinator<O extends Operation> {
   }
 
   /** A phase that was sent to only a quorum gets one tick, after which the other replicas are asked too. */
-  #isSlow(phase: Phase, { replicas }: ReplicaSet, now: Time): boolean {
+  #isSlow(phase: Phase, { key, set }: Round<O>, now: Time): boolean {
     const { asked, sentAt } = phase;
-    return now - sentAt >= (asked === replicas ? this.#patienceIn(phase).ms : this.parts.timing.tickMs);
+    const waitedMs = now - sentAt;
+    if (asked !== set.replicas) return waitedMs >= this.parts.timing.tickMs;
+    const timeout = this.#patienceIn(phase);
+    // Most phases are younger than any timeout, and need not look up their cell.
+    if (waitedMs < timeout.ms) return false;
+    return waitedMs >= timeout.msFor(this.#valueBytesIn(phase, key));
+  }
+
+  /** The size of the value that crosses a link in this phase. A read expects one like this node's own. */
+  #valueBytesIn({ imposed }: Phase, key: string): number {
+    if (imposed) return imposed.value?.length ?? 0;
+    if (this.needsTimestampOnly) return 0;
+    return this.parts.registers.cell(key)?.value?.length ?? 0;
   }
 
   #patienceIn({ imposed }: Phase): RetransmitTimeout {

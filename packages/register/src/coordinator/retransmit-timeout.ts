@@ -1,3 +1,4 @@
+import { transferMs } from '@synod/kernel/internal/transfer-time';
 import type { Timing } from '../options.js';
 
 /**
@@ -18,6 +19,11 @@ export class RetransmitTimeout {
 
   get ms(): number {
     return this.#ms;
+  }
+
+  /** The timeout of a phase that carries a value of this size. It leaves time for a resend before the operation fails. */
+  msFor(valueBytes: number): number {
+    return Math.min(this.#ms + transferMs(valueBytes), this.#most);
   }
 
   /** Raises the timeout after a request has gone unanswered for `waitedMs`. */

@@ -42,6 +42,7 @@ export function logApplication<Command, Result>(
       join: join && !replacement ? { address: cluster.servers[0]!.address, learner } : undefined,
       replacement,
       isRestored: () => isRestored,
+      partialBytesFrom: (peer) => members.partialBytesFrom(peer),
       instance,
       random: systemRandom,
       wallClock: Date.now,

@@ -52,6 +52,8 @@ export interface SimulatedClusterOptions<Command> extends Pick<
   readonly restarts?: ((node: NodeId, error: Error) => boolean) | undefined;
   /** @internal Whether a node may find that states differ. Default: never. */
   readonly mayFind?: ((node: NodeId, verdict: 'diverged' | 'disputed') => boolean) | undefined;
+  /** @internal */
+  readonly transitMs?: NonNullable<SimulationOptions<MultiProtocol>['transitMs']>;
   readonly tuning?: Partial<Tuning>;
   readonly quorumTimeoutMs?: number;
 }

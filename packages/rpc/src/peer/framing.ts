@@ -78,6 +78,11 @@ export class Reassembly {
     return this.#pieces.length > 0;
   }
 
+  /** The bytes of those pieces. */
+  get bytes(): number {
+    return this.#length;
+  }
+
   /** Adds a fragment, and returns the message after its last one. Throws `resource_exhausted` above the limit. */
   take({ data, last }: Fragment): Uint8Array | undefined {
     if (data.length === 0) throw new SynodError('invalid_argument', 'a fragment is empty');

@@ -40,6 +40,11 @@ export class InboundStream {
     call.on('cancelled', () => this.end(status.CANCELLED, ''));
   }
 
+  /** The bytes that have arrived of an incomplete message. */
+  get partialBytes(): number {
+    return this.#reassembly.bytes;
+  }
+
   /** Judges a Hello whose verdict had to wait, unless the stream has ended since. */
   greetAgain(hello: Hello): void {
     if (this.#ended) return;

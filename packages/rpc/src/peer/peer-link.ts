@@ -87,6 +87,11 @@ export class PeerLink {
     return this.#inbound !== undefined;
   }
 
+  /** The bytes that have arrived of the peer's incomplete message. */
+  get partialBytes(): number {
+    return this.#inbound?.stream.partialBytes ?? 0;
+  }
+
   /** Why the latest dial failed; undefined if it did not. */
   get failure(): string | undefined {
     return this.#dialer.failure;

@@ -189,6 +189,12 @@ export class PeerLinks<M> implements Transport<M> {
     return this.#links.get(peer)?.fingerprints ?? [];
   }
 
+  /** @internal The bytes that have arrived of a peer's incomplete message; 0 if there is none. */
+  partialBytesFrom(peer: NodeId): number {
+    if (this.#dropFrom.has(peer)) return 0;
+    return this.#links.get(peer)?.partialBytes ?? 0;
+  }
+
   /** Sets the disk identity for later hellos. */
   setDisk(disk: DiskIdentity): void {
     this.#disk = disk;
