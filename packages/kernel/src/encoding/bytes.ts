@@ -88,6 +88,13 @@ export class ByteWriter {
     return taken;
   }
 
+  /** @internal Begins again in the same memory, with room for `capacity` bytes. That overwrites what `finish` has returned. */
+  restart(capacity: number): this {
+    this.#length = 0;
+    this.#reserve(capacity);
+    return this;
+  }
+
   #varint(value: number): void {
     invariant(Number.isSafeInteger(value) && value >= 0, 'a number to write is whole and from 0 to 2^53-1');
     this.#reserve(8);

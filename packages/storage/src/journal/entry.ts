@@ -24,9 +24,14 @@ export interface Entry {
  * Encodes all keys as one text, which takes a third of the time of encoding them separately.
  *
  * @param size about how many bytes the puts take, to reserve memory once
+ * @param writer a writer to use again, in whose memory the result then lies
  */
-export function encodeEntry({ number, previous, puts }: Entry, size: number): Uint8Array {
-  const writer = new ByteWriter(size + 64).number(number).number(previous).number(puts.length);
+export function encodeEntry({ number, previous, puts }: Entry, size: number, writer = new ByteWriter()): Uint8Array {
+  writer
+    .restart(size + 64)
+    .number(number)
+    .number(previous)
+    .number(puts.length);
   writer.text(puts.map(({ key }) => key).join(''));
   for (const { key, value } of puts) {
     writer.number(key.length).boolean(value !== undefined);

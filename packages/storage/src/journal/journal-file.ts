@@ -14,6 +14,9 @@ import type { SyncedFile } from './synced-file.js';
 /** A file grows by so much at a time, bytes: to write into what is there already takes a disk less than to make room. */
 export const growth = 1 << 18;
 
+/** The memory of a larger entry is not kept for the next one. */
+export const mostReusedBytes = 4 << 20;
+
 /** What a file holds of its present use. */
 export interface FileContent {
   readonly after: JournalPosition;
@@ -24,7 +27,7 @@ export interface FileContent {
 export class JournalFile {
   readonly #file: SyncedFile;
   /** For one frame after the other: one write is in flight at a time. */
-  readonly #memory = Buffer.allocUnsafe(16 * BLOCK);
+  #memory: Buffer = Buffer.allocUnsafe(16 * BLOCK);
   #use: Use | undefined;
   /** Where the next write begins. */
   #end = 0;
@@ -72,6 +75,8 @@ export class JournalFile {
   /** Writes it behind what stands here. */
   append(content: Uint8Array): { readonly checksum: number; readonly durable: Promise<void> } {
     const { bytes, checksum } = encodeFrame(this.#use!, content, this.#memory);
+    // A frame that did not fit has got new memory, which serves the next ones.
+    if (bytes.length > this.#memory.length && bytes.length <= mostReusedBytes) this.#memory = bytes;
     const durable = this.#write(this.#end === 0 ? Buffer.concat([encodeHeader(this.#use!), bytes]) : bytes);
     return { checksum, durable };
   }

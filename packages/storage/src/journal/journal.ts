@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { StorageWrite } from '@synod/kernel';
+import { ByteWriter, type StorageWrite } from '@synod/kernel';
 import { Damage, inFile } from '../files/damage.js';
 import { syncPath } from '../sync-path.js';
 import { chainBehind, type Chain } from './chain.js';
 import { encodeEntry, JOURNAL_START, type JournalPosition } from './entry.js';
-import { JournalFile } from './journal-file.js';
+import { JournalFile, mostReusedBytes } from './journal-file.js';
 import { ReachedSizes, SIZES_FILE } from './reached-sizes.js';
 import { SyncedFile, type SyncedFileOptions } from './synced-file.js';
 
@@ -24,6 +24,8 @@ const openFile: OpenFile = (path, options) => new SyncedFile(path, options);
 export class Journal {
   readonly #files: readonly [JournalFile, JournalFile];
   readonly #sizes: ReachedSizes;
+  /** Encodes one entry after the other. Each is copied into its frame at once. */
+  readonly #writer = new ByteWriter();
   /** Which of them is written, or was last. */
   #present: 0 | 1 = 0;
   #last = JOURNAL_START;
@@ -92,7 +94,8 @@ export class Journal {
   /** Makes a group durable, as the next entry. `size`: about how many bytes it takes. Rejects with what `node:fs` says. */
   async append(puts: readonly StorageWrite[], size: number): Promise<void> {
     const number = this.#last.number + 1;
-    const content = encodeEntry({ number, previous: this.#last.checksum, puts }, size);
+    const writer = size <= mostReusedBytes ? this.#writer : new ByteWriter();
+    const content = encodeEntry({ number, previous: this.#last.checksum, puts }, size, writer);
     const present = this.#present;
     const { checksum, durable } = this.#files[present].append(content);
     await durable;
