@@ -118,6 +118,15 @@ test.each([
   expect(await Promise.race(streams.map(codeAtEnd))).toBe(constants.NGHTTP2_REFUSED_STREAM);
 });
 
+test('a client that has made a put may send the largest request in one round trip', async () => {
+  const { reader } = await setUp();
+  const stream = reader.send(pb.KVService.put, putOf('key', 'value')).end();
+  const session = stream.session!;
+  expect(await outcomeOf(stream)).toBe('OK');
+  expect(session.remoteSettings.initialWindowSize).toBeGreaterThan(2 * MiB);
+  expect(session.state.remoteWindowSize).toBeGreaterThan(2 * MiB);
+});
+
 test('a client that reads may send any number of requests on a stream at once', async () => {
   const { reader } = await setUp({ maxUnfinishedBytes: 4 * MiB });
   const stream = reader.send(pb.WatchService.watch, progress, 15_000).end();

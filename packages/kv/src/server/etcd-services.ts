@@ -23,6 +23,8 @@ const progressMs = 5_000;
 const maxWaiting = 1_024;
 /** The memory of a renewal until its response is read. */
 const renewalBytes = 2 << 10;
+/** The flow-control window of the services that take values. Half of it is always free, which holds the largest request. */
+const windowBytes = 4 << 20;
 
 type Duplex = ServerDuplexStream<unknown, unknown>;
 
@@ -70,24 +72,24 @@ export class EtcdServices {
     const { authenticate, roleList, memberRemove, ...maintenance } = operatorCalls(this.#port, scheme);
     this.#elections = new Elections(this.#port);
     this.services = [
-      service(definitions.kv, unaries('range', 'put', 'deleteRange', 'txn', 'compact')),
+      { ...service(definitions.kv, unaries('range', 'put', 'deleteRange', 'txn', 'compact')), windowBytes },
       service(definitions.watch, { watch: this.#watch }),
       service(pb.LeaseService, {
         ...unaries('leaseGrant', 'leaseRevoke', 'leaseTimeToLive', 'leaseLeases'),
         leaseKeepAlive: this.#keepAlive,
       }),
-      service(pb.ImportService, unaries('import')),
+      { ...service(pb.ImportService, unaries('import')), windowBytes },
       service(pb.ClusterService, { memberList, memberRemove }),
       service(pb.AuthService, { authenticate, roleList }),
       service(pb.LockService, this.#elections.lock),
-      service(pb.ElectionService, this.#elections.election),
+      { ...service(pb.ElectionService, this.#elections.election), windowBytes },
       service(pb.MaintenanceService, {
         ...unaries('status'),
         ...maintenance,
         alarm,
         snapshot: snapshotCall(this.#port),
       }),
-      { ...service(definitions.batch, { batch: this.#batch }), joinsWrites: false },
+      { ...service(definitions.batch, { batch: this.#batch }), joinsWrites: false, windowBytes },
     ];
   }
 

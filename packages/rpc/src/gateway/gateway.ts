@@ -1,6 +1,7 @@
 import { createServer, type IncomingHttpHeaders } from 'node:http';
 import {
   connect,
+  constants,
   Http2ServerRequest,
   Http2ServerResponse,
   type ClientHttp2Session,
@@ -15,6 +16,7 @@ import type { FaultBarrier } from '../host/fault-barrier.js';
 import type { GrpcService } from '../host/grpc-service.js';
 import type { GrpcLimits } from '../host/limits.js';
 import { isGrpc } from '../host/protocols.js';
+import { ReceiveBuffer } from '../stream/receive-buffer.js';
 import { streamPair } from '../stream/stream-pair.js';
 import { Budget } from './budget.js';
 import { Exchange, failStream, refuse, type Bounds, type Request, type Response } from './exchange.js';
@@ -72,6 +74,7 @@ export class Gateway {
       const client = stream.session;
       if (!client || isGrpc(headers)) return void serveGrpc!.call(listener, stream, headers);
       if (!sessions.has(client)) open(client, client.socket, () => client.close());
+      this.#countReceiveBuffer(stream);
       this.#serve(
         sessions.get(client)!,
         new Http2ServerRequest(stream, headers, {}, []),
@@ -98,6 +101,20 @@ export class Gateway {
       open(socket, socket, () => closeIfDone(socket));
       http1.emit('connection', socket.setNoDelay().setKeepAlive(true, 30_000));
     };
+  }
+
+  /** A request has a large flow-control window if its connection also makes gRPC calls. */
+  #countReceiveBuffer(stream: ServerHttp2Stream): void {
+    const { requests } = this.#bounds;
+    const holder = { cut: () => stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM) };
+    const buffer = new ReceiveBuffer(stream, () => {
+      if (buffer.isLarge) requests.hold(holder, buffer.bytes);
+      else requests.release(holder);
+    });
+    stream.once('close', () => {
+      buffer.release();
+      requests.release(holder);
+    });
   }
 
   #serve(session: ClientHttp2Session, request: Request, response: Response): void {

@@ -5,6 +5,7 @@ import { ChurnMap, SynodError } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { Backlog } from '../session/backlog.js';
 import { http2StreamOf } from '../stream/layers.js';
+import { dropFurtherData } from '../stream/receive-buffer.js';
 import type { CallWatcher } from './call-watch.js';
 import { GuardedCall } from './guarded-call.js';
 import type { GrpcService } from './grpc-service.js';
@@ -51,6 +52,8 @@ export class CallGuard {
   readonly #calls = new ChurnMap<ServerHttp2Stream, GuardedCall>();
   /** The calls with an incomplete message, oldest message first. */
   readonly #unfinished = new Set<GuardedCall>();
+  /** Those of them that fill a large window. They are reset first, because each takes the room of many slow calls. */
+  readonly #largeBuffers = new Set<GuardedCall>();
   #unfinishedBytes = 0;
   /** The number of open client calls. Those of peers and operators do not count. */
   #counted = 0;
@@ -68,9 +71,13 @@ export class CallGuard {
     const isCounted = !this.#essential.some((name) => path.startsWith(name));
     if (isCounted && this.#counted >= this.#limits.maxCalls) {
       this.#onOverload(`${this.#limits.maxCalls} calls are open, so further ones are refused`);
+      dropFurtherData(streamOf(call));
       return { arrived: () => tooMany(this.#limits.maxCalls, path) };
     }
     const guarded = new GuardedCall(streamOf(call), (of, before) => this.#arrived(of, before), !requestStream);
+    // A peer's link that waits for the disk must not be reset.
+    const isLink = !isCounted && requestStream;
+    if (!isLink) guarded.countReceiveBuffer();
     guarded.isResumable = resumable.has(path);
     this.#calls.set(guarded.stream, guarded);
     if (isCounted) this.#counted++;
@@ -119,15 +126,24 @@ export class CallGuard {
 
   #arrived(call: GuardedCall, before: number): void {
     this.#unfinishedBytes += call.unfinished - before;
+    if (call.hasLargeBuffer) this.#largeBuffers.add(call);
+    else this.#largeBuffers.delete(call);
     if (call.unfinished === 0) return void this.#unfinished.delete(call);
     this.#unfinished.add(call);
-    for (const oldest of this.#unfinished) {
+    this.#makeRoom(this.#largeBuffers);
+    this.#makeRoom(this.#unfinished);
+  }
+
+  /** Resets these calls, oldest first, until the unfinished messages are within their bound. */
+  #makeRoom(calls: ReadonlySet<GuardedCall>): void {
+    for (const oldest of calls) {
       if (this.#unfinishedBytes <= this.#limits.maxUnfinishedBytes) return;
       this.#shed(oldest, unfinishedFill);
     }
   }
 
   #forget(call: GuardedCall): void {
+    this.#largeBuffers.delete(call);
     if (this.#unfinished.delete(call)) this.#unfinishedBytes -= call.unfinished;
   }
 

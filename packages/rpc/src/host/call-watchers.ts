@@ -6,7 +6,6 @@ import { connectionErrors } from '../error-fields.js';
 import { NodeServiceService } from '../gen/synod/node/v1/node_service.js';
 import type { CallWatch, CallWatcher } from './call-watch.js';
 import { streamOf } from './call-guard.js';
-import type { GrpcService } from './grpc-service.js';
 
 /** Reports every call that ends to `calls`, except those of `uncounted` methods. */
 export function countCalls(calls: CallObserver, uncounted: ReadonlySet<string>): CallWatcher {
@@ -23,20 +22,6 @@ export function countCalls(calls: CallObserver, uncounted: ReadonlySet<string>):
         open = false;
       },
     };
-  };
-}
-
-/** Enlarges the flow-control window of connections that call these services. */
-export function widenWindows(services: readonly GrpcService[]): CallWatcher {
-  const windows = new Map(services.map(({ name, windowBytes }) => [name, windowBytes]));
-  return ({ path }, call) => {
-    const bytes = windows.get(path.slice(1, path.lastIndexOf('/')));
-    const { session } = streamOf(call);
-    if (bytes !== undefined && session) {
-      session.settings({ initialWindowSize: bytes }); // applies to each call, including open ones
-      session.setLocalWindowSize(bytes);
-    }
-    return undefined;
   };
 }
 

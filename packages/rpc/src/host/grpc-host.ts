@@ -15,7 +15,7 @@ import { TlsAcceptor } from '../tls/tls-acceptor.js';
 import { bind } from './bind.js';
 import { CallGuard } from './call-guard.js';
 import { watchCalls } from './call-watch.js';
-import { countCalls, refuseForOthers, refuseOtherClusters, refusePlainText, widenWindows } from './call-watchers.js';
+import { countCalls, refuseForOthers, refuseOtherClusters, refusePlainText } from './call-watchers.js';
 import { addressOf } from './caller.js';
 import { Connections } from './connections.js';
 import { FaultBarrier } from './fault-barrier.js';
@@ -28,6 +28,7 @@ import type { Report } from './throttled-log.js';
 import { readable } from './unreadable.js';
 import { acceptLongDeadlines } from './long-deadlines.js';
 import { acceptUrlAuthority } from './url-authority.js';
+import { lendWindows, widenWindows } from './windows.js';
 
 export interface GrpcHostOptions {
   /** `host:port`; port 0 takes a free one. */
@@ -106,6 +107,8 @@ export class GrpcHost {
     if (authoriser) watchers.push(authoriser.watcher);
     const wide = services.filter(({ windowBytes }) => windowBytes !== undefined);
     if (wide.length > 0) watchers.push(widenWindows(wide));
+    const borrowing = services.filter(({ borrowsWindow }) => borrowsWindow);
+    if (borrowing.length > 0) watchers.push(lendWindows(borrowing, limits));
     if (calls) watchers.push(countCalls(calls, new Set(services.flatMap(countedByItself))));
     if (cluster !== undefined) watchers.push(refuseOtherClusters(cluster));
     if (server !== undefined) watchers.push(refuseForOthers(server));

@@ -2,12 +2,13 @@ import { EventEmitter } from 'node:events';
 import { constants, type ServerHttp2Stream } from 'node:http2';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { CallWatch } from './call-watch.js';
+import { dropFurtherData, ReceiveBuffer } from '../stream/receive-buffer.js';
 import { UnfinishedMessage } from '../stream/unfinished-message.js';
 
 /** A whole request up to this size is not counted: it takes less memory than its call. */
 const tinyBytes = 2 << 10;
-/** A paused call holds up to HTTP/2's window, the messages of its last piece, and those in Node's queue. */
-const paused = { windowBytes: 64 << 10, messageBytes: 512, queuedMessages: 16 };
+/** A paused call holds its receive buffer, the messages of its last piece, and those in Node's queue. */
+const paused = { messageBytes: 512, queuedMessages: 16 };
 
 /** Tracks the memory that one open call uses below its service. */
 export class GuardedCall implements CallWatch {
@@ -24,6 +25,9 @@ export class GuardedCall implements CallWatch {
   decodedBytes = 0;
   /** Whether the client may safely make the call again, whatever has been served of it. */
   isResumable = false;
+  #buffer: ReceiveBuffer | undefined;
+  /** The state of that buffer when it was last counted. */
+  #buffered = { bytes: 0, isLarge: false };
   #isCut = false;
   #seen = { sent: 0, unread: 0, began: 0 };
   #since = realTime.now();
@@ -48,6 +52,17 @@ export class GuardedCall implements CallWatch {
     });
   }
 
+  /** Also counts the data that waits in the stream, which can be a whole flow-control window. */
+  countReceiveBuffer(): void {
+    const buffer = new ReceiveBuffer(this.stream, () => {
+      if (this.#isCut) return;
+      const before = this.unfinished;
+      this.#buffered = { bytes: buffer.bytes, isLarge: buffer.isLarge };
+      if (this.unfinished !== before) this.#arrived(this, before);
+    });
+    this.#buffer = buffer;
+  }
+
   sends(): void {
     this.#sent++;
   }
@@ -63,8 +78,14 @@ export class GuardedCall implements CallWatch {
   /** Bytes of the incomplete message, and of messages that the service has not read. */
   get unfinished(): number {
     const recent = this.#recent.current + this.#recent.previous;
-    if (this.#waitsFor === 'service') return this.#message.bytes + recent + this.decodedBytes + paused.windowBytes;
-    return Math.max(this.#message.bytes, this.#waitsFor === 'end' && recent > tinyBytes ? recent : 0);
+    if (this.#waitsFor === 'service') return this.#message.bytes + recent + this.decodedBytes + this.#buffered.bytes;
+    const read = Math.max(this.#message.bytes, this.#waitsFor === 'end' && recent > tinyBytes ? recent : 0);
+    return this.#buffered.isLarge ? read + this.#buffered.bytes : read;
+  }
+
+  /** Whether more waits in its stream than HTTP/2's default window would let in. */
+  get hasLargeBuffer(): boolean {
+    return this.#buffered.isLarge;
   }
 
   /** Bytes of responses that the client has not read. */
@@ -89,6 +110,7 @@ export class GuardedCall implements CallWatch {
    * the rest of its call alive.
    */
   release(): void {
+    this.#buffer?.release();
     // Skips the stream's own override, and removes `removeListener` handlers first: both would add work per stream.
     EventEmitter.prototype.removeAllListeners.call(this.stream, 'removeListener');
     EventEmitter.prototype.removeAllListeners.call(this.stream);
@@ -98,6 +120,7 @@ export class GuardedCall implements CallWatch {
   /** Resets the stream, which frees its buffered data at once. */
   cut(): void {
     this.#isCut = true;
+    dropFurtherData(this.stream);
     this.stream.close(this.isResumable ? constants.NGHTTP2_REFUSED_STREAM : constants.NGHTTP2_ENHANCE_YOUR_CALM);
   }
 

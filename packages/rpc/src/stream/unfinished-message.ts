@@ -1,5 +1,5 @@
 /** The memory overhead of one received chunk. It matters because a message can arrive byte by byte. */
-const pieceBytes = 256;
+export const pieceBytes = 256;
 
 /** gRPC puts before each message a byte for its compression and four for its length. */
 export const prefixLength = 5;

@@ -132,6 +132,7 @@ export function ledgerService(backend: LedgerBackend, options: LedgerServiceOpti
     definition: { ...LedgerServiceService, session: ledgerSession },
     implementation,
     countsItself: ['Session'],
+    borrowsWindow: true,
     close() {
       statuses.close();
       sessions.close();

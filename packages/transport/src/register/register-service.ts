@@ -124,6 +124,7 @@ export function registerService(backend: RegisterBackend, options: RegisterServi
     definition: { ...RegisterServiceService, session: registerSession },
     implementation,
     countsItself: ['Session'],
+    borrowsWindow: true,
     close() {
       values.close();
       statuses.close();

@@ -66,6 +66,7 @@ export function tokenService(backend: TokenBackend, options: TokenServiceOptions
     definition: TokenServiceService,
     implementation,
     countsItself: ['Session'],
+    borrowsWindow: true,
     close: () => sessions.close(),
   };
 }

@@ -1,0 +1,64 @@
+import type { Readable } from 'node:stream';
+import { pieceBytes } from './unfinished-message.js';
+
+/** An unread stream holds this much under HTTP/2's default window: that window, and what Node reads ahead. */
+const narrowBytes = 80 << 10;
+
+/**
+ * Follows the data that has arrived on an HTTP/2 stream and that nothing has read yet. A client may send a whole flow-control
+ * window to a paused stream, and Node has no event for that, so the stream's `push` and `read` are observed.
+ */
+export class ReceiveBuffer {
+  #bytes = 0;
+  /** About how many pieces those bytes are in. */
+  #pieces = 0;
+  #onChange: (() => void) | undefined;
+
+  constructor(stream: Readable, onChange: () => void) {
+    this.#onChange = onChange;
+    const push = stream.push.bind(stream);
+    const read = stream.read.bind(stream);
+    stream.push = (piece: unknown) => {
+      const wantsMore = push(piece);
+      this.#update(stream.readableLength);
+      return wantsMore;
+    };
+    stream.read = (size) => {
+      const piece: unknown = read(size);
+      this.#update(stream.readableLength);
+      return piece;
+    };
+  }
+
+  /** Whether it holds more than the default window would let in. Up to that size, the limit on open calls bounds the memory. */
+  get isLarge(): boolean {
+    return this.#bytes > narrowBytes;
+  }
+
+  /** Its approximate memory. A large one includes the overhead of its pieces, because a window can be filled byte by byte. */
+  get bytes(): number {
+    return this.isLarge ? this.#bytes + Math.ceil(this.#pieces) * pieceBytes : this.#bytes;
+  }
+
+  /** Reports no more changes, so that the stream does not keep the listener alive. */
+  release(): void {
+    this.#onChange = undefined;
+  }
+
+  #update(bytes: number): void {
+    if (bytes === this.#bytes) return;
+    if (bytes > this.#bytes) this.#pieces++;
+    else this.#pieces *= bytes / this.#bytes;
+    this.#bytes = bytes;
+    this.#onChange?.();
+  }
+}
+
+/** Drops the data that still arrives on a stream which nothing will read. Its client gets no new window for that. */
+export function dropFurtherData(stream: Readable): void {
+  const push = stream.push.bind(stream);
+  stream.push = (piece: unknown) => {
+    const isEnd = piece === null;
+    return isEnd && push(null);
+  };
+}
