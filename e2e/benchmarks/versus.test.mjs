@@ -10,12 +10,12 @@ import { measure, whyMissing } from '../../tools/versus/contenders.mjs';
 import { firstSuccess } from '../../tools/versus/failover.mjs';
 import { verified } from '../../tools/versus/kv-load.mjs';
 import { page, pageWith, readReport, tables } from '../../tools/versus/publish.mjs';
-import { kvRows, replicaRows, rows, sharedRows, tlsRows } from '../../tools/versus/rows.mjs';
+import { distanceRows, kvRows, replicaRows, rows, sharedRows, tlsRows } from '../../tools/versus/rows.mjs';
 import { markdownTable, median, summarise } from '../../tools/versus/summary.mjs';
 import { inTurns, onClusters } from '../../tools/versus/turns.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const allRows = [...rows, ...sharedRows, ...kvRows, ...replicaRows, ...tlsRows];
+const allRows = [...rows, ...sharedRows, ...kvRows, ...distanceRows, ...replicaRows, ...tlsRows];
 const run = (perSecond, p99) => ({ perSecond, p50: 1, p99, notes: [] });
 
 describe('what is said of pairs of runs', () => {
@@ -188,6 +188,7 @@ describe('whoever is installed is measured, and leaves nothing', () => {
     expect(readdirSync(parent)).toEqual([]);
   });
 
+  const distant = { via: '@synod/kv', servers: 3, inFlight: 1, roundTripMs: 30 };
   const contenders = [
     ['Synod', { system: 'synod', bench: ['register'], servers: 3, inFlight: 16 }],
     ['Synod by h2load', { system: 'synod-unary', work: 'put', servers: 3, inFlight: 8 }],
@@ -200,6 +201,8 @@ describe('whoever is installed is measured, and leaves nothing', () => {
     ['gets from the store (large)', { system: 'kv-server', work: 'get', via: '@synod/kv', servers: 1, inFlight: 8 }],
     ['locks on etcd by etcd3', { system: 'kv-etcd', work: 'lock', via: 'etcd3', servers: 1, inFlight: 1 }],
     ['hand-overs', { system: 'kv-server', work: 'hand-over', via: '@synod/kv', servers: 1, inFlight: 4 }],
+    ['large puts over a distance (large)', { system: 'kv-server', work: 'large put', ...distant }],
+    ['puts on etcd over a distance (large)', { system: 'kv-etcd', work: 'put', ...distant }],
     ['redlock', { system: 'redlock', servers: 3, inFlight: 4 }],
     ['locks on a shared store', { system: 'shared', work: 'lock', inFlight: 4 }],
     ['runs on a shared store', { system: 'shared', work: 'run', inFlight: 1 }],
@@ -242,7 +245,7 @@ describe('whoever is installed is measured, and leaves nothing', () => {
     largeValues: 5,
     idle: 1,
   })) {
-    const itsRows = kvRows.filter(({ ours }) => ours.scenario?.name === name);
+    const itsRows = allRows.filter(({ ours }) => ours.scenario?.name === name);
     // Linux counts CPU time in ticks of 10 ms, so the work must last long enough to use one.
     const contender = { ...itsRows[0].ours, scenario: { name, count, holdMs: 4_000 } };
     (whyMissing(contender) ? test.skip : test)(

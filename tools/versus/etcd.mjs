@@ -9,6 +9,7 @@ import { freePorts } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
 import { Subprocess } from '@synod/server/internal/subprocess';
 import { closedLoop, keyCount, randomKey, randomValue } from './closed-loop.mjs';
+import { Distance } from './distance.mjs';
 import { withFailover } from './failover.mjs';
 import { grpcBody, h2load } from './h2load.mjs';
 import { keepToCores } from './processes.mjs';
@@ -43,22 +44,23 @@ async function startForFailover(count, directory) {
   return { leader: leaderService, write: () => put(kv), stop };
 }
 
-/** Starts the processes without waiting for them. `addresses` are their client ports. */
-export async function launchEtcd(count, directory) {
+/** Starts the processes without waiting for them. `addresses` are their client ports. `distance` lies between them. */
+export async function launchEtcd(count, directory, distance = new Distance()) {
   const ports = await freePorts(2 * count);
   const members = Array.from({ length: count }, (_, i) => ({
     name: `e${i + 1}`,
     client: `127.0.0.1:${ports[2 * i]}`,
-    peer: `http://127.0.0.1:${ports[2 * i + 1]}`,
+    peer: `127.0.0.1:${ports[2 * i + 1]}`,
   }));
-  const all = members.map(({ name, peer }) => `${name}=${peer}`).join();
-  const services = members.map(({ name, client, peer }) => {
+  const advertised = await Promise.all(members.map(async ({ peer }) => `http://${await distance.to(peer)}`));
+  const all = members.map(({ name }, i) => `${name}=${advertised[i]}`).join();
+  const services = members.map(({ name, client, peer }, i) => {
     const data = join(directory, name);
     mkdirSync(data, { recursive: true });
     return new Subprocess('etcd', [
       ...['--name', name, '--data-dir', data, '--logger', 'zap', '--log-level', 'error'],
       ...['--listen-client-urls', `http://${client}`, '--advertise-client-urls', `http://${client}`],
-      ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
+      ...['--listen-peer-urls', `http://${peer}`, '--initial-advertise-peer-urls', advertised[i]],
       ...['--initial-cluster', all, '--initial-cluster-state', 'new'],
     ]);
   });

@@ -1,8 +1,9 @@
 // The load of the key-value rows, the same for every client, and the check that the store has done what was counted.
+import { randomBytes } from 'node:crypto';
 import { closedLoop, randomKey, randomValue } from './closed-loop.mjs';
 
 /**
- * @typedef {'put' | 'get' | 'lock' | 'hand-over'} Work
+ * @typedef {'put' | 'large put' | 'get' | 'lock' | 'hand-over'} Work
  * @typedef {{ inFlight: number, warmUp: number, seconds: number }} Load
  * @typedef {object} Client
  * @property {(key: string, value: Buffer) => Promise<unknown>} put
@@ -11,8 +12,9 @@ import { closedLoop, randomKey, randomValue } from './closed-loop.mjs';
  * @property {() => Promise<number>} revision
  */
 
+const largeBytes = 900_000;
 /** A lock creates its key and deletes it. */
-const revisionsOf = { put: 1, get: 0, lock: 2, 'hand-over': 2 };
+const revisionsOf = { put: 1, 'large put': 1, get: 0, lock: 2, 'hand-over': 2 };
 
 /**
  * Puts or gets random keys, or takes and releases locks, in a closed loop. With `lock` each caller has a name of its own,
@@ -27,6 +29,7 @@ export function kvLoad(client, work, load) {
     let answered = 0;
     const operate = async (/** @type {number} */ caller) => {
       if (work === 'put') await client.put(randomKey(), randomValue());
+      else if (work === 'large put') await client.put('large', randomBytes(largeBytes));
       else if (work === 'lock') await client.lock(`lock-${caller}`, () => {}, { ttl: 10 });
       else if (work === 'hand-over') await client.lock('lock', () => {}, { ttl: 10 });
       else if (!(await client.get(randomKey()))) throw new Error('a get found nothing');

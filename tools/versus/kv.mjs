@@ -6,6 +6,7 @@ import { freeAddresses } from '@synod/cluster';
 import { Subprocess } from '@synod/server/internal/subprocess';
 import { Etcd3 } from 'etcd3';
 import { keyCount, randomValue } from './closed-loop.mjs';
+import { Distance } from './distance.mjs';
 import { driveByH2load, launchEtcd, untilLeader } from './etcd.mjs';
 import { kvLoad, verified } from './kv-load.mjs';
 import { scenarios } from './kv-scenarios.mjs';
@@ -19,6 +20,7 @@ import { kvUrlOf } from './one-host.mjs';
  * @property {import('./kv-load.mjs').Work} work
  * @property {'etcd3' | '@synod/kv' | 'h2load'} via The client.
  * @property {{ name: keyof typeof scenarios } & import('./kv-scenarios.mjs').Sizes} [scenario] Runs instead of `work`.
+ * @property {number} [roundTripMs] The distance between any two servers, and to the client of `work`.
  * @property {string} [checkout] The build of Synod to measure.
  */
 
@@ -26,7 +28,8 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 
 /** @type {(contender: Contender, directory: string, use: Use) => Promise<unknown>} */
 export async function withKvOnEtcd(contender, directory, use) {
-  return withLoad(await launchEtcd(contender.servers, directory), contender, use);
+  const distance = new Distance(contender.roundTripMs);
+  return withLoad(await launchEtcd(contender.servers, directory, distance), distance, contender, use);
 }
 
 /** @type {(contender: Contender, directory: string, use: Use) => Promise<unknown>} */
@@ -34,7 +37,9 @@ export async function withKvServers(contender, directory, use) {
   const { servers: count, checkout = root } = contender;
   const all = await freeAddresses(2 * count);
   const addresses = all.slice(count);
-  const servers = all.slice(0, count).map((address, i) => ({ id: `S${i + 1}`, address }));
+  const distance = new Distance(contender.roundTripMs);
+  const advertised = await Promise.all(all.slice(0, count).map((address) => distance.to(address)));
+  const servers = advertised.map((address, i) => ({ id: `S${i + 1}`, address }));
   const config = join(directory, 'cluster.yaml');
   writeFileSync(config, JSON.stringify({ cluster: 'versus', servers })); // JSON is YAML
   const program = [join(checkout, 'apps/kv-server/bin/synod-kv-server.js'), '--config', config, '--quiet'];
@@ -46,21 +51,24 @@ export async function withKvServers(contender, directory, use) {
         id,
         '--data',
         join(directory, id),
+        '--listen',
+        `${all[i]}`,
         '--client',
         `${addresses[i]}`,
       ]),
   );
-  return withLoad({ services, addresses }, contender, use);
+  return withLoad({ services, addresses }, distance, contender, use);
 }
 
 /**
  * Each run goes to the server that leads when it begins. Stops the servers at the end.
  *
  * @param {{ services: Subprocess[], addresses: string[] }} cluster
+ * @param {Distance} distance
  * @param {Contender} contender
  * @param {Use} use
  */
-async function withLoad(cluster, { via, work, inFlight, scenario, checkout = root }, use) {
+async function withLoad(cluster, distance, { via, work, inFlight, scenario, checkout = root }, use) {
   /** @type {Map<string, Awaited<ReturnType<typeof connect>>>} */
   const clients = new Map();
   try {
@@ -71,7 +79,7 @@ async function withLoad(cluster, { via, work, inFlight, scenario, checkout = roo
     }
     return await use(async (times) => {
       const leader = await untilLeader(cluster);
-      const client = clients.get(leader) ?? (await connect(via, leader, checkout));
+      const client = clients.get(leader) ?? (await connect(via, await distance.to(leader), checkout));
       clients.set(leader, client);
       if (work === 'get' && !(await client.get('any/0'))) {
         await Promise.all(Array.from({ length: keyCount }, (_, i) => client.put(`any/${i}`, randomValue())));
@@ -83,6 +91,7 @@ async function withLoad(cluster, { via, work, inFlight, scenario, checkout = roo
   } finally {
     for (const client of clients.values()) await client.close();
     await Promise.all(cluster.services.map((service) => service.kill()));
+    distance.close();
   }
 }
 
@@ -98,7 +107,8 @@ const kvOf = (checkout) => import(kvUrlOf(checkout));
  * @returns {Promise<import('./kv-load.mjs').Client & { close: () => unknown }>}
  */
 async function connect(via, address, checkout) {
-  if (via === '@synod/kv') return (await kvOf(checkout)).openKv({ endpoints: address });
+  // The other endpoints would lead past a relay.
+  if (via === '@synod/kv') return (await kvOf(checkout)).openKv({ endpoints: address, learnEndpoints: false });
   const etcd = new Etcd3({ hosts: address, grpcOptions: { 'grpc.enable_http_proxy': 0 } });
   return {
     put: (key, value) => etcd.put(key).value(value).exec(),

@@ -8,19 +8,20 @@ import { parseArgs } from 'node:util';
 import { whyMissing } from './contenders.mjs';
 import { ratioChart } from './chart.mjs';
 import { publish } from './publish.mjs';
-import { kvRows, replicaRows, rows, sharedRows, tlsRows, warmUpsOf } from './rows.mjs';
+import { distanceRows, kvRows, replicaRows, rows, sharedRows, tlsRows, warmUpsOf } from './rows.mjs';
 import { markdownTable, summarise } from './summary.mjs';
 import { benchModule } from './synod.mjs';
 import { inTurns, onClusters } from './turns.mjs';
 
 /** The tables besides the large one, by their flags. */
-const tables = { shared: sharedRows, kv: kvRows, replica: replicaRows, tls: tlsRows };
+const tables = { shared: sharedRows, kv: kvRows, distance: distanceRows, replica: replicaRows, tls: tlsRows };
 const namesOf = (rows) => rows.map(({ name }) => name).join(' ');
-const help = `node tools/versus/main.mjs [--shared | --kv | --replica | --tls] [--rows NAME,…] [--pairs 5] [--seconds 5] [--warm-up 15] [--clusters 1] [--servers N]
+const help = `node tools/versus/main.mjs [--shared | --kv | --distance | --replica | --tls] [--rows NAME,…] [--pairs 5] [--seconds 5] [--warm-up 15] [--clusters 1] [--servers N]
                            [--against CHECKOUT] [--data DIR] [--json OUT [--resume]] [--svg OUT] [--publish]
 rows: ${namesOf(rows)}
 rows of --shared: ${namesOf(sharedRows)}
 rows of --kv: ${namesOf(kvRows)}
+rows of --distance: ${namesOf(distanceRows)}
 rows of --replica: ${namesOf(replicaRows)}
 rows of --tls: ${namesOf(tlsRows)}`;
 
@@ -196,6 +197,7 @@ function machine() {
   const used = {
     shared: ['Redis', 'redlock', 'BullMQ', 'ioredis'],
     kv: ['etcd', 'etcd3', 'h2load', 'Redis', 'redlock', 'ioredis'],
+    distance: ['etcd'],
     replica: ['etcd', 'hashicorp/raft', 'Go'],
     tls: ['OpenSSL'],
   };

@@ -210,6 +210,25 @@ const largeValueRows = [
   ]),
 );
 
+/** The client and all servers are a round trip of 30 ms apart. */
+const distantRows = [
+  ['put-1', 'a put, 1 caller', { work: 'put', inFlight: 1 }],
+  ['put-16', 'a put, 16 callers', { work: 'put', inFlight: 16 }],
+  ['lock', 'a lock and unlock', { work: 'lock', inFlight: 1 }],
+  ['large', 'a put of 900 kB', { work: 'large put', inFlight: 1 }],
+].map(([name, work, load]) => ({
+  ...kvRow(`kv-30ms-${name}`, `30 ms apart: p50 of ${work}`, sameClient, {
+    via: '@synod/kv',
+    roundTripMs: 30,
+    ...load,
+  }),
+  measure: 'p50',
+  // More large puts at once would only fill the history.
+  warmUpLoad: load.work === 'large put' ? undefined : { inFlight: 16 },
+}));
+
+export const distanceRows = [...distantRows, ...largeValueRows];
+
 const sharedRow = (name, work, against, system, load) => ({
   ...row(name, work, against, [
     { system: 'shared', ...load },
@@ -280,7 +299,6 @@ export const kvRows = [
   ...scenarioRows({ name: 'contenders', count: 1000 }, [
     ['kv-contenders', 'elapsedMs', '1,000 contenders of one client pass through one lock'],
   ]),
-  ...largeValueRows,
   ...scenarioRows({ name: 'idle', count: 10, holdMs: 5_000 }, [
     ['kv-idle', 'serversCpuMs', 'CPU time of three idle servers in 5 s'],
   ]),
