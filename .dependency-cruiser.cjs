@@ -53,6 +53,10 @@ const mayToSimulate = {
 };
 /** What a published `testing` folder may import besides. The rest of the package must not load it. */
 const mayInTesting = { server: ['transport'], replica: ['simulator'], kv: [] };
+/** The folders of a package, lowest first. Each may import only itself and those before it, so they form no cycle. */
+const folderOrders = {
+  kv: ['common', 'protocol', 'store', 'updates', 'node', 'server', 'client', 'shared', 'jobs', 'migration'],
+};
 /** Libraries and internal modules, and the only packages that know them. The rule is named after the first. */
 const secrets = [
   { owners: ['transport', 'rpc', 'kv'], path: 'node_modules/(@bufbuild|@grpc|grpc-health-check|protobufjs)/' },
@@ -163,6 +167,12 @@ module.exports = {
       to: { dependencyTypes: ['npm-no-pkg', 'npm-unknown', 'npm-dev'] },
     },
     { name: 'tests-are-for-tests', severity: 'error', from: { path: '^src/', pathNot: testPath }, to: tests },
+    ...(folderOrders[self] ?? []).map((folder, index, order) => ({
+      name: `${folder}-imports-only-lower-folders`,
+      severity: 'error',
+      from: { path: `^src/${folder}/`, pathNot: testPath },
+      to: { path: '^src/', pathNot: `^src/(${order.slice(0, index + 1).join('|')})/` },
+    })),
     { name: 'no-cycles', severity: 'error', from: { path: '^(src|test|e2e)/' }, to: { circular: true } },
     { name: 'not-unresolvable', severity: 'error', from: { path: '^(src|test|e2e)/' }, to: { couldNotResolve: true } },
     ...secrets

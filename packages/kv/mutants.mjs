@@ -17,21 +17,21 @@ const badDay = (test) => ({ file: 'src/client/bad-day.slow.test.ts', test });
 const coordination = (test) => ({ file: 'src/client/locks/coordination.slow.test.ts', test });
 const waiters = (test) => ({ file: 'src/client/locks/waiters.slow.test.ts', test });
 const spares = (test) => ({ file: 'src/client/leases/spare-leases.test.ts', test });
-const job = (test) => ({ file: 'src/define-job.slow.test.ts', test });
-const attempts = (test) => ({ file: 'src/jobs/once-attempts.slow.test.ts', test });
+const job = (test) => ({ file: 'src/jobs/queue/define-job.slow.test.ts', test });
+const attempts = (test) => ({ file: 'src/jobs/once/once-attempts.slow.test.ts', test });
 const upkeep = (test) => ({ file: 'src/node/upkeep.slow.test.ts', test });
 const leaseClock = (test) => ({ file: 'src/node/lease-clock.test.ts', test });
 const ages = (test) => ({ file: 'src/store/lease-ages.test.ts', test });
-const importing = (test) => ({ file: 'src/import.slow.test.ts', test });
-const once = (test) => ({ file: 'src/run-once.slow.test.ts', test });
+const importing = (test) => ({ file: 'src/migration/import.slow.test.ts', test });
+const once = (test) => ({ file: 'src/jobs/once/run-once.slow.test.ts', test });
 const releases = (test) => ({ file: 'src/client/etcd-releases.slow.test.ts', test });
-const errors = (test) => ({ file: 'src/errors.slow.test.ts', test });
+const errors = (test) => ({ file: 'src/protocol/errors.slow.test.ts', test });
 const quiet = (test) => ({ file: 'src/client/remote/quiet-watches.test.ts', test });
 const quota = (test) => ({ file: 'src/node/quota.slow.test.ts', test });
-const heapLimit = (test) => ({ file: 'src/node/heap-limit.test.ts', test });
+const heapLimit = (test) => ({ file: 'src/common/heap-limit.test.ts', test });
 const lockCommands = (test) => ({ file: 'src/store/lock-commands.slow.test.ts', test });
 const joining = (test) => ({ file: 'src/client/locks/join-and-leave.slow.test.ts', test });
-const randomRuns = { file: 'src/simulation.slow.test.ts', test: 'no call of a random run fails' };
+const randomRuns = { file: 'src/simulation/simulation.slow.test.ts', test: 'no call of a random run fails' };
 /** Random runs must kill these as well as their tests, or they could pass by doing nothing. */
 const inRandomRunsToo = (mutant) => [
   mutant,
@@ -54,7 +54,7 @@ export const mutants = [
     file: 'src/client/remote/call-queue.ts',
     find: 'this.#inFlight.size > 0 && way !== this.#way',
     replace: 'this.#inFlight.size < 0 && way !== this.#way',
-    killedBy: { file: 'src/write-order.slow.test.ts', test: 'writes of any size keep their order' },
+    killedBy: { file: 'src/protocol/write-order.slow.test.ts', test: 'writes of any size keep their order' },
   },
   {
     name: 'watchers that share a stream on which the server picks the ids',
@@ -73,7 +73,7 @@ export const mutants = [
     file: 'src/store/kv-machine.ts',
     find: '    if (change.lease) this.state.emptied?.delete(change.lease);\n',
     replace: '',
-    killedBy: { file: 'src/client/leases/ttl-leases.slow.test.ts', test: 'nor once it has a key again' },
+    killedBy: { file: 'src/updates/ttl-leases.slow.test.ts', test: 'nor once it has a key again' },
   },
   {
     name: 'a batched stream that ends before its calls are answered',
@@ -424,7 +424,7 @@ export const mutants = [
   {
     name: 'a key that stands for its prefix',
     rule: 'a request touches only its own keys',
-    file: 'src/protocol.ts',
+    file: 'src/protocol/protocol.ts',
     find: "end === '' ? `${from}\\0`",
     replace: "end === '' ? from + afterAll",
     killedBy: model('of one key or one prefix ends'),
@@ -652,7 +652,7 @@ export const mutants = [
   {
     name: 'a write in the second branch that passes for a read',
     rule: 'every write goes through the log',
-    file: 'src/protocol.ts',
+    file: 'src/protocol/protocol.ts',
     find: ' && failure.every(reads);',
     replace: ';',
     killedBy: model('is a read only if no branch writes'),
@@ -660,7 +660,7 @@ export const mutants = [
   {
     name: 'a nested write that passes for a read',
     rule: 'every write goes through the log',
-    file: 'src/protocol.ts',
+    file: 'src/protocol/protocol.ts',
     find: " && isRead('txn', request.value))",
     replace: ')',
     killedBy: model('is a read only if no branch writes'),
@@ -724,7 +724,7 @@ export const mutants = [
   {
     name: 'a list whose pages have different revisions',
     rule: 'a list shows one revision',
-    file: 'src/client/scans.ts',
+    file: 'src/protocol/scans.ts',
     find: ', revision: BigInt(revision) };',
     replace: ' };',
     killedBy: consistency('the pages of a list'),
@@ -732,7 +732,7 @@ export const mutants = [
   {
     name: 'a page that repeats the last key',
     rule: 'a list shows each key once',
-    file: 'src/client/scans.ts',
+    file: 'src/protocol/scans.ts',
     find: 'Buffer.concat([response.kvs.at(-1)!.key, Buffer.of(0)])',
     replace: 'response.kvs.at(-1)!.key',
     killedBy: consistency('the pages of a list'),
@@ -748,7 +748,7 @@ export const mutants = [
   {
     name: 'a misspelt list of conditions that is ignored',
     rule: 'no condition is dropped',
-    file: 'src/client/requests.ts',
+    file: 'src/protocol/requests.ts',
     find: 'lists.includes(name) && ',
     replace: '',
     killedBy: client('bad arguments are refused by name'),
@@ -944,7 +944,7 @@ export const mutants = [
   {
     name: 'a new listing that hides the deleted keys',
     rule: 'a watch with `initial` leads to the current state',
-    file: 'src/client/scans.ts',
+    file: 'src/protocol/scans.ts',
     find: '.filter((id) => !listed.has(id))',
     replace: '.filter(() => false)',
     killedBy: client('behind a compaction, a plain watch fails'),
@@ -970,7 +970,7 @@ export const mutants = [
   {
     name: 'a server that reports an unknown outcome as a refusal',
     rule: 'unknown outcomes are said to be so',
-    file: 'src/errors.ts',
+    file: 'src/protocol/errors.ts',
     find: "error.definite ? 'noLeader' : 'timedOut';",
     replace: "'noLeader';",
     killedBy: retries('has an unknown outcome'),
@@ -978,7 +978,7 @@ export const mutants = [
   {
     name: 'a timeout that is read as a refusal',
     rule: 'unknown outcomes are said to be so',
-    file: 'src/errors.ts',
+    file: 'src/protocol/errors.ts',
     find: "rowOf(refusal, origin).effect === 'none'",
     replace: 'true',
     killedBy: retries('has an unknown outcome'),
@@ -1521,7 +1521,7 @@ export const mutants = [
   {
     name: 'a guard that ignores the lease',
     rule: 'a guard holds only for a holder',
-    file: 'src/client/requests.ts',
+    file: 'src/protocol/requests.ts',
     find: '  leaseConditions.set(guard, { key, lease });\n',
     replace: '',
     killedBy: badDay('ends the guard at once'),
@@ -1665,7 +1665,7 @@ export const mutants = [
   {
     name: 'a job that is recorded without its guard',
     rule: 'only the holder of its lock records a job',
-    file: 'src/jobs/once-call.ts',
+    file: 'src/jobs/once/once-call.ts',
     find: 'conditions: [held.guard, { key, createRevision: 0 }],',
     replace: 'conditions: [{ key, createRevision: 0 }],',
     killedBy: once('a record that arrives after the lock has moved on'),
@@ -1673,7 +1673,7 @@ export const mutants = [
   {
     name: 'a job that starts without a look at its record',
     rule: 'no job starts after its record',
-    file: 'src/jobs/once-call.ts',
+    file: 'src/jobs/once/once-call.ts',
     find: '    return !this.#done;',
     replace: '    return true;',
     killedBy: once('one caller runs the task'),
@@ -1697,7 +1697,7 @@ export const mutants = [
   {
     name: 'attempts that each caller counts for itself',
     rule: 'attempts bounds the starts of callers that wait together',
-    file: 'src/jobs/once-call.ts',
+    file: 'src/jobs/once/once-call.ts',
     find: 'if (isWrittenSinceArrival) return record.round ?? 0;',
     replace: 'if (isWrittenSinceArrival) return 0;',
     killedBy: attempts('bounds the starts of callers that wait together'),
@@ -1705,7 +1705,7 @@ export const mutants = [
   {
     name: 'a record of attempts that expires before the lock',
     rule: 'attempts bounds the starts of callers that wait together',
-    file: 'src/jobs/once-call.ts',
+    file: 'src/jobs/once/once-call.ts',
     find: 'return Math.max(this.#keep, twoTtls);',
     replace: 'return Math.min(this.#keep, twoTtls);',
     killedBy: attempts('also if keep is shorter than the TTL'),
@@ -1729,7 +1729,7 @@ export const mutants = [
   {
     name: 'a run that is queued again after its end',
     rule: 'a run ends once',
-    file: 'src/jobs/run-queue.ts',
+    file: 'src/jobs/queue/run-queue.ts',
     find: 'reads.map((key) => ({ key, createRevision: 0 }));',
     replace: '[{ key: reads[0]!, createRevision: 0 }];',
     killedBy: job('runs once, and one caller gets its value'),
@@ -1737,15 +1737,15 @@ export const mutants = [
   {
     name: 'a run that is queued again after its end, in random runs',
     rule: 'a run ends once',
-    file: 'src/jobs/run-queue.ts',
+    file: 'src/jobs/queue/run-queue.ts',
     find: 'reads.map((key) => ({ key, createRevision: 0 }));',
     replace: '[{ key: reads[0]!, createRevision: 0 }];',
-    killedBy: { file: 'src/simulation.slow.test.ts', test: 'no call of a random run fails' },
+    killedBy: { file: 'src/simulation/simulation.slow.test.ts', test: 'no call of a random run fails' },
   },
   {
     name: 'a worker that takes only the runs of its own callers',
     rule: 'a run ends as long as some process defines its job',
-    file: 'src/jobs/job-worker.ts',
+    file: 'src/jobs/queue/job-worker.ts',
     find: 'if (!run || isOver) {',
     replace: 'if (!run || isOver || this.#calls.size === 0) {',
     killedBy: job('after a crash'),
@@ -1753,15 +1753,15 @@ export const mutants = [
   {
     name: 'a worker that takes only the runs of its own callers, in random runs',
     rule: 'a run ends as long as some process defines its job',
-    file: 'src/jobs/job-worker.ts',
+    file: 'src/jobs/queue/job-worker.ts',
     find: 'if (!run || isOver) {',
     replace: 'if (!run || isOver || this.#calls.size === 0) {',
-    killedBy: { file: 'src/simulation.slow.test.ts', test: 'no call of a random run fails' },
+    killedBy: { file: 'src/simulation/simulation.slow.test.ts', test: 'no call of a random run fails' },
   },
   {
     name: 'the end of an attempt that is forgotten with its lock',
     rule: 'the record says how each attempt has ended',
-    file: 'src/jobs/job-worker.ts',
+    file: 'src/jobs/queue/job-worker.ts',
     find: 'this.#current?.open === open ? this.#current : this.#newRun(open);',
     replace: 'this.#newRun(open);',
     killedBy: job('keeps its error through an outage that costs the lock'),
@@ -1809,7 +1809,7 @@ export const mutants = [
   {
     name: 'a start on top of an attempt that the watch has not shown',
     rule: 'every attempt counts',
-    file: 'src/jobs/queued-run.ts',
+    file: 'src/jobs/queue/queued-run.ts',
     find: ' && !hasLaterAttempt;',
     replace: ' && !(hasLaterAttempt && attemptOf(before, held.token));',
     killedBy: { file: 'src/jobs/requests.test.ts', test: 'counts towards 1 attempts' },
@@ -1817,7 +1817,7 @@ export const mutants = [
   {
     name: 'a tick that overtakes an earlier one',
     rule: 'ticks are queued in order',
-    file: 'src/jobs/run-call.ts',
+    file: 'src/jobs/queue/run-call.ts',
     find: 'conditions: [isPreviousQueued],',
     replace: 'conditions: [isPreviousQueued].slice(1),',
     killedBy: { file: 'src/jobs/outages.slow.test.ts', test: 'run in their order' },
@@ -1841,7 +1841,7 @@ export const mutants = [
   {
     name: 'runs in the order of their ids',
     rule: 'runs of one job wait in order',
-    file: 'src/jobs/open-runs.ts',
+    file: 'src/jobs/queue/open-runs.ts',
     find: '    const [oldest] = this.#runs.values();',
     replace: '    const [oldest] = [...this.#runs.values()].sort((a, b) => a.id.localeCompare(b.id));',
     killedBy: job('wait in the order of their arrival'),
@@ -1865,7 +1865,7 @@ export const mutants = [
   {
     name: 'a clean-up that is given up',
     rule: 'a released lock is free',
-    file: 'src/client/cleanups.ts',
+    file: 'src/protocol/cleanups.ts',
     find: 'if (!mayPass(error) || this.stopped.aborted) return job.end();',
     replace: 'if (error) return job.end();',
     killedBy: badDay('a release waits for a second'),
@@ -1961,7 +1961,7 @@ export const mutants = [
   {
     name: "an import that misses the source's last write",
     rule: 'only a verified copy is served',
-    file: 'src/import.ts',
+    file: 'src/migration/import.ts',
     find: '    if (expiries.refusal) throw this.#failure(expiries.refusal.message);\n',
     replace: '',
     killedBy: importing('after the last page'),
@@ -2002,7 +2002,7 @@ export const mutants = [
   ...inRandomRunsToo({
     name: 'a copy that ends after its first change',
     rule: 'a copy ends only with its client',
-    file: 'src/client/scans.ts',
+    file: 'src/protocol/scans.ts',
     find: 'signal, revision)) yield noted(events);',
     replace: 'signal, revision)) return yield noted(events);',
     killedBy: coordination('an observer gets each leader'),
@@ -2034,7 +2034,7 @@ export const mutants = [
   {
     name: 'a list of keys that lacks their leases',
     rule: '`keysOnly` leaves out only the values',
-    file: 'src/client/scans.ts',
+    file: 'src/protocol/scans.ts',
     find: 'if (mayLackLeases) await',
     replace: 'if (mayLackLeases && !isPaged) await',
     killedBy: releases('a list of keys has their leases'),
@@ -2120,7 +2120,7 @@ export const mutants = [
     file: 'src/node/kv-node.ts',
     find: "    if (method !== 'status') this.#refuseIfDiverged();\n",
     replace: '',
-    killedBy: { file: 'src/divergence.slow.test.ts', test: 'refuses its own clients' },
+    killedBy: { file: 'test/divergence.slow.test.ts', test: 'refuses its own clients' },
   },
   {
     name: 'a checksum that keeps replaced values',
@@ -2128,7 +2128,7 @@ export const mutants = [
     file: 'src/store/revisions.ts',
     find: '    if (last?.version) this.#checksum = (this.#checksum - checksumOf(last)) | 0;\n',
     replace: '',
-    killedBy: { file: 'src/divergence.slow.test.ts', test: 'has the digest of its source' },
+    killedBy: { file: 'test/divergence.slow.test.ts', test: 'has the digest of its source' },
   },
   {
     name: 'missed ticks that are dropped silently',
@@ -2136,7 +2136,7 @@ export const mutants = [
     file: 'src/jobs/schedule/scheduler.ts',
     find: 'record = withDrop(record, newDrop(dropped, ticks, policy));',
     replace: 'withDrop(record, newDrop(dropped, ticks, policy));',
-    killedBy: { file: 'src/schedule-job.slow.test.ts', test: 'and warns once of the others' },
+    killedBy: { file: 'src/jobs/schedule/schedule-job.slow.test.ts', test: 'and warns once of the others' },
   },
   {
     name: 'missed ticks that are dropped silently, in random runs',
@@ -2144,7 +2144,7 @@ export const mutants = [
     file: 'src/jobs/schedule/scheduler.ts',
     find: 'record = withDrop(record, newDrop(dropped, ticks, policy));',
     replace: 'withDrop(record, newDrop(dropped, ticks, policy));',
-    killedBy: { file: 'src/simulation.slow.test.ts', test: 'every tick of a schedule' },
+    killedBy: { file: 'src/simulation/simulation.slow.test.ts', test: 'every tick of a schedule' },
   },
   {
     name: 'a late worker that leaves no note of the dropped ticks that it queues',
@@ -2152,7 +2152,7 @@ export const mutants = [
     file: 'src/jobs/schedule/stored-schedule.ts',
     find: 'queued: [...drop.queued, tick]',
     replace: 'queued: [...drop.queued]',
-    killedBy: { file: 'src/schedule-job.slow.test.ts', test: 'give no warning once they have run' },
+    killedBy: { file: 'src/jobs/schedule/schedule-job.slow.test.ts', test: 'give no warning once they have run' },
   },
   {
     name: 'a warning about dropped ticks that does not wait for late workers',
@@ -2160,7 +2160,7 @@ export const mutants = [
     file: 'src/jobs/schedule/drops.ts',
     find: '? now : last + liveMs;',
     replace: '? now : last;',
-    killedBy: { file: 'src/simulation.slow.test.ts', test: 'every tick of a schedule' },
+    killedBy: { file: 'src/simulation/simulation.slow.test.ts', test: 'every tick of a schedule' },
   },
   {
     name: 'a schedule that catches nothing up',
@@ -2168,7 +2168,7 @@ export const mutants = [
     file: 'src/jobs/schedule/scheduler.ts',
     find: "policy === 'once' && !hasRun",
     replace: "policy === 'skip' && !hasRun",
-    killedBy: { file: 'src/schedule-job.slow.test.ts', test: 'and warns once of the others' },
+    killedBy: { file: 'src/jobs/schedule/schedule-job.slow.test.ts', test: 'and warns once of the others' },
   },
   {
     name: 'a schedule that catches nothing up, in random runs',
@@ -2176,7 +2176,7 @@ export const mutants = [
     file: 'src/jobs/schedule/scheduler.ts',
     find: "policy === 'once' && !hasRun",
     replace: "policy === 'skip' && !hasRun",
-    killedBy: { file: 'src/simulation.slow.test.ts', test: 'every tick of a schedule' },
+    killedBy: { file: 'src/simulation/simulation.slow.test.ts', test: 'every tick of a schedule' },
   },
   {
     name: 'a tick that is queued whatever has changed',
@@ -2184,15 +2184,15 @@ export const mutants = [
     file: 'src/jobs/schedule/scheduler.ts',
     find: 'const together = { conditions: stored.isUnchanged,',
     replace: 'const together = { conditions: stored.isUnchanged.slice(3),',
-    killedBy: { file: 'src/schedule-job.slow.test.ts', test: 'a late copy of the write' },
+    killedBy: { file: 'src/jobs/schedule/schedule-job.slow.test.ts', test: 'a late copy of the write' },
   },
   {
     name: 'an attempt that starts in a pause',
     rule: 'a paused job starts nothing',
-    file: 'src/jobs/queued-run.ts',
+    file: 'src/jobs/queue/queued-run.ts',
     find: 'record.update(change, limits, [isNotPaused])',
     replace: 'record.update(change, limits, [isNotPaused].slice(1))',
-    killedBy: { file: 'src/schedule-job.slow.test.ts', test: 'holds a queued run back' },
+    killedBy: { file: 'src/jobs/schedule/schedule-job.slow.test.ts', test: 'holds a queued run back' },
   },
   {
     name: 'a late worker that queues a tick of a pause',
@@ -2200,7 +2200,7 @@ export const mutants = [
     file: 'src/jobs/schedule/stored-schedule.ts',
     find: 'return tick <= lastTick && lastTick <= now && !isDropped;',
     replace: 'return tick === lastTick && lastTick <= now && !isDropped;',
-    killedBy: { file: 'src/schedule-job.slow.test.ts', test: 'has slept through it' },
+    killedBy: { file: 'src/jobs/schedule/schedule-job.slow.test.ts', test: 'has slept through it' },
   },
   {
     name: 'a tick that is queued in a pause, in random runs',
@@ -2208,7 +2208,7 @@ export const mutants = [
     file: 'src/jobs/schedule/scheduler.ts',
     find: 'if (stored.pause) return this.#passPause(',
     replace: 'if (stored.pause?.since === 0) return this.#passPause(',
-    killedBy: { file: 'src/simulation.slow.test.ts', test: 'every tick of a schedule' },
+    killedBy: { file: 'src/simulation/simulation.slow.test.ts', test: 'every tick of a schedule' },
   },
   {
     name: 'a late worker that trusts an expired record',
@@ -2216,7 +2216,10 @@ export const mutants = [
     file: 'src/jobs/schedule/scheduler.ts',
     find: 'if (hasRun || this.#mayHaveRun(stored, tick)) {',
     replace: 'if (hasRun) {',
-    killedBy: { file: 'src/schedule-job.slow.test.ts', test: 'does not repeat a tick whose record has expired' },
+    killedBy: {
+      file: 'src/jobs/schedule/schedule-job.slow.test.ts',
+      test: 'does not repeat a tick whose record has expired',
+    },
   },
   {
     name: 'a catch-up that ignores the last outcome',
@@ -2224,7 +2227,7 @@ export const mutants = [
     file: 'src/jobs/schedule/stored-schedule.ts',
     find: '[this.record?.lastTick, tickInId(this.#lastRun?.id)]',
     replace: '[this.record?.lastTick]',
-    killedBy: { file: 'src/schedule-job.slow.test.ts', test: 'repeats no tick after its keep' },
+    killedBy: { file: 'src/jobs/schedule/schedule-job.slow.test.ts', test: 'repeats no tick after its keep' },
   },
   {
     name: 'a last tick in the future that is kept',
@@ -2232,7 +2235,10 @@ export const mutants = [
     file: 'src/jobs/schedule/stored-schedule.ts',
     find: 'times.filter((time) => time <= now)',
     replace: 'times.filter((time) => time <= now * 2)',
-    killedBy: { file: 'src/schedule-job.slow.test.ts', test: 'is not held up by a run for a future tick' },
+    killedBy: {
+      file: 'src/jobs/schedule/schedule-job.slow.test.ts',
+      test: 'is not held up by a run for a future tick',
+    },
   },
   {
     name: 'a former worker that records its pattern again',
@@ -2240,15 +2246,15 @@ export const mutants = [
     file: 'src/jobs/schedule/scheduler.ts',
     find: "if (this.#phase === 'recording') {",
     replace: "if (this.#phase === 'recording' || !own) {",
-    killedBy: { file: 'src/schedule-job.slow.test.ts', test: 'is not overwritten by a former worker' },
+    killedBy: { file: 'src/jobs/schedule/schedule-job.slow.test.ts', test: 'is not overwritten by a former worker' },
   },
   {
     name: 'a skip behind a run that nobody attends to',
     rule: 'one crash does not end a job for ever',
-    file: 'src/jobs/run-queue.ts',
+    file: 'src/jobs/queue/run-queue.ts',
     find: 'const mustSkip = await this.#isAttended(limits);',
     replace: "const mustSkip = (await this.#isAttended(limits)) || id !== '';",
-    killedBy: { file: 'src/jobs/attendance.slow.test.ts', test: 'finishes both runs once that has crashed' },
+    killedBy: { file: 'src/jobs/queue/attendance.slow.test.ts', test: 'finishes both runs once that has crashed' },
   },
   {
     name: 'an update that is repeated after an unknown outcome',
@@ -2264,7 +2270,7 @@ export const mutants = [
     file: 'src/updates/update-call.ts',
     find: "this.#state === 'writing' ? outcomes.unknown",
     replace: "this.#state === 'ended' ? outcomes.unknown",
-    killedBy: { file: 'src/simulation.slow.test.ts', test: 'every call counts at most once' },
+    killedBy: { file: 'src/simulation/simulation.slow.test.ts', test: 'every call counts at most once' },
   },
   {
     name: 'an update that drops the lease',

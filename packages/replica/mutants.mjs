@@ -4,10 +4,10 @@
 const multi = (file) => `../paxos/src/multi/${file}.ts`;
 const discovery = (file) => `../server/src/internal/discovery/${file}.ts`;
 const discovering = (test) => ({ file: 'src/rules/discovery.slow.test.ts', test });
-const leader = (test) => ({ file: 'src/tests/leader.slow.test.ts', test });
-const failover = (test) => ({ file: 'src/tests/failover.slow.test.ts', test });
-const membership = (test) => ({ file: 'src/tests/membership.test.ts', test });
-const snapshots = (test) => ({ file: 'src/tests/snapshots.slow.test.ts', test });
+const leader = (test) => ({ file: 'test/leader.slow.test.ts', test });
+const failover = (test) => ({ file: 'test/failover.slow.test.ts', test });
+const membership = (test) => ({ file: 'test/membership.test.ts', test });
+const snapshots = (test) => ({ file: 'test/snapshots.slow.test.ts', test });
 const voting = (test) => ({ file: 'src/rules/voting.test.ts', test });
 const members = (test) => ({ file: 'src/rules/members.test.ts', test });
 const compaction = (test) => ({ file: 'src/rules/compaction.test.ts', test });
@@ -17,8 +17,8 @@ const instances = (test) => ({ file: 'src/rules/instances.slow.test.ts', test })
 const rejoining = (test) => ({ file: 'src/rules/rejoining.slow.test.ts', test });
 const divergence = (test) => ({ file: 'src/rules/divergence.slow.test.ts', test });
 const versions = (test) => ({ file: 'src/rules/versions.slow.test.ts', test });
-const erring = { file: 'src/tests/lifecycle-simulation.slow.test.ts', test: 'no history loses a word' };
-const options = (test) => ({ file: 'src/tests/options.slow.test.ts', test });
+const erring = { file: 'test/lifecycle-simulation.slow.test.ts', test: 'no history loses a word' };
+const options = (test) => ({ file: 'test/options.slow.test.ts', test });
 
 export const mutants = [
   {
@@ -27,7 +27,7 @@ export const mutants = [
     file: multi('catch-up'),
     find: 'const leastPageBlocks = 4;',
     replace: 'const leastPageBlocks = 1;',
-    killedBy: { file: 'src/tests/catching-up.test.ts', test: 'while every block is full' },
+    killedBy: { file: 'test/catching-up.test.ts', test: 'while every block is full' },
   },
   {
     name: 'an empty founder that half of the others admit, in the search',
@@ -35,7 +35,7 @@ export const mutants = [
     file: '../paxos/src/multi/identity.ts',
     find: 'if (this.#confirmedBy.size >= quorumSize(otherFounders)) this.#admit(0);',
     replace: 'if (this.#confirmedBy.size >= otherFounders / 2) this.#admit(0);',
-    killedBy: { file: 'src/tests/disk-search.disks.test.ts', test: 'a replacement beside empty disks' },
+    killedBy: { file: 'test/disk-search.disks.test.ts', test: 'a replacement beside empty disks' },
   },
   {
     name: 'an instance that joins any member that dials it',
@@ -1772,7 +1772,7 @@ export const mutants = [
     file: 'src/encoding/serializer.ts',
     find: '  if (isPortable(bytes)) bytes.set(portableHeader);\n',
     replace: '',
-    killedBy: { file: 'src/tests/runtimes.test.ts', test: 'is read on an older one' },
+    killedBy: { file: 'test/runtimes.test.ts', test: 'is read on an older one' },
   },
   {
     name: 'a command that only another runtime applies',
@@ -1780,7 +1780,7 @@ export const mutants = [
     file: 'src/encoding/serializer.ts',
     find: 'if (isReadable) return undefined;',
     replace: 'if (isReadable || own) return undefined;',
-    killedBy: { file: 'src/tests/runtimes.test.ts', test: 'halts a server' },
+    killedBy: { file: 'test/runtimes.test.ts', test: 'halts a server' },
   },
   {
     name: 'a halt that counts as an outcome',

@@ -62,7 +62,7 @@ test.each([
   ['packages/kv/src/e2e/pack.test.ts', 'test'],
   ['apps/cli/test/run.test.ts', 'test'],
   ['apps/cli/e2e/systems.torture.test.ts', 'torture'],
-  ['packages/kv/src/simulation.slow.test.ts', 'slow'],
+  ['packages/kv/src/simulation/simulation.slow.test.ts', 'slow'],
   ['apps/kv-server/e2e/etcdctl.test.ts', 'e2e'],
   ['apps/cli/e2e/bench.benchmarks.test.ts', 'benchmarks'],
   ['packages/kv/kv.mutants.test.mjs', 'mutants'],

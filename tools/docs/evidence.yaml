@@ -10,11 +10,11 @@
       name: 'keep every invariant of the ledger'
 - faults: 'Simulated replicas also take snapshots and change their membership under these faults.'
   tests:
-    - file: packages/replica/src/tests/simulation.slow.test.ts
+    - file: packages/replica/test/simulation.slow.test.ts
       name: 'replicas keep their guarantees through all faults'
 - faults: 'All three also run under operator mistakes: a second bootstrap, old disks, and a restore of only some servers.'
   tests:
-    - file: packages/replica/src/tests/lifecycle-simulation.slow.test.ts
+    - file: packages/replica/test/lifecycle-simulation.slow.test.ts
       name: 'no history loses a word or mixes with another'
     - file: packages/ledger/src/lifecycle-simulation.slow.test.ts
       name: 'no history loses a word or mixes with another'
@@ -22,7 +22,7 @@
       name: 'no history loses a word or mixes with another'
 - faults: 'The simulated key-value store also has clients that are cut off, slow, stalled and crashed.'
   tests:
-    - file: packages/kv/src/simulation.slow.test.ts
+    - file: packages/kv/src/simulation/simulation.slow.test.ts
       name: 'keys, locks, leases and watches keep their guarantees'
 - faults: 'Real register servers are killed, paused, silenced, disconnected and wiped.'
   tests:
@@ -46,55 +46,55 @@
       name: 'replicas: the history is linearizable'
 - guarantee: 'One order.'
   tests:
-    - file: packages/replica/src/tests/replica.slow.test.ts
+    - file: packages/replica/test/replica.slow.test.ts
       name: 'every server applies the same commands in one order'
 - guarantee: 'Current reads.'
   tests:
-    - file: packages/replica/src/tests/replica.slow.test.ts
+    - file: packages/replica/test/replica.slow.test.ts
       name: 'a server that was away has all that was answered meanwhile'
-    - file: packages/replica/src/tests/leader.slow.test.ts
+    - file: packages/replica/test/leader.slow.test.ts
       name: 'at a deposed leader whose clock stands still returns nothing stale'
-    - file: packages/replica/src/tests/leader.slow.test.ts
+    - file: packages/replica/test/leader.slow.test.ts
       name: 'at a new leader waits for the block that the old one has answered'
 - guarantee: 'At most once.'
   tests:
-    - file: packages/replica/src/tests/leader.slow.test.ts
+    - file: packages/replica/test/leader.slow.test.ts
       name: 'is applied once if the leader crashes'
-    - file: packages/replica/src/tests/options.slow.test.ts
+    - file: packages/replica/test/options.slow.test.ts
       name: 'with an id applies once, and a repeat gets the first result or error'
-    - file: packages/replica/src/tests/snapshots.slow.test.ts
+    - file: packages/replica/test/snapshots.slow.test.ts
       name: 'an id is remembered across a snapshot'
-    - file: packages/replica/src/tests/options.slow.test.ts
+    - file: packages/replica/test/options.slow.test.ts
       name: 'remembers the last 100,000 ids'
 - guarantee: 'Stable leader.'
   tests:
-    - file: packages/replica/src/tests/leader.slow.test.ts
+    - file: packages/replica/test/leader.slow.test.ts
       name: 'goes at the speed of the quickest majority'
-    - file: packages/replica/src/tests/leader.slow.test.ts
+    - file: packages/replica/test/leader.slow.test.ts
       name: 'is not deposed by a server that was away'
 - guarantee: 'Partial partitions.'
   tests:
-    - file: packages/replica/src/tests/leader.slow.test.ts
+    - file: packages/replica/test/leader.slow.test.ts
       name: 'quorum loss: the one server that reaches all takes over'
-    - file: packages/replica/src/tests/leader.slow.test.ts
+    - file: packages/replica/test/leader.slow.test.ts
       name: 'constrained election: that server wins although its log is behind'
-    - file: packages/replica/src/tests/leader.slow.test.ts
+    - file: packages/replica/test/leader.slow.test.ts
       name: 'chained: the leader stays'
 - guarantee: 'Restarts.'
   tests:
-    - file: packages/replica/src/tests/replica.slow.test.ts
+    - file: packages/replica/test/replica.slow.test.ts
       name: 'all commands are applied again, from the one after those that the state holds'
 - guarantee: 'Membership changes.'
   tests:
-    - file: packages/replica/src/tests/options.slow.test.ts
+    - file: packages/replica/test/options.slow.test.ts
       name: 'a cluster grows from one server to five and shrinks to three under load'
-    - file: packages/replica/src/tests/membership.test.ts
+    - file: packages/replica/test/membership.test.ts
       name: 'a new server has no vote until it has caught up'
-    - file: packages/replica/src/tests/membership.test.ts
+    - file: packages/replica/test/membership.test.ts
       name: 'a change that would lose the majority is refused'
 - guarantee: 'Lost disks.'
   tests:
-    - file: packages/replica/src/tests/replica.slow.test.ts
+    - file: packages/replica/test/replica.slow.test.ts
       name: 'a server that comes back with an empty disk ends'
 - guarantee: 'Divergence.'
   tests:
@@ -108,7 +108,7 @@
       name: 'comes at one height once the last connected member is new'
     - file: packages/replica/src/rules/versions.slow.test.ts
       name: 'a deploy can be rolled back'
-    - file: packages/replica/src/tests/options.slow.test.ts
+    - file: packages/replica/test/options.slow.test.ts
       name: 'a server with another `version` is refused'
 - guarantee: 'One bootstrap.'
   tests:
@@ -138,7 +138,7 @@
       name: 'a past revision reads as it did when it was current'
 - guarantee: 'Write order.'
   tests:
-    - file: packages/kv/src/write-order.slow.test.ts
+    - file: packages/kv/src/protocol/write-order.slow.test.ts
       name: 'writes of any size keep their order'
 - guarantee: 'No lost updates.'
   tests:
@@ -154,7 +154,7 @@
       name: 'an expiry that names an earlier renewal leaves the lease alone'
     - file: packages/kv/src/node/upkeep.slow.test.ts
       name: 'a TTL runs on while %d servers restart in turn'
-    - file: packages/kv/src/client/leases/ttl-leases.slow.test.ts
+    - file: packages/kv/src/updates/ttl-leases.slow.test.ts
       name: 'ends an emptied lease'
 - guarantee: 'Fair, fenced locks.'
   tests:
@@ -196,27 +196,27 @@
       name: 'is not reported as a busy lock'
 - guarantee: 'Recorded once.'
   tests:
-    - file: packages/kv/src/run-once.slow.test.ts
+    - file: packages/kv/src/jobs/once/run-once.slow.test.ts
       name: 'one caller runs the task'
-    - file: packages/kv/src/run-once.slow.test.ts
+    - file: packages/kv/src/jobs/once/run-once.slow.test.ts
       name: 'a record that arrives after the lock has moved on'
 - guarantee: 'No forgotten runs.'
   tests:
-    - file: packages/kv/src/define-job.slow.test.ts
+    - file: packages/kv/src/jobs/queue/define-job.slow.test.ts
       name: 'after more graceful stops than it has attempts'
-    - file: packages/kv/src/define-job.slow.test.ts
+    - file: packages/kv/src/jobs/queue/define-job.slow.test.ts
       name: 'by ending its process costs at most its attempts'
 - guarantee: 'No overlap.'
   tests:
-    - file: packages/kv/src/define-job.slow.test.ts
+    - file: packages/kv/src/jobs/queue/define-job.slow.test.ts
       name: 'wait in the order of their arrival'
 - guarantee: 'No silently missed ticks.'
   tests:
-    - file: packages/kv/src/schedule-job.slow.test.ts
+    - file: packages/kv/src/jobs/schedule/schedule-job.slow.test.ts
       name: 'a single tick that falls into a deploy runs'
 - guarantee: 'No repeated ticks.'
   tests:
-    - file: packages/kv/src/schedule-job.slow.test.ts
+    - file: packages/kv/src/jobs/schedule/schedule-job.slow.test.ts
       name: 'does not repeat a tick whose record has expired'
 - guarantee: 'Linearizable keys.'
   tests:
@@ -410,7 +410,7 @@
       name: 'counts only the reply of its successor'
 - guarantee: 'Different cluster ids.'
   tests:
-    - file: packages/replica/src/tests/lifecycle.slow.test.ts
+    - file: packages/replica/test/lifecycle.slow.test.ts
       name: 'an old volume and a new cluster refuse each other'
     - file: packages/kernel/src/disk/history.test.ts
       name: 'once its running voters are its majority and outnumber those of this one'
@@ -488,5 +488,5 @@
       name: 'of two, neither recovers from the other'
 - guarantee: 'A single initial member.'
   tests:
-    - file: packages/replica/src/tests/membership.test.ts
+    - file: packages/replica/test/membership.test.ts
       name: 'the empty disk of a sole founder is refused by the servers that joined'

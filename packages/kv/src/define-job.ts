@@ -1,4 +1,4 @@
-import type { FullKv } from './api.js';
+import type { FullKv } from './protocol/api.js';
 import type { Job, JobContext, JobOptions } from './jobs/api.js';
 import { jobsOf } from './jobs/client-jobs.js';
 

@@ -34,7 +34,7 @@ export type {
   Value,
   WatchEvent,
   WatchOptions,
-} from './api.js';
+} from './protocol/api.js';
 export { defineJob } from './define-job.js';
 export type { Job, JobAttempt, JobContext, JobOptions, JobRun, JobRunsOptions, ScheduleOptions } from './jobs/api.js';
 export { listRuns } from './list-runs.js';
@@ -47,6 +47,6 @@ export type {
   MemoryOptions,
   RemoteOptions,
   SharedOptions,
-} from './options.js';
+} from './protocol/options.js';
 export { runOnce } from './run-once.js';
 export { scheduleJob } from './schedule-job.js';

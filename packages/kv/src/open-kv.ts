@@ -1,12 +1,13 @@
 import { readOptions, SynodError, type GivenOptions } from '@synod/kernel';
 import { textOf } from '@synod/kernel/internal/arguments';
-import type { EmbeddedKv, FullKv, KvInstance } from './api.js';
-import { optionCheck } from './client/requests.js';
+import type { EmbeddedKv, FullKv, KvInstance } from './protocol/api.js';
+import { optionCheck } from './protocol/requests.js';
 import { KvClient } from './client/kv-client.js';
+import { withJobs } from './jobs/client-jobs.js';
 import { PortBackend } from './client/remote/remote-backend.js';
-import { embeddedReporter, remoteReporter } from './client/reporter.js';
-import { realClock } from './clock.js';
-import { embeddedOptionNames, likelyTypo, remoteOptionNames } from './options.js';
+import { embeddedReporter, remoteReporter } from './protocol/reporter.js';
+import { realClock } from './common/clock.js';
+import { embeddedOptionNames, likelyTypo, remoteOptionNames } from './protocol/options.js';
 import type {
   AloneOptions,
   EmbeddedOptions,
@@ -14,8 +15,8 @@ import type {
   MemoryOptions,
   RemoteOptions,
   SharedOptions,
-} from './options.js';
-import type { Backend } from './protocol.js';
+} from './protocol/options.js';
+import type { Backend } from './protocol/protocol.js';
 import { logRefusals } from './server/refusal-log.js';
 
 const checkShared = optionCheck('openKv', 'shared');
@@ -106,7 +107,7 @@ async function open(given: TlsMayBeOff<RemoteOptions> | ServerOptions): Promise<
     throw new SynodError('config', `timeoutMs: must be a positive number, got ${textOf(timeoutMs)}`);
   }
   if (endpoints !== undefined)
-    return new KvClient(new PortBackend(options), timeoutMs, realClock, undefined, remoteReporter(options));
+    return withJobs(new KvClient(new PortBackend(options), timeoutMs, realClock, undefined, remoteReporter(options)));
   const embedded = { ...(options as object), timeoutMs: undefined } as EmbeddedOptions & MayBeShared;
   const { shared, ...serverOptions } = embedded;
   // Any other value may be a setting of the program itself, but this one comes from an environment variable.
@@ -115,10 +116,10 @@ async function open(given: TlsMayBeOff<RemoteOptions> | ServerOptions): Promise<
   // A remote client does not load the server and its native modules.
   if (shared === true) {
     const { openShared } = await import('./shared/open-shared.js');
-    return openShared(serverOptions, timeoutMs);
+    return withJobs(await openShared(serverOptions, timeoutMs));
   }
   const { startNode } = await import('./server/start-node.js');
-  const { writeOwnBackup } = await import('./backup/own-backup.js');
+  const { writeOwnBackup } = await import('./server/own-backup.js');
   const { node, clientAddress, stop } = await startNode(serverOptions);
   logRefusals(node);
   const { replica } = node;
@@ -129,12 +130,8 @@ async function open(given: TlsMayBeOff<RemoteOptions> | ServerOptions): Promise<
     startedAt: serverOptions.cluster === undefined ? realClock.wall!() : undefined,
     writeBackup: (file, callOptions) => writeOwnBackup(node, file, callOptions),
   };
-  const kv = new KvClient(
-    backend,
-    timeoutMs,
-    realClock,
-    undefined,
-    embeddedReporter(replica, options.logger, node.clientUrl),
+  const kv = withJobs(
+    new KvClient(backend, timeoutMs, realClock, undefined, embeddedReporter(replica, options.logger, node.clientUrl)),
   );
   let left: Promise<void> | undefined;
   const leave = async (): Promise<void> => {

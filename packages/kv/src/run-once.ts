@@ -1,4 +1,4 @@
-import type { FullKv, Holding, RunOnceOptions, RunOnceResult } from './api.js';
+import type { FullKv, Holding, RunOnceOptions, RunOnceResult } from './protocol/api.js';
 import { jobsOf } from './jobs/client-jobs.js';
 
 /**

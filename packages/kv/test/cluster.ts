@@ -2,6 +2,7 @@ import { afterEach } from '@jest/globals';
 import { TestClock } from '@synod/kernel/testing';
 import { startTestCluster } from '@synod/replica/testing';
 import { KvClient } from '../src/client/kv-client.js';
+import { withJobs } from '../src/jobs/client-jobs.js';
 import { KvNode, type KvNodeOptions } from '../src/node/kv-node.js';
 import { commandCodec } from '../src/store/commands.js';
 
@@ -28,7 +29,7 @@ export async function startCluster(options: Partial<KvNodeOptions> = {}) {
     const node = cluster.machine(id);
     node.attach(cluster.replica(id));
     const backend = node.backend(async () => {});
-    const kv = new KvClient(backend, undefined, clock);
+    const kv = withJobs(new KvClient(backend, undefined, clock));
     cleanups.push(() => clock.advanceUntil(kv.close()));
     return Object.assign(kv, { id, node, backend });
   });

@@ -1,6 +1,6 @@
-import { keysOf, putOf, rangeOf, txnOf } from '../src/client/requests.js';
+import { keysOf, putOf, rangeOf, txnOf } from '../src/protocol/requests.js';
 import type { Transaction } from '../src/index.js';
-import { pb } from '../src/protocol.js';
+import { pb } from '../src/protocol/protocol.js';
 import type { Command } from '../src/store/commands.js';
 import { KvMachine } from '../src/store/kv-machine.js';
 

@@ -1,6 +1,6 @@
 // A store that finds every answer by brute force, and random requests to compare it with the real one.
-import { putOf, rangeOf } from '../src/client/requests.js';
-import { headerAt, includes, spanOf, type pb } from '../src/protocol.js';
+import { putOf, rangeOf } from '../src/protocol/requests.js';
+import { headerAt, includes, spanOf, type pb } from '../src/protocol/protocol.js';
 import type { Command } from '../src/store/commands.js';
 import { sizeOf, toKeyValue, type Change } from '../src/store/revisions.js';
 import { commands, txn } from './commands.js';

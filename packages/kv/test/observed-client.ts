@@ -1,6 +1,7 @@
-import type { KvClock } from '../src/clock.js';
+import type { KvClock } from '../src/common/clock.js';
 import { KvClient } from '../src/client/kv-client.js';
-import type { Backend, Method } from '../src/protocol.js';
+import { withJobs } from '../src/jobs/client-jobs.js';
+import type { Backend, Method } from '../src/protocol/protocol.js';
 
 /** What one or more clients have asked for and received. */
 export class Traffic {
@@ -45,5 +46,5 @@ export function observedClient(backend: Backend, clock: KvClock, traffic: Traffi
       traffic.openWatches--;
     }
   };
-  return new KvClient({ ...backend, call, watch }, undefined, clock);
+  return withJobs(new KvClient({ ...backend, call, watch }, undefined, clock));
 }

@@ -1,7 +1,7 @@
 // A relay in front of a store, which makes it answer as some release of etcd does. Like etcd, it has no batches.
 import { promisify } from 'node:util';
 import * as grpc from '@grpc/grpc-js';
-import { pb } from '../src/protocol.js';
+import { pb } from '../src/protocol/protocol.js';
 
 /** One request, also one of a stream. `method` is named as in etcd's protocol, such as `Range`. */
 export interface Relayed {

@@ -1,5 +1,5 @@
 import { afterEach } from '@jest/globals';
-import type { Holding, FullKv, LockOptions } from '../src/api.js';
+import type { Holding, FullKv, LockOptions } from '../src/protocol/api.js';
 import { startTestKv, type TestKv } from '../src/testing/index.js';
 import { gate } from './cluster.js';
 

@@ -1,5 +1,6 @@
 import { KvClient, partsOf } from '../src/client/kv-client.js';
-import type { Backend } from '../src/protocol.js';
+import { withJobs } from '../src/jobs/client-jobs.js';
+import type { Backend } from '../src/protocol/protocol.js';
 import { startStore } from './store.js';
 
 /** A store on the test clock. Each worker is a process with its own faults, that keeps its warnings and counts its requests. */
@@ -16,7 +17,7 @@ export async function startWorkers() {
       watch: (...args) => (requests.push('watch'), backend.watch(...args)),
     };
     const reporter = { explain: String, warn: (message: string, kind = '') => warnings.push(`${kind}: ${message}`) };
-    const kv = new KvClient(counting, undefined, clock, undefined, reporter);
+    const kv = withJobs(new KvClient(counting, undefined, clock, undefined, reporter));
     return { kv, faults: client.faults, warnings, requests };
   }
   /** Stalls a worker for so long, as a synchronous call does. */

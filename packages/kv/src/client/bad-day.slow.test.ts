@@ -1,7 +1,7 @@
 // Locks whose keys are written by others, and whose requests are late, slow or lost.
 import { describe, expect, test } from '@jest/globals';
 import { contend, startStore } from '../../test/store.js';
-import type { Kv } from '../api.js';
+import type { Kv } from '../protocol/api.js';
 
 const isFree = (kv: Kv, name: string) => kv.lock(name, () => true, { timeoutMs: 0 }).catch(() => false);
 const failureOf = (call: Promise<unknown>) => call.catch((error: unknown) => error);

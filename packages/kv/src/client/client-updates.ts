@@ -1,16 +1,15 @@
 // A client's side of `update` and `increment`: their arguments, and the way of their requests.
 import { checkSignal } from '@synod/kernel/internal/arguments';
-import type { Entry, UpdateOptions, Value } from '../api.js';
-import { rowOf } from '../error-table.js';
-import { EtcdError } from '../errors.js';
-import { noBytes, type Backend } from '../protocol.js';
-import { incremented } from '../updates/increment.js';
+import type { Entry, UpdateOptions, Value } from '../protocol/api.js';
+import { rowOf } from '../protocol/error-table.js';
+import { EtcdError } from '../protocol/errors.js';
+import { noBytes, type Backend } from '../protocol/protocol.js';
+import { incremented } from '../protocol/increment.js';
 import type { Update } from '../updates/update-call.js';
 import { Updates } from '../updates/updates.js';
 import type { ClientContext } from './context.js';
-import { checkTtl } from './leases/lease.js';
-import type { TtlLeases } from './leases/ttl-leases.js';
-import { bytesOf, invalid, keyValuesOf, rangeOf, StoredEntry } from './requests.js';
+import type { TtlLeases } from '../updates/ttl-leases.js';
+import { checkTtl, bytesOf, invalid, keyValuesOf, rangeOf, StoredEntry } from '../protocol/requests.js';
 
 /** `store` must not keep the client's order of writes, because later writes wait for these requests. */
 export function clientUpdates(store: Backend, { clock, ownValues }: ClientContext, ttls: TtlLeases): Updates {

@@ -3,11 +3,11 @@ import { EventEmitter, once } from 'node:events';
 import { Metadata } from '@grpc/grpc-js';
 import { expect, test } from '@jest/globals';
 import { gate, startCluster } from '../../test/cluster.js';
-import type { Kv } from '../api.js';
-import { pb, type Backend } from '../protocol.js';
+import type { Kv } from '../protocol/api.js';
+import { pb, type Backend } from '../protocol/protocol.js';
 import { EtcdServices } from '../server/etcd-services.js';
 import { KvClient } from './kv-client.js';
-import { keysOf, txnOf } from './requests.js';
+import { keysOf, txnOf } from '../protocol/requests.js';
 
 test('no kind of read on a server that is cut off misses an earlier write', async () => {
   const { clock, cluster, a, c } = await startCluster();

@@ -1,11 +1,12 @@
-import type { KvClock } from '../clock.js';
-import type { Backend } from '../protocol.js';
-import type { Cleanups } from './cleanups.js';
+import type { KvClock } from '../common/clock.js';
+import type { Backend } from '../protocol/protocol.js';
+import type { Cleanups } from '../protocol/cleanups.js';
 import type { OwnValues } from './leases/own-value.js';
-import type { Thrown, WarningKind } from './reporter.js';
+import type { Thrown, WarningKind } from '../protocol/reporter.js';
 import type { RunningAttempts } from './locks/running-attempts.js';
 import type { RunningTasks } from './locks/running-tasks.js';
 import type { SpareLeases } from './leases/spare-leases.js';
+import type { TtlLeases } from '../updates/ttl-leases.js';
 import type { LockQueues } from './locks/waiters.js';
 import type { OutageWarner } from './outage-warner.js';
 
@@ -28,4 +29,10 @@ export interface ClientContext {
   readonly draining: AbortSignal;
   /** Fires when the client closes, which is after the grace period of its tasks. */
   readonly closing: AbortSignal;
+}
+
+/** The parts of a client that `runOnce` and `defineJob` need beyond its public methods. */
+export interface ClientParts {
+  readonly context: ClientContext;
+  readonly ttls: TtlLeases;
 }

@@ -4,9 +4,9 @@ import { describe, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
 import { failure, type Quirks } from '../../test/relay.js';
 import { relayedStore, startServedStore } from '../../test/relayed-store.js';
-import type { FullKv } from '../api.js';
-import { importStore } from '../import.js';
-import { pb } from '../protocol.js';
+import type { FullKv } from '../protocol/api.js';
+import { importStore } from '../migration/import.js';
+import { pb } from '../protocol/protocol.js';
 import { runOnce } from '../run-once.js';
 
 const { opened, connect } = relayedStore();

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { startCluster } from '../../test/cluster.js';
-import type { Kv, WatchEvent } from '../api.js';
+import type { Kv, WatchEvent } from '../protocol/api.js';
 import { openKv } from '../open-kv.js';
-import type { Backend } from '../protocol.js';
+import type { Backend } from '../protocol/protocol.js';
 import { KvClient } from './kv-client.js';
 
 /** How often the leader looks for history to compact. */

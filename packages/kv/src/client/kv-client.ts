@@ -3,11 +3,9 @@ import { SynodError, type Random } from '@synod/kernel';
 import { textOf } from '@synod/kernel/internal/arguments';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { CallOptions } from '@synod/replica';
-import type * as api from '../api.js';
-import { nextTurn, realClock, type KvClock } from '../clock.js';
-import { ignoring } from '../errors.js';
-import { ClientJobs, jobsKey } from '../jobs/client-jobs.js';
-import type { ClientParts } from '../jobs/record-store.js';
+import type * as api from '../protocol/api.js';
+import { nextTurn, realClock, type KvClock } from '../common/clock.js';
+import { ignoring } from '../protocol/errors.js';
 import {
   embeddedTimeoutMs,
   pb,
@@ -16,20 +14,20 @@ import {
   type Method,
   type Request,
   type Response,
-} from '../protocol.js';
+} from '../protocol/protocol.js';
 import type { Update } from '../updates/update-call.js';
 import type { Updates } from '../updates/updates.js';
-import { WriteOrder, type Place } from '../write-order.js';
-import { Cleanups } from './cleanups.js';
+import { WriteOrder, type Place } from '../protocol/write-order.js';
+import { Cleanups } from '../protocol/cleanups.js';
 import { clientUpdates, incrementOf, updateOf, withCounterNamed } from './client-updates.js';
-import type { ClientContext } from './context.js';
+import type { ClientContext, ClientParts } from './context.js';
 import { takeRoomForLease } from './leases/lease-room.js';
 import { RenewedLease } from './leases/lease.js';
 import { elect, lock } from './locks/lock.js';
 import { OwnValues } from './leases/own-value.js';
 import { holdersOf, keysBelow, leaders } from './locks/queue.js';
 import { register } from './leases/registration.js';
-import { jobsCommandOf, type Reporter } from './reporter.js';
+import { jobsCommandOf, type Reporter } from '../protocol/reporter.js';
 import {
   bytesOf,
   invalid,
@@ -41,14 +39,14 @@ import {
   rangeOf,
   revisionOf,
   type Keys,
-} from './requests.js';
-import { StoredEntry, txnOf, wholeNumber } from './requests.js';
+} from '../protocol/requests.js';
+import { StoredEntry, txnOf, wholeNumber } from '../protocol/requests.js';
 import { RunningAttempts } from './locks/running-attempts.js';
 import { RunningTasks } from './locks/running-tasks.js';
-import { eventsOf, scan, stateAndChanges, watchOf } from './scans.js';
-import { follow, waitWithin } from './signals.js';
+import { eventsOf, scan, stateAndChanges, watchOf } from '../protocol/scans.js';
+import { follow, waitWithin } from '../common/signals.js';
 import { SpareLeases } from './leases/spare-leases.js';
-import { leasesWantedBy, secondsOf, TtlLeases, type WantedLease } from './leases/ttl-leases.js';
+import { leasesWantedBy, secondsOf, TtlLeases, type WantedLease } from '../updates/ttl-leases.js';
 import { LockQueues } from './locks/waiters.js';
 import { OutageWarner } from './outage-warner.js';
 import { Watches } from './watches.js';
@@ -95,7 +93,7 @@ const check = {
 /** A hidden property, which unlike a private field is also found through a proxy. */
 const partsKey = Symbol('parts');
 
-/** For tests and the simulation. */
+/** The inner parts of a client, for jobs, tests and the simulation. */
 export function partsOf(kv: api.Kv): ClientParts {
   return (kv as api.Kv & { readonly [partsKey]: ClientParts })[partsKey];
 }
@@ -163,7 +161,6 @@ export class KvClient implements api.FullKv {
     this.#updates = clientUpdates(backend, this.#context, this.#ttls);
     const parts: ClientParts = { context: this.#context, ttls: this.#ttls };
     Object.defineProperty(this, partsKey, { value: parts });
-    Object.defineProperty(this, jobsKey, { value: new ClientJobs(this, parts) });
   }
 
   async get(key: api.Key, options: api.ReadOptions = {}): Promise<api.Entry | undefined> {
@@ -418,7 +415,7 @@ export class KvClient implements api.FullKv {
     const { signal } = cancel;
     const unfollow = follow(cancel, options.signal, this.#closing.signal);
     try {
-      const { saveBackup } = await import('../backup/save-backup.js');
+      const { saveBackup } = await import('./save-backup.js');
       await saveBackup(path, (partial) => write(partial, { signal, timeoutMs }), signal);
     } finally {
       unfollow();

@@ -4,11 +4,12 @@ import type { Logger } from '@synod/replica';
 import { startCluster } from '../../test/cluster.js';
 import { contend } from '../../test/store.js';
 import { startWorkers } from '../../test/workers.js';
-import type { FullKv } from '../api.js';
+import type { FullKv } from '../protocol/api.js';
 import { runOnce } from '../run-once.js';
 import { callFailed } from './remote/call-failed.js';
 import { KvClient } from './kv-client.js';
-import { embeddedReporter, remoteReporter } from './reporter.js';
+import { withJobs } from '../jobs/client-jobs.js';
+import { embeddedReporter, remoteReporter } from '../protocol/reporter.js';
 
 const loggerOf = (warn: Logger['warn']): Logger => ({ debug() {}, info() {}, warn, error() {} });
 
@@ -16,7 +17,7 @@ async function start() {
   const { a, b, c, clock, cluster } = await startCluster();
   const warnings: string[] = [];
   const logger = loggerOf((message) => void warnings.push(message));
-  const kv = new KvClient(a.backend, undefined, clock, undefined, embeddedReporter(a.node.replica, logger));
+  const kv = withJobs(new KvClient(a.backend, undefined, clock, undefined, embeddedReporter(a.node.replica, logger)));
   const loseMajority = () => [b, c].forEach(({ id }) => cluster.crash(id));
   return { kv, clock, warnings, loseMajority };
 }

@@ -1,10 +1,10 @@
-import type { Key } from '../api.js';
-import { after, type KvClock } from '../clock.js';
-import { isTransient } from '../errors.js';
-import type { Backend } from '../protocol.js';
-import { WarningThrottle } from '../warning-throttle.js';
-import type { Reporter } from './reporter.js';
-import { keysOf, rangeOf } from './requests.js';
+import type { Key } from '../protocol/api.js';
+import { after, type KvClock } from '../common/clock.js';
+import { isTransient } from '../protocol/errors.js';
+import type { Backend } from '../protocol/protocol.js';
+import { WarningThrottle } from '../common/warning-throttle.js';
+import type { Reporter } from '../protocol/reporter.js';
+import { keysOf, rangeOf } from '../protocol/requests.js';
 
 const timing = {
   probeEveryMs: 5_000,

@@ -1,7 +1,7 @@
 import type { SynodError } from '@synod/kernel';
-import type { WriteOrder } from '../write-order.js';
-import type { Listing } from './scans.js';
-import { follow } from './signals.js';
+import type { WriteOrder } from '../protocol/write-order.js';
+import type { Listing } from '../protocol/scans.js';
+import { follow } from '../common/signals.js';
 import type { OutageWarner } from './outage-warner.js';
 
 /** Turns a client's watches into iterators that end by their signal, by `return`, and when the client closes. */

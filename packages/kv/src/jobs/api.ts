@@ -1,6 +1,6 @@
 // The interface of `defineJob`.
 import type { CallOptions } from '@synod/replica';
-import type { Holding, LockOptions, RunOnceResult } from '../api.js';
+import type { Holding, LockOptions, RunOnceResult } from '../protocol/api.js';
 
 export interface JobOptions extends Pick<LockOptions, 'ttl'> {
   /** How many attempts of one run may fail or be lost, among all workers, before the run has failed. Default 3. */

@@ -5,11 +5,11 @@
 // may be any process's. What the two functions do differently is in `Run`, for the keys that they write, and in `AttemptOptions`.
 import { invariant, type SynodError } from '@synod/kernel';
 import { checkTransition } from '@synod/kernel/internal/transitions';
-import type { Condition, Holding } from '../api.js';
+import type { Condition, Holding } from '../protocol/api.js';
 import type { Contender } from '../client/locks/contender.js';
-import { follow, sleepUnless } from '../client/signals.js';
-import { after } from '../clock.js';
-import { isTransient } from '../errors.js';
+import { follow, sleepUnless } from '../common/signals.js';
+import { after } from '../common/clock.js';
+import { isTransient } from '../protocol/errors.js';
 import { attemptOf, openAttemptOf, withNote, type Ending, type Note } from './attempts.js';
 import type { GuardedRecord } from './guarded-record.js';
 import { outcomeOf, type Facts, type OutcomeRules } from './outcome.js';

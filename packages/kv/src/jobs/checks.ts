@@ -1,7 +1,6 @@
 // The checks of arguments that `runOnce` and `defineJob` share.
 import { isText } from '@synod/kernel';
-import { checkTtl } from '../client/leases/lease.js';
-import { invalid, wholeNumber } from '../client/requests.js';
+import { checkTtl, invalid, wholeNumber } from '../protocol/requests.js';
 
 export const defaultKeep = 7 * 24 * 3_600;
 /** The longest TTL that etcd and Synod grant. */

@@ -1,22 +1,24 @@
 import { SynodError } from '@synod/kernel';
-import type { Holding, Kv, RunOnceOptions, RunOnceResult } from '../api.js';
-import { invalid, optionCheck, wholeNumber } from '../client/requests.js';
-import { follow } from '../client/signals.js';
+import type { Holding, Kv, RunOnceOptions, RunOnceResult } from '../protocol/api.js';
+import type { ClientParts } from '../client/context.js';
+import { partsOf } from '../client/kv-client.js';
+import { invalid, optionCheck, wholeNumber } from '../protocol/requests.js';
+import { follow } from '../common/signals.js';
 import type { Job, JobOptions, JobRun, JobRunsOptions, ScheduleOptions } from './api.js';
 import { checkIsObject, checkName } from './checks.js';
 import { definitionOf, scheduleFrom, type Definition, type JobTask, type Schedule } from './definition.js';
-import { runsOf } from './history.js';
-import { JobWorker } from './job-worker.js';
-import { OnceCall } from './once-call.js';
-import { RecordStore, type ClientParts } from './record-store.js';
+import { runsOf } from './admin/history.js';
+import { JobWorker } from './queue/job-worker.js';
+import { OnceCall } from './once/once-call.js';
+import { RecordStore } from './record-store.js';
 import { Scheduler } from './schedule/scheduler.js';
-import { TickOrder } from './tick-order.js';
+import { TickOrder } from './queue/tick-order.js';
 
 /**
  * The hidden property under which a client has its `ClientJobs`. A bundler may put several copies of Synod into one program, and
  * each finds the property. The copy that made the client then does the work, because it alone knows that client's errors.
  */
-export const jobsKey = Symbol.for('synod.kv.jobs');
+const jobsKey = Symbol.for('synod.kv.jobs');
 
 const defaultLimit = 100;
 /** More runs of one job than this take a large part of a store's room. */
@@ -24,6 +26,11 @@ const manyRuns = 100_000;
 /** Runs that are kept for ever are counted over ten years. */
 const longestKeepDays = 3_650;
 const checkRunsOptions = optionCheck('runs', 'limit', 'signal', 'timeoutMs');
+
+/** Makes a new client usable for `runOnce` and jobs. */
+export function withJobs<Client extends Kv>(kv: Client): Client {
+  return Object.defineProperty(kv, jobsKey, { value: new ClientJobs(kv, partsOf(kv)) });
+}
 
 export function jobsOf(kv: Kv): ClientJobs {
   const jobs = (kv as { readonly [jobsKey]?: ClientJobs } | undefined)?.[jobsKey];

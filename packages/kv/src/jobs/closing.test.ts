@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { describe, expect, test } from '@jest/globals';
 import { gate } from '../../test/cluster.js';
 import { never, settled, startWorkers } from '../../test/workers.js';
-import type { FullKv } from '../api.js';
+import type { FullKv } from '../protocol/api.js';
 import { defineJob } from '../define-job.js';
 import { listRuns } from '../list-runs.js';
 import { runOnce } from '../run-once.js';

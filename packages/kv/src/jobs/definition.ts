@@ -1,8 +1,8 @@
 import { checkWait } from '../client/locks/lock.js';
-import { invalid, optionCheck } from '../client/requests.js';
+import { invalid, optionCheck } from '../protocol/requests.js';
 import type { JobContext, JobOptions, ScheduleOptions } from './api.js';
 import { checkIsObject, checkName, checkRunOptions, defaultKeep, maxKeep } from './checks.js';
-import { keysOfJob, type JobKeys } from './keys.js';
+import { keysOfJob, type JobKeys } from '../protocol/job-keys.js';
 import { readPattern, type Reading } from './schedule/patterns.js';
 import type { Ticks } from './schedule/ticks.js';
 import { isTimeZone } from './schedule/zones.js';

@@ -1,6 +1,6 @@
 import type { CallOptions } from '@synod/replica';
-import type { Condition } from '../api.js';
-import { isTtlLease, type KeyValue } from '../protocol.js';
+import type { Condition } from '../protocol/api.js';
+import { isTtlLease, type KeyValue } from '../protocol/protocol.js';
 import { newRecord, parseRecord, withCompletion, type Ending, type RunRecord } from './attempts.js';
 import type { RecordStore } from './record-store.js';
 

@@ -1,6 +1,6 @@
 // What the worker of a job tells its user. Each warning names the run and the next step.
-import { hangingTaskAdvice, type Thrown } from '../client/reporter.js';
-import { WarningThrottle } from '../warning-throttle.js';
+import { hangingTaskAdvice, type Thrown } from '../protocol/reporter.js';
+import { WarningThrottle } from '../common/warning-throttle.js';
 import { describeAttempt, firstLineOf, isUncalled, type RunRecord } from './attempts.js';
 import { subjectOf, type Definition } from './definition.js';
 import type { RecordStore } from './record-store.js';

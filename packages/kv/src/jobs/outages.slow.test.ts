@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { describe, expect, jest, test } from '@jest/globals';
 import { gate } from '../../test/cluster.js';
 import { never, settled, startWorkers } from '../../test/workers.js';
-import type { FullKv, Holding } from '../api.js';
+import type { FullKv, Holding } from '../protocol/api.js';
 import { defineJob } from '../define-job.js';
 import { runOnce } from '../run-once.js';
 

@@ -1,6 +1,6 @@
 // The pause of a job. It lasts while the key `run-once/paused/JOB` exists.
-import { keysOf } from '../client/requests.js';
-import { untilEvents } from '../client/scans.js';
+import { keysOf } from '../protocol/requests.js';
+import { untilEvents } from '../protocol/scans.js';
 import { isTime } from './schedule/ticks.js';
 import type { RecordStore } from './record-store.js';
 

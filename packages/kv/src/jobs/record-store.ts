@@ -2,24 +2,18 @@ import { hostname } from 'node:os';
 import type { SynodError } from '@synod/kernel';
 import { restate } from '@synod/kernel/internal/error-fields';
 import type { CallOptions } from '@synod/replica';
-import type { Condition, Operation } from '../api.js';
-import type { ClientContext } from '../client/context.js';
-import { keysOf, keyValuesOf, rangeOf, revisionOf, txnOf } from '../client/requests.js';
-import { sleepUnless } from '../client/signals.js';
-import type { TtlLeases } from '../client/leases/ttl-leases.js';
-import { hasCode, isTransient, mayPass } from '../errors.js';
-import type { KeyValue } from '../protocol.js';
+import type { Condition, Operation } from '../protocol/api.js';
+import type { ClientContext, ClientParts } from '../client/context.js';
+import { keysOf, keyValuesOf, rangeOf, revisionOf, txnOf } from '../protocol/requests.js';
+import { sleepUnless } from '../common/signals.js';
+import type { TtlLeases } from '../updates/ttl-leases.js';
+import { hasCode, isTransient, mayPass } from '../protocol/errors.js';
+import type { KeyValue } from '../protocol/protocol.js';
 import type { Runner } from './attempts.js';
 
 const retryMs = 200;
 /** A request gets a fair chance even at the end of the time limit, or a healthy store would fail it. */
 const requestMs = { least: 1_000, most: 10_000 };
-
-/** What `runOnce` and `defineJob` need of a client beyond its public methods. */
-export interface ClientParts {
-  readonly context: ClientContext;
-  readonly ttls: TtlLeases;
-}
 
 /** How long a call goes on trying. */
 export interface Patience {

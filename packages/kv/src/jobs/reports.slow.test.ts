@@ -6,13 +6,13 @@ import { once } from 'node:events';
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { gate } from '../../test/cluster.js';
 import { settled, startWorkers } from '../../test/workers.js';
-import { jobsCommandOf, remoteReporter } from '../client/reporter.js';
+import { jobsCommandOf, remoteReporter } from '../protocol/reporter.js';
 import { defineJob } from '../define-job.js';
 import { listRuns } from '../list-runs.js';
 import { openKv } from '../open-kv.js';
 import type { JobContext } from './api.js';
-import { retryRun } from './commands.js';
-import { jobNames, lastOutcomeOf } from './history.js';
+import { retryRun } from './admin/commands.js';
+import { jobNames, lastOutcomeOf } from './admin/history.js';
 
 afterEach(() => void jest.restoreAllMocks());
 

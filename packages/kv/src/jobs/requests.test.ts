@@ -1,13 +1,14 @@
 // The requests that a run takes, and the cases in which a saved round trip must be made after all.
 import { expect, jest, test } from '@jest/globals';
 import { startWorkers } from '../../test/workers.js';
-import type { FullKv } from '../api.js';
+import type { FullKv } from '../protocol/api.js';
 import { KvClient, partsOf } from '../client/kv-client.js';
-import { keysOf, rangeOf } from '../client/requests.js';
+import { withJobs } from './client-jobs.js';
+import { keysOf, rangeOf } from '../protocol/requests.js';
 import { defineJob } from '../define-job.js';
-import { EtcdError } from '../errors.js';
+import { EtcdError } from '../protocol/errors.js';
 import { listRuns } from '../list-runs.js';
-import type { Backend } from '../protocol.js';
+import type { Backend } from '../protocol/protocol.js';
 import { runOnce } from '../run-once.js';
 import { newRecord, withStart } from './attempts.js';
 
@@ -15,7 +16,7 @@ import { newRecord, withStart } from './attempts.js';
 async function startWith(change: (backend: Backend) => Partial<Backend>) {
   const { store, observer } = await startWorkers();
   const { backend, clock } = partsOf(store.client()).context;
-  const kv = new KvClient({ ...backend, ...change(backend) }, undefined, clock);
+  const kv = withJobs(new KvClient({ ...backend, ...change(backend) }, undefined, clock));
   await store.advance(5_000);
   return { store, observer, kv };
 }

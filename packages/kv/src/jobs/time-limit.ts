@@ -1,4 +1,4 @@
-import type { KvClock } from '../clock.js';
+import type { KvClock } from '../common/clock.js';
 import type { Patience } from './record-store.js';
 
 /** The `timeoutMs` of one call of `runOnce` or `Job.run`. Without one, it never runs out. */

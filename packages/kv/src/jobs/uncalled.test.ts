@@ -1,7 +1,7 @@
 // Attempts whose start is recorded, and whose task is never called.
 import { expect, jest, test } from '@jest/globals';
 import { settled, startWorkers } from '../../test/workers.js';
-import type { FullKv } from '../api.js';
+import type { FullKv } from '../protocol/api.js';
 import { defineJob } from '../define-job.js';
 import { listRuns } from '../list-runs.js';
 import { runOnce } from '../run-once.js';

@@ -3,6 +3,7 @@ import { TestClock } from '@synod/kernel/testing';
 import { startTestCluster } from '@synod/replica/testing';
 import { settled } from '../../test/workers.js';
 import { KvClient } from '../client/kv-client.js';
+import { withJobs } from '../jobs/client-jobs.js';
 import { defineJob } from '../define-job.js';
 import { newRecord } from '../jobs/attempts.js';
 import { commandCodec } from '../store/commands.js';
@@ -24,7 +25,9 @@ async function fullOfRuns(hasLockCalls = true) {
   const node = cluster.machine('S1');
   node.attach(cluster.replica('S1'));
   await clock.advance(1_000);
-  const kv = new KvClient({ ...node.backend(async () => {}), hasLockCalls: () => hasLockCalls }, undefined, clock);
+  const kv = withJobs(
+    new KvClient({ ...node.backend(async () => {}), hasLockCalls: () => hasLockCalls }, undefined, clock),
+  );
   let runs = 0;
   while (typeof (await settled(kv.put(`run-once/open/poll/${runs}`, newRecord(0)))) === 'number') runs++;
   return { clock, node, kv, runs };

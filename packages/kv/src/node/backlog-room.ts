@@ -3,9 +3,9 @@
 // A queued run has no lease, and leaves the store only when a worker has locked, started and ended it. All of that needs room. So a
 // store that queued runs have filled would stay full for ever. The commands of workers therefore carry a slightly larger quota,
 // and those that queue further runs do not. The ended runs expire, and each round leaves more room for the next.
-import { jobPrefixes, runPrefix } from '../jobs/keys.js';
-import { spanOf, type pb, type Request } from '../protocol.js';
-import { keysOf } from '../client/requests.js';
+import { jobPrefixes, runPrefix } from '../protocol/job-keys.js';
+import { spanOf, type pb, type Request } from '../protocol/protocol.js';
+import { keysOf } from '../protocol/requests.js';
 import type { LoggedMethod } from '../store/commands.js';
 import type { KvMachine } from '../store/kv-machine.js';
 import { overheadBytes, Revisions } from '../store/revisions.js';

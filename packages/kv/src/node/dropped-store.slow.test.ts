@@ -3,11 +3,11 @@ import { afterEach, expect, test } from '@jest/globals';
 import { TestClock } from '@synod/kernel/testing';
 import { startTestCluster } from '@synod/replica/testing';
 import { gate } from '../../test/cluster.js';
-import { keysOf } from '../client/requests.js';
-import { watchOf } from '../client/scans.js';
-import { pb } from '../protocol.js';
+import { keysOf } from '../protocol/requests.js';
+import { watchOf } from '../protocol/scans.js';
+import { pb } from '../protocol/protocol.js';
 import { commandCodec } from '../store/commands.js';
-import { MiB } from './heap-limit.js';
+import { MiB } from '../common/heap-limit.js';
 import { KvNode } from './kv-node.js';
 import { WatchStream } from './watch-stream.js';
 

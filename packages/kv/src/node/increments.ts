@@ -6,15 +6,15 @@
 // those who have lost try at once.
 import type { Random } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
-import { Cleanups } from '../client/cleanups.js';
-import { TtlLeases } from '../client/leases/ttl-leases.js';
-import { sleep, type KvClock } from '../clock.js';
-import { EtcdError } from '../errors.js';
-import { embeddedTimeoutMs, type Backend, type KeyValue, type pb } from '../protocol.js';
+import { Cleanups } from '../protocol/cleanups.js';
+import { TtlLeases } from '../updates/ttl-leases.js';
+import { sleep, type KvClock } from '../common/clock.js';
+import { EtcdError } from '../protocol/errors.js';
+import { embeddedTimeoutMs, type Backend, type KeyValue, type pb } from '../protocol/protocol.js';
 import type { KvMachine } from '../store/kv-machine.js';
 import { toKeyValue } from '../store/revisions.js';
 import { maxWriteBytes, validateKey } from '../store/validate.js';
-import { incremented, type IncrementRequest } from '../updates/increment.js';
+import { incremented, type IncrementRequest } from '../protocol/increment.js';
 import type { WriteResult } from '../updates/key-queue.js';
 import { keyOfSharedWrite } from '../updates/shared-write.js';
 import { Updates } from '../updates/updates.js';

@@ -2,7 +2,7 @@ import { expect, jest, test } from '@jest/globals';
 import { TestClock } from '@synod/kernel/testing';
 import { commands } from '../../test/commands.js';
 import { startCluster } from '../../test/cluster.js';
-import { keysOf, rangeOf } from '../client/requests.js';
+import { keysOf, rangeOf } from '../protocol/requests.js';
 import type { Command } from '../store/commands.js';
 import { Revisions } from '../store/revisions.js';
 import { KvNode } from './kv-node.js';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { expect, jest, test } from '@jest/globals';
 import { commands, seeded, TestMachine } from '../../test/commands.js';
-import { isTtlLease, newLeaseId } from '../protocol.js';
+import { isTtlLease, newLeaseId } from '../protocol/protocol.js';
 import { knownLevel } from '../store/commands.js';
 import { CompactLease, type Lease } from '../store/lease.js';
 import { LeaseClock } from './lease-clock.js';

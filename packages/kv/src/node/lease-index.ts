@@ -1,4 +1,4 @@
-import { isTtlLease } from '../protocol.js';
+import { isTtlLease } from '../protocol/protocol.js';
 import type { Lease } from '../store/lease.js';
 import { DeadlineQueue } from './deadline-queue.js';
 

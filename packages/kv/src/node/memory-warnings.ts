@@ -1,7 +1,7 @@
 // Tells the user in time that a store outgrows its quota, its heap or its container, and what to do about that.
 import type { Clock } from '@synod/kernel';
-import { WarningThrottle } from '../warning-throttle.js';
-import { MiB } from './heap-limit.js';
+import { WarningThrottle } from '../common/warning-throttle.js';
+import { MiB } from '../common/heap-limit.js';
 import { inMiB, largerHeap, whyLowered, type Quota } from './quota.js';
 
 /** The share of the quota from which a store counts as nearly full. */

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { commands, seeded } from '../../test/commands.js';
 import { KvMachine } from '../store/kv-machine.js';
-import { MiB } from './heap-limit.js';
+import { MiB } from '../common/heap-limit.js';
 import { KvNode } from './kv-node.js';
 
 test('values that are moved out of the heap keep their bytes, in a replay and in a restore', async () => {

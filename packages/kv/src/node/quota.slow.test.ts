@@ -4,14 +4,14 @@ import { ByteWriter } from '@synod/kernel';
 import { TestClock } from '@synod/kernel/testing';
 import { startTestCluster } from '@synod/replica/testing';
 import { commands } from '../../test/commands.js';
-import { keysOf } from '../client/requests.js';
-import { defaults } from '../options.js';
-import { pb } from '../protocol.js';
+import { keysOf } from '../protocol/requests.js';
+import { defaults } from '../protocol/options.js';
+import { pb } from '../protocol/protocol.js';
 import { commandCodec, type Command } from '../store/commands.js';
 import { KvMachine } from '../store/kv-machine.js';
 import { overheadBytes } from '../store/revisions.js';
 import { dueCompaction } from './compaction.js';
-import { MiB } from './heap-limit.js';
+import { MiB } from '../common/heap-limit.js';
 import { KvNode, type KvNodeOptions } from './kv-node.js';
 import { quotaOf } from './quota.js';
 

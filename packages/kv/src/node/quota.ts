@@ -2,8 +2,8 @@
 //
 // No server knows another's heap. Each puts its own quota into the commands that it submits, and `apply` judges a command by
 // the quota in it. So all servers judge a write alike, and a small server limits only its own clients.
-import { defaults } from '../options.js';
-import { comfortableStoreBytes, largestStoreBytes, MiB } from './heap-limit.js';
+import { defaults } from '../protocol/options.js';
+import { comfortableStoreBytes, largestStoreBytes, MiB } from '../common/heap-limit.js';
 
 export interface QuotaOptions {
   /** Default: what this server's heap can hold, up to `defaults.quotaBytes`. */

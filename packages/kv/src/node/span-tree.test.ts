@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { expect, test } from '@jest/globals';
 import { seeded } from '../../test/commands.js';
-import { includes, type Span } from '../protocol.js';
+import { includes, type Span } from '../protocol/protocol.js';
 import { SpanTree } from './span-tree.js';
 
 interface Item {

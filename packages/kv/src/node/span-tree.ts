@@ -2,7 +2,7 @@
 //
 // The tree is a treap: a search tree by the start of each span, and a heap by a pseudo-random priority, which keeps it shallow.
 // Each node knows the highest end below it, so a search leaves out the branches that end before its keys.
-import type { Span } from '../protocol.js';
+import type { Span } from '../protocol/protocol.js';
 import { countBefore } from '../store/index-node.js';
 
 interface SpanNode<T> extends Span {

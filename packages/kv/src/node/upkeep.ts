@@ -1,6 +1,6 @@
 import type { Replica, ReplicaStatus } from '@synod/replica';
-import { ownLeases } from '../client/leases/own-leases.js';
-import { poll, type KvClock } from '../clock.js';
+import { ownLeases } from '../common/own-leases.js';
+import { poll, type KvClock } from '../common/clock.js';
 import { knownLevel, type Command } from '../store/commands.js';
 import type { KvMachine } from '../store/kv-machine.js';
 import { currentBytesOf, dueCompaction, isHistoryTooLarge } from './compaction.js';

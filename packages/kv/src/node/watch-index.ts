@@ -1,5 +1,5 @@
 import { invariant } from '@synod/kernel';
-import type { Span } from '../protocol.js';
+import type { Span } from '../protocol/protocol.js';
 import type { Revisions } from '../store/revisions.js';
 import { SpanTree } from './span-tree.js';
 

@@ -1,5 +1,5 @@
 import type { Clock } from '@synod/kernel';
-import { EventType, includes, pb, spanOf, type Event } from '../protocol.js';
+import { EventType, includes, pb, spanOf, type Event } from '../protocol/protocol.js';
 import { sizeOf, toKeyValue, type Change } from '../store/revisions.js';
 import type { Subscriber, WatchIndex } from './watch-index.js';
 

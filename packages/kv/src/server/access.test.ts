@@ -5,9 +5,9 @@ import { SynodError } from '@synod/kernel';
 import type { Rights } from '@synod/rpc/server';
 import { restrict } from '@synod/rpc/testing';
 import { startCluster } from '../../test/cluster.js';
-import { keysOf, putOf, rangeOf, txnOf } from '../client/requests.js';
-import { pb } from '../protocol.js';
-import { batchedMethods, wireOf } from '../wire.js';
+import { keysOf, putOf, rangeOf, txnOf } from '../protocol/requests.js';
+import { pb } from '../protocol/protocol.js';
+import { batchedMethods, wireOf } from '../protocol/wire.js';
 import { EtcdServices } from './etcd-services.js';
 
 /** The client may write below `own/`, and also read below `shared/`. */

@@ -2,10 +2,10 @@ import { expect, test } from '@jest/globals';
 import { startCluster } from '../../test/cluster.js';
 import { begin } from '../../test/port-call.js';
 import { KvClient } from '../client/kv-client.js';
-import { keysOf } from '../client/requests.js';
+import { keysOf } from '../protocol/requests.js';
 import { needsLeader } from '../client/remote/transport.js';
-import { Importer } from '../import.js';
-import { pb } from '../protocol.js';
+import { Importer } from '../migration/import.js';
+import { pb } from '../protocol/protocol.js';
 import { MemoryPort } from '../testing/memory-channel.js';
 
 const catchingUp = 'this server has not caught up with the cluster yet';

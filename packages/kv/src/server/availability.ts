@@ -1,6 +1,6 @@
 // What a server answers when it cannot serve. Go's client resumes a stream after `UNAVAILABLE`, except for `no leader`.
 import { SynodError } from '@synod/kernel';
-import { catchingUp, EtcdError, refusalOf, statusOf, stopped } from '../errors.js';
+import { catchingUp, EtcdError, refusalOf, statusOf, stopped } from '../protocol/errors.js';
 import type { KvNode } from '../node/kv-node.js';
 import type { Port } from './serve-request.js';
 

@@ -1,10 +1,10 @@
 import { status, type ServerDuplexStream } from '@grpc/grpc-js';
 import { ByteReader } from '@synod/kernel';
 import { rightsOf } from '@synod/rpc/server';
-import { batchedMethods, batchLimits, wireOf } from '../wire.js';
-import { EtcdError, StatusError, statusOf } from '../errors.js';
-import { isLocal, noBytes, pb, type Method } from '../protocol.js';
-import { WriteOrder } from '../write-order.js';
+import { batchedMethods, batchLimits, wireOf } from '../protocol/wire.js';
+import { EtcdError, StatusError, statusOf } from '../protocol/errors.js';
+import { isLocal, noBytes, pb, type Method } from '../protocol/protocol.js';
+import { WriteOrder } from '../protocol/write-order.js';
 import { decode, serveRequest, type Caller, type Port } from './serve-request.js';
 import { EncodedTxn } from './sizes.js';
 import { smallBytes, tinyBytes, type Account } from './turns.js';

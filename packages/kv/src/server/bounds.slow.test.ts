@@ -6,8 +6,8 @@ import { cleanup, codeAtEnd, grpcMessage, RawStreams } from '@synod/rpc/testing'
 import { GrpcHost, type GrpcLimits } from '@synod/rpc/server';
 import { startCluster } from '../../test/cluster.js';
 import { nest, txn, write } from '../../test/commands.js';
-import { keysOf, putOf, rangeOf, txnOf } from '../client/requests.js';
-import { pb } from '../protocol.js';
+import { keysOf, putOf, rangeOf, txnOf } from '../protocol/requests.js';
+import { pb } from '../protocol/protocol.js';
 import { EtcdServices } from './etcd-services.js';
 
 const opened = cleanup(afterEach);

@@ -1,7 +1,7 @@
 // A call of the Lock and Election services, and the requests that they make of the store.
 import { status } from '@grpc/grpc-js';
 import { rightsOf } from '@synod/rpc/server';
-import { ignoring, StatusError } from '../errors.js';
+import { ignoring, StatusError } from '../protocol/errors.js';
 import {
   EventType,
   noBytes,
@@ -11,7 +11,7 @@ import {
   type Method,
   type Request,
   type Response,
-} from '../protocol.js';
+} from '../protocol/protocol.js';
 import { weightOf } from '../store/validate.js';
 import { serveRequest, type Port } from './serve-request.js';
 import { memoryOf, type Call } from './unary-call.js';

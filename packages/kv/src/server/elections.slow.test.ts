@@ -9,9 +9,9 @@ import { Connection } from '@synod/rpc/client';
 import { freeAddresses } from '@synod/server/testing';
 import { startCluster } from '../../test/cluster.js';
 import { begin } from '../../test/port-call.js';
-import type { EmbeddedKv } from '../api.js';
+import type { EmbeddedKv } from '../protocol/api.js';
 import { openKv } from '../open-kv.js';
-import { pb } from '../protocol.js';
+import { pb } from '../protocol/protocol.js';
 import { MemoryPort } from '../testing/memory-channel.js';
 
 let kv: EmbeddedKv;

@@ -1,7 +1,7 @@
 // etcd's Lock and Election services.
 import { status, type handleUnaryCall, type UntypedServiceImplementation } from '@grpc/grpc-js';
-import { EtcdError, StatusError, stopped } from '../errors.js';
-import { pb, type KeyValue } from '../protocol.js';
+import { EtcdError, StatusError, stopped } from '../protocol/errors.js';
+import { pb, type KeyValue } from '../protocol/protocol.js';
 import { weightOf } from '../store/validate.js';
 import { endStatus, whyClosed } from './availability.js';
 import { contend, type LockCallRequest } from './lock-call.js';

@@ -1,11 +1,11 @@
 // Encodes responses in parts. That works because Protobuf reads two messages in a row as one with the fields of both.
 import type { Clock } from '@synod/kernel';
-import { nextTurn } from '../clock.js';
+import { nextTurn } from '../common/clock.js';
 import { toEvent } from '../node/watch-stream.js';
-import { pb, type Event } from '../protocol.js';
+import { pb, type Event } from '../protocol/protocol.js';
 import { sizeOf, type Change } from '../store/revisions.js';
 import { weightOf } from '../store/validate.js';
-import { encoderOf, wireOf } from '../wire.js';
+import { encoderOf, wireOf } from '../protocol/wire.js';
 import { EncodedTxn } from './sizes.js';
 
 export const keysPerSlice = 5_000;

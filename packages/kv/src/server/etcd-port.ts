@@ -1,5 +1,5 @@
 import { openClientPort, type ClientPortOptions } from '@synod/server/embed';
-import { poll } from '../clock.js';
+import { poll } from '../common/clock.js';
 import { etcdVersion, type KvNode } from '../node/kv-node.js';
 import { whyClosed } from './availability.js';
 import { EtcdServices } from './etcd-services.js';

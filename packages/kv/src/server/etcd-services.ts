@@ -1,11 +1,11 @@
 import type { handleUnaryCall, ServerDuplexStream, ServiceDefinition } from '@grpc/grpc-js';
 import { status } from '@grpc/grpc-js';
 import { rightsOf, type Backlog, type GrpcService } from '@synod/rpc/server';
-import { every } from '../clock.js';
-import { EtcdError, statusOf, stopped } from '../errors.js';
+import { every } from '../common/clock.js';
+import { EtcdError, statusOf, stopped } from '../protocol/errors.js';
 import type { KvNode } from '../node/kv-node.js';
 import { WatchStream } from '../node/watch-stream.js';
-import { pb, type Method } from '../protocol.js';
+import { pb, type Method } from '../protocol/protocol.js';
 import { endStatus, whyClosed } from './availability.js';
 import { BatchCalls } from './batch-calls.js';
 import { definitions, sharedEvents } from './encoding.js';

@@ -5,7 +5,7 @@ import { SynodError } from '@synod/kernel';
 import { startCluster } from '../../test/cluster.js';
 import { begin } from '../../test/port-call.js';
 import { needsLeader } from '../client/remote/transport.js';
-import { pb } from '../protocol.js';
+import { pb } from '../protocol/protocol.js';
 import { MemoryPort } from '../testing/memory-channel.js';
 
 /** Longer than any request waits for a majority. */

@@ -5,10 +5,10 @@
 import { status } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { rightsOf } from '@synod/rpc/server';
-import { after, sleep } from '../clock.js';
-import { hasCode, isTransient, StatusError } from '../errors.js';
+import { after, sleep } from '../common/clock.js';
+import { hasCode, isTransient, StatusError } from '../protocol/errors.js';
 import type { KvNode } from '../node/kv-node.js';
-import { noBytes, pb, type KeyValue } from '../protocol.js';
+import { noBytes, pb, type KeyValue } from '../protocol/protocol.js';
 import type { Change } from '../store/revisions.js';
 import { deletion, equal, guarded, oldest, type ElectionCall } from './election-call.js';
 import { demandKeys } from './rights.js';

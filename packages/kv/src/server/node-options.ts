@@ -5,8 +5,8 @@ import { jsonOf } from '@synod/kernel/internal/arguments';
 import type { InstanceOptions } from '@synod/replica';
 import { checkOptions, replicaOptionNames, usableOptions } from '@synod/replica/internal/check-options';
 import { alone } from '@synod/server/internal/alone';
-import { clusterOptionNames, defaults, embeddedOptionNames, memoryOptionNames } from '../options.js';
-import type { EmbeddedOptions, MemoryOptions } from '../options.js';
+import { clusterOptionNames, defaults, embeddedOptionNames, memoryOptionNames } from '../protocol/options.js';
+import type { EmbeddedOptions, MemoryOptions } from '../protocol/options.js';
 import { commandCodec, format } from '../store/commands.js';
 
 const knownOptions = { ...replicaOptionNames, ...embeddedOptionNames };

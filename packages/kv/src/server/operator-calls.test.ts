@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { startCluster } from '../../test/cluster.js';
 import { begin } from '../../test/port-call.js';
-import { pb } from '../protocol.js';
+import { pb } from '../protocol/protocol.js';
 import { MemoryPort } from '../testing/memory-channel.js';
 
 test('each refusal of MemberRemove gives its true reason', async () => {

@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { status, type handleUnaryCall, type UntypedHandleCall } from '@grpc/grpc-js';
 import type { SynodError } from '@synod/kernel';
-import { nextTurn, sleep } from '../clock.js';
-import { EtcdError, hasCode, isTransient, StatusError } from '../errors.js';
+import { nextTurn, sleep } from '../common/clock.js';
+import { EtcdError, hasCode, isTransient, StatusError } from '../protocol/errors.js';
 import type { KvNode } from '../node/kv-node.js';
 import { Revisions, sizeOf } from '../store/revisions.js';
 import { endStatus, whyClosed } from './availability.js';

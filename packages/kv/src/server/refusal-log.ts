@@ -1,7 +1,7 @@
 // Explains in the log why the store refuses requests although it has a majority.
 import { Episode } from '@synod/kernel/internal/episode';
 import { backgroundClock } from '@synod/kernel/internal/system-clock';
-import { after, realClock } from '../clock.js';
+import { after, realClock } from '../common/clock.js';
 import type { KvNode } from '../node/kv-node.js';
 import type { QuotaRefusal } from '../store/kv-machine.js';
 

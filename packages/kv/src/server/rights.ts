@@ -1,7 +1,7 @@
 // Applies a client's access rules to requests. Each function throws `SynodError` `permission_denied`.
 import type { Rights } from '@synod/rpc/server';
-import { contenderKeyOf } from '../lock-calls.js';
-import { noBytes, type Method, type pb, type Request } from '../protocol.js';
+import { contenderKeyOf } from '../protocol/lock-calls.js';
+import { noBytes, type Method, type pb, type Request } from '../protocol/protocol.js';
 
 interface Keys {
   readonly key: Buffer;

@@ -1,12 +1,12 @@
 // What a request goes through, whether it has a call of its own or comes in a batch: bounds, rights, and then the node.
 import { status } from '@grpc/grpc-js';
 import { Unreadable, type Rights } from '@synod/rpc/server';
-import { wireOf } from '../wire.js';
-import { EtcdError, StatusError } from '../errors.js';
+import { wireOf } from '../protocol/wire.js';
+import { EtcdError, StatusError } from '../protocol/errors.js';
 import type { KvNode } from '../node/kv-node.js';
-import { isRead, type Method, type Request, type Response } from '../protocol.js';
+import { isRead, type Method, type Request, type Response } from '../protocol/protocol.js';
 import { weightOf } from '../store/validate.js';
-import type { Place, WriteOrder } from '../write-order.js';
+import type { Place, WriteOrder } from '../protocol/write-order.js';
 import { demandKeys, demandRequest } from './rights.js';
 import { EncodedTxn, responseBytes } from './sizes.js';
 import { smallBytes, tinyBytes, type Lane, type Turns } from './turns.js';

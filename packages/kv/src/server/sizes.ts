@@ -1,13 +1,13 @@
 // How much memory a request and its response will take, found before they take it.
 import { ByteReader } from '@synod/kernel';
-import { EtcdError } from '../errors.js';
-import { isLockCall } from '../lock-calls.js';
-import { noBytes, spanOf, type Method, type pb } from '../protocol.js';
+import { EtcdError } from '../protocol/errors.js';
+import { isLockCall } from '../protocol/lock-calls.js';
+import { maxOperations, noBytes, spanOf, type Method, type pb } from '../protocol/protocol.js';
 import { returnedSizeOf } from '../store/reads.js';
 import { overheadBytes, Revisions } from '../store/revisions.js';
 import { Selection } from '../store/selection.js';
 import type { State } from '../store/state.js';
-import { maxDepth, maxOperations, maxWriteBytes } from '../store/validate.js';
+import { maxDepth, maxWriteBytes } from '../store/validate.js';
 
 /** A request that walks over more keys counts as large, whatever it returns. */
 const maxProbedKeys = 10_000;

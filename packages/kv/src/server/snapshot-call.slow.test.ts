@@ -6,7 +6,7 @@ import { SynodError } from '@synod/kernel';
 import { cleanup } from '@synod/rpc/testing';
 import { TemporaryFile } from '@synod/server/internal/backup';
 import { startServedStore } from '../../test/relayed-store.js';
-import { pb } from '../protocol.js';
+import { pb } from '../protocol/protocol.js';
 
 const opened = cleanup(afterEach);
 

@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { status, type handleServerStreamingCall } from '@grpc/grpc-js';
 import { TemporaryFile } from '@synod/server/internal/backup';
-import { backupOf } from '../backup/own-backup.js';
-import { unsizedKey } from '../backup/unsized.js';
-import { EtcdError, hasCode, statusOf } from '../errors.js';
+import { backupOf } from './own-backup.js';
+import { unsizedKey } from '../protocol/unsized.js';
+import { EtcdError, hasCode, statusOf } from '../protocol/errors.js';
 import type { KvNode } from '../node/kv-node.js';
-import type { pb } from '../protocol.js';
+import type { pb } from '../protocol/protocol.js';
 import type { Port } from './serve-request.js';
 import { lacksLeader } from './unary-call.js';
 

@@ -6,10 +6,10 @@ import { until } from '@synod/kernel/testing';
 import { AdminConnection, NodeConnection } from '@synod/rpc/client';
 import { freeAddresses } from '@synod/server/testing';
 import { startCluster } from '../../test/cluster.js';
-import { keysOf, putOf, rangeOf } from '../client/requests.js';
-import { Importer } from '../import.js';
-import type { EmbeddedOptions } from '../options.js';
-import { pb } from '../protocol.js';
+import { keysOf, putOf, rangeOf } from '../protocol/requests.js';
+import { Importer } from '../migration/import.js';
+import type { EmbeddedOptions } from '../protocol/options.js';
+import { pb } from '../protocol/protocol.js';
 import { startNode } from './start-node.js';
 
 const cleanups: (() => unknown)[] = [];

@@ -1,8 +1,8 @@
 import type { EventEmitter } from 'node:events';
 import type { handleUnaryCall, Metadata, ServerUnaryCall } from '@grpc/grpc-js';
 import { rightsOf } from '@synod/rpc/server';
-import { EtcdError, statusOf } from '../errors.js';
-import type { Method, pb, Request, Response } from '../protocol.js';
+import { EtcdError, statusOf } from '../protocol/errors.js';
+import type { Method, pb, Request, Response } from '../protocol/protocol.js';
 import { weightOf } from '../store/validate.js';
 import { encodeAhead, keysPerSlice } from './encoding.js';
 import { serveRequest, type Caller, type Port } from './serve-request.js';

@@ -3,12 +3,12 @@ import { SynodError } from '@synod/kernel';
 import { Connection } from '@synod/rpc/internal/etcd-connection';
 import { alone } from '@synod/server/internal/alone';
 import { SharedDirectory } from '@synod/server/internal/shared-directory';
-import type { FullKv } from '../api.js';
+import type { FullKv } from '../protocol/api.js';
 import { KvClient } from '../client/kv-client.js';
-import { sharedReporter } from '../client/reporter.js';
-import { realClock } from '../clock.js';
-import { isTransient } from '../errors.js';
-import { pb, type Backend } from '../protocol.js';
+import { sharedReporter } from '../protocol/reporter.js';
+import { realClock } from '../common/clock.js';
+import { isTransient } from '../protocol/errors.js';
+import { pb, type Backend } from '../protocol/protocol.js';
 import { OwnStore } from './own-store.js';
 import { addressOfSocket, SocketBackend } from './socket-backend.js';
 

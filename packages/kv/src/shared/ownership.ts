@@ -1,6 +1,6 @@
 import { SynodError } from '@synod/kernel';
 import type { SharedDirectory, Unlock } from '@synod/server/internal/shared-directory';
-import { after, realClock, sleep } from '../clock.js';
+import { after, realClock, sleep } from '../common/clock.js';
 import { logRefusals } from '../server/refusal-log.js';
 import type { StartedNode } from '../server/start-node.js';
 import type { OwnStore } from './own-store.js';

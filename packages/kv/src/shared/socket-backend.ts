@@ -3,9 +3,9 @@ import type { CallOptions } from '@synod/replica';
 import { Channel } from '../client/remote/channel.js';
 import { RemoteBackend } from '../client/remote/remote-backend.js';
 import { GrpcTransport } from '../client/remote/transport.js';
-import { after, realClock } from '../clock.js';
+import { after, realClock } from '../common/clock.js';
 import type { KvNode } from '../node/kv-node.js';
-import type { BackendOptions, Method, Request, Response } from '../protocol.js';
+import type { BackendOptions, Method, Request, Response } from '../protocol/protocol.js';
 import type { OwnStore } from './own-store.js';
 
 /**

@@ -1,6 +1,6 @@
 // Checks the two kinds of copies that a client can keep: of the keys below a prefix, and of the holder of a lock.
 import { invariant } from '@synod/kernel';
-import type { Entry, WatchEvent } from '../api.js';
+import type { Entry, WatchEvent } from '../protocol/api.js';
 import type { Change } from '../store/revisions.js';
 import type { Truth } from './truth.js';
 

@@ -3,8 +3,8 @@
 // The n-th call for a counter adds 4 to the power of n. So the digits of a count in base 4 say how often each call has
 // taken effect, and a call that is repeated cannot hide behind one that is lost.
 import { invariant, SynodError } from '@synod/kernel';
-import type { FullKv } from '../api.js';
-import { isTransient } from '../errors.js';
+import type { FullKv } from '../protocol/api.js';
+import { isTransient } from '../protocol/errors.js';
 import { recordTtl, type CountCall } from './operations.js';
 import type { Truth } from './truth.js';
 

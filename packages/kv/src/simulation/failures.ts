@@ -1,7 +1,7 @@
 // Which failures of a call the injected faults explain, and how often a range of seeds may need each explanation.
 import { SynodError } from '@synod/kernel';
 import type { Ceiling } from '@synod/simulator/internal/excuses';
-import { hasCode, isTransient } from '../errors.js';
+import { hasCode, isTransient } from '../protocol/errors.js';
 import type { Cause } from './disturbances.js';
 import { longTtl, type KvOperation } from './operations.js';
 

@@ -1,7 +1,7 @@
 import { invariant } from '@synod/kernel';
-import type { RunOnceResult } from '../api.js';
+import type { RunOnceResult } from '../protocol/api.js';
 import { attemptOf, parseRecord, type RunRecord } from '../jobs/attempts.js';
-import { keysOfJob } from '../jobs/keys.js';
+import { keysOfJob } from '../protocol/job-keys.js';
 import type { Change } from '../store/revisions.js';
 import { jobDefinitions, type JobName, type RunPlan } from './job-operations.js';
 import type { Truth } from './truth.js';

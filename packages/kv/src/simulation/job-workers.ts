@@ -1,13 +1,13 @@
 import { invariant, SynodError } from '@synod/kernel';
 import type { SimulationControls } from '@synod/simulator';
 import { partsOf } from '../client/kv-client.js';
-import { sleepUnless } from '../client/signals.js';
-import { sleep } from '../clock.js';
-import { hasCode, isTransient } from '../errors.js';
+import { sleepUnless } from '../common/signals.js';
+import { sleep } from '../common/clock.js';
+import { hasCode, isTransient } from '../protocol/errors.js';
 import type { Job, JobContext } from '../jobs/api.js';
 import { ClientJobs } from '../jobs/client-jobs.js';
-import { retryRun } from '../jobs/commands.js';
-import { keysOfJob } from '../jobs/keys.js';
+import { retryRun } from '../jobs/admin/commands.js';
+import { keysOfJob } from '../protocol/job-keys.js';
 import { JobChecks, type Start } from './job-checks.js';
 import { jobDefinitions, jobWorkers, type JobName, type JobOperation, type RunPlan } from './job-operations.js';
 import type { Client, Workload } from './workload.js';

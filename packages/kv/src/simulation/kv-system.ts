@@ -6,7 +6,7 @@ import { drawIndex, seededRandom } from '@synod/simulator';
 import type { Fault, Probe, RunningSystem, Schedule, System, Timed } from '@synod/simulator';
 import { KvClient, partsOf } from '../client/kv-client.js';
 import type { QueueLimits } from '../client/locks/queue-reader.js';
-import { sleep } from '../clock.js';
+import { sleep } from '../common/clock.js';
 import { KvNode } from '../node/kv-node.js';
 import { commandCodec, emptiedLevel, importLevel, knownLevel, type Command } from '../store/commands.js';
 import type { Change } from '../store/revisions.js';

@@ -1,7 +1,7 @@
 import { invariant } from '@synod/kernel';
-import type { Holding, RunOnceResult } from '../api.js';
+import type { Holding, RunOnceResult } from '../protocol/api.js';
 import { attemptOf, isUncalled, parseRecord, type RunRecord } from '../jobs/attempts.js';
-import { oncePrefixes } from '../jobs/keys.js';
+import { oncePrefixes } from '../protocol/job-keys.js';
 import type { Change } from '../store/revisions.js';
 import type { Truth } from './truth.js';
 

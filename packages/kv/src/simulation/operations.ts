@@ -1,6 +1,6 @@
 import type { Random } from '@synod/kernel';
 import { drawIndex, type OperationDraw, type Timed } from '@synod/simulator';
-import { oncePrefixes } from '../jobs/keys.js';
+import { oncePrefixes } from '../protocol/job-keys.js';
 
 export const remoteClients = 4;
 const lockNames = ['lock/a', 'lock/b', 'lock/c'];

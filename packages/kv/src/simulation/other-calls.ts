@@ -1,6 +1,6 @@
 import { invariant } from '@synod/kernel';
-import type { FullKv } from '../api.js';
-import { ignoring } from '../errors.js';
+import type { FullKv } from '../protocol/api.js';
+import { ignoring } from '../protocol/errors.js';
 import { longTtl } from './operations.js';
 import type { Truth } from './truth.js';
 

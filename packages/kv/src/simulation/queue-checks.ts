@@ -1,5 +1,5 @@
 import { invariant } from '@synod/kernel';
-import type { Held } from '../api.js';
+import type { Held } from '../protocol/api.js';
 import type { Change } from '../store/revisions.js';
 import type { Truth } from './truth.js';
 

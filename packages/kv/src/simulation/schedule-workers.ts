@@ -2,13 +2,13 @@
 import { invariant, type Random } from '@synod/kernel';
 import { drawIndex, type SimulationControls, type Timed } from '@synod/simulator';
 import { partsOf } from '../client/kv-client.js';
-import { sleep } from '../clock.js';
-import { hasCode, mayPass } from '../errors.js';
+import { sleep } from '../common/clock.js';
+import { hasCode, mayPass } from '../protocol/errors.js';
 import type { ScheduleOptions } from '../jobs/api.js';
 import { parseRecord } from '../jobs/attempts.js';
 import { ClientJobs } from '../jobs/client-jobs.js';
-import { pauseJob, resumeJob } from '../jobs/commands.js';
-import { keysOfJob } from '../jobs/keys.js';
+import { pauseJob, resumeJob } from '../jobs/admin/commands.js';
+import { keysOfJob } from '../protocol/job-keys.js';
 import { parseSchedule, type ScheduleRecord } from '../jobs/schedule/stored-schedule.js';
 import { idOfTick, tickInId, type TickRange } from '../jobs/schedule/ticks.js';
 import type { Client, Workload } from './workload.js';

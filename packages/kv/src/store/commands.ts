@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, SynodError } from '@synod/kernel';
 import type { Codec } from '@synod/replica';
-import { pb, type Request } from '../protocol.js';
-import { wireOf } from '../wire.js';
+import { pb, type Request } from '../protocol/protocol.js';
+import { wireOf } from '../protocol/wire.js';
 
 /** Names the format of commands and snapshots, and the behaviour of `apply`. */
 export const format = 'kv-1';

@@ -1,9 +1,9 @@
 // The rules of etcd's data model, one at a time.
 import { describe, expect, test } from '@jest/globals';
 import { commands, TestMachine } from '../../test/commands.js';
-import { keysOf, rangeOf, txnOf } from '../client/requests.js';
+import { keysOf, rangeOf, txnOf } from '../protocol/requests.js';
 import type { Condition, Transaction } from '../index.js';
-import { isRead, pb } from '../protocol.js';
+import { isRead, pb } from '../protocol/protocol.js';
 import { commandCodec, type Command } from './commands.js';
 import { validateTxn } from './validate.js';
 

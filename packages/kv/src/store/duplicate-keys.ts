@@ -1,4 +1,4 @@
-import { spanOf, type pb, type Span } from '../protocol.js';
+import { spanOf, type pb, type Span } from '../protocol/protocol.js';
 import { countBefore } from './index-node.js';
 
 /** The writes of one branch of a transaction. */

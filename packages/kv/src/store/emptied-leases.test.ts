@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { keysOf, putOf } from '../client/requests.js';
+import { keysOf, putOf } from '../protocol/requests.js';
 import { commandCodec, emptiedLevel, type Command } from './commands.js';
 import { emptiedLimits } from './emptied-leases.js';
 import { KvMachine } from './kv-machine.js';

@@ -1,7 +1,7 @@
 // The steps of an import. The copy grows beside the empty store, so no read, watch, expiry or compaction can reach it.
 import { createHash } from 'node:crypto';
-import type { Refusal } from '../errors.js';
-import { isTtlLease, type KeyValue, type pb } from '../protocol.js';
+import type { Refusal } from '../protocol/errors.js';
+import { isTtlLease, type KeyValue, type pb } from '../protocol/protocol.js';
 import { CompactLease } from './lease.js';
 import { overheadBytes, Revisions, sizeOf, type Change } from './revisions.js';
 import { beginAgeing, record, type Contents, type Import, type State } from './state.js';

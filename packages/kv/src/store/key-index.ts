@@ -1,4 +1,4 @@
-import type { Span } from '../protocol.js';
+import type { Span } from '../protocol/protocol.js';
 import { extended, lastOf, liveAt, outlasts, trimmed, type Change, type KeyHistory } from './history.js';
 import { IndexNode, type Bound } from './index-node.js';
 

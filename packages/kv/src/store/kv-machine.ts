@@ -1,9 +1,9 @@
 import { invariant, SynodError } from '@synod/kernel';
 import type { FullPosition } from '@synod/replica';
-import type { Refusal } from '../errors.js';
-import { contenderKeyOf, type JoinRequest, type JoinResponse } from '../lock-calls.js';
-import type { LeaveRequest, LeaveResponse } from '../lock-calls.js';
-import { headerAt, isTtlLease, spanOf, type KeyValue, type pb, type Response } from '../protocol.js';
+import type { Refusal } from '../protocol/errors.js';
+import { contenderKeyOf, type JoinRequest, type JoinResponse } from '../protocol/lock-calls.js';
+import type { LeaveRequest, LeaveResponse } from '../protocol/lock-calls.js';
+import { headerAt, isTtlLease, spanOf, type KeyValue, type pb, type Response } from '../protocol/protocol.js';
 import type { Command, LoggedMethod } from './commands.js';
 import { ageEmptied, markEmptied } from './emptied-leases.js';
 import { deletionOf } from './history.js';

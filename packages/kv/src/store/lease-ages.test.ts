@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { buffer } from 'node:stream/consumers';
 import { expect, jest, test } from '@jest/globals';
 import { commands, seeded, TestMachine } from '../../test/commands.js';
-import { pb } from '../protocol.js';
+import { pb } from '../protocol/protocol.js';
 import { knownLevel, type Command } from './commands.js';
 import { writeSnapshot, type Lease } from './state.js';
 

@@ -2,8 +2,8 @@
 import { expect, test } from '@jest/globals';
 import { commands, seeded, TestMachine } from '../../test/commands.js';
 import { joiningOf } from '../client/locks/queue.js';
-import { contenderKeyOf, type JoinRequest, type LeaveRequest } from '../lock-calls.js';
-import type { pb } from '../protocol.js';
+import { contenderKeyOf, type JoinRequest, type LeaveRequest } from '../protocol/lock-calls.js';
+import type { pb } from '../protocol/protocol.js';
 import { commandCodec, type Command } from './commands.js';
 
 const room = 1 << 30;

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { commands, seeded, TestMachine, txn, write } from '../../test/commands.js';
-import { keysOf, rangeOf } from '../client/requests.js';
-import { pb } from '../protocol.js';
+import { keysOf, rangeOf } from '../protocol/requests.js';
+import { pb } from '../protocol/protocol.js';
 
 const { RangeRequest_SortOrder: Order, RangeRequest_SortTarget: Target } = pb;
 const byValue = (sortOrder: pb.RangeRequest_SortOrder, fields: Partial<pb.RangeRequest> = {}): pb.RangeRequest => {

@@ -1,6 +1,6 @@
 // Ranges and comparisons, with etcd's results in every corner.
-import type { Refusal } from '../errors.js';
-import { headerAt, pb, spanOf, type KeyValue } from '../protocol.js';
+import type { Refusal } from '../protocol/errors.js';
+import { headerAt, pb, spanOf, type KeyValue } from '../protocol/protocol.js';
 import { overheadBytes, sizeOf, toKeyValue, type Change, type Revisions } from './revisions.js';
 import { order, revisionOf, Selection, type Selected } from './selection.js';
 

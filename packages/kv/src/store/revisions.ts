@@ -1,5 +1,5 @@
 import { checksumOf } from './checksum.js';
-import { noBytes, spanOf, type KeyValue, type Span } from '../protocol.js';
+import { noBytes, spanOf, type KeyValue, type Span } from '../protocol/protocol.js';
 import { countUpTo, deletionOf, liveAt, outlasts, type Change, type KeyHistory } from './history.js';
 import { KeyIndex } from './key-index.js';
 

@@ -1,4 +1,4 @@
-import { pb, spanOf, type Span } from '../protocol.js';
+import { pb, spanOf, type Span } from '../protocol/protocol.js';
 import { liveAt, type Change, type KeyHistory } from './history.js';
 import { isOneKey, Revisions } from './revisions.js';
 

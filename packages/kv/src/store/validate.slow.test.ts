@@ -1,7 +1,7 @@
 import { expect, jest, test } from '@jest/globals';
 import { startCluster } from '../../test/cluster.js';
 import { nest, remove, seeded, txn, write } from '../../test/commands.js';
-import { includes, pb, spanOf, type Span } from '../protocol.js';
+import { includes, pb, spanOf, type Span } from '../protocol/protocol.js';
 import { commandCodec } from './commands.js';
 import { hasDuplicateKey } from './duplicate-keys.js';
 import { validateSize } from './validate.js';

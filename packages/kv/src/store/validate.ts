@@ -1,11 +1,10 @@
 // The checks that need no state. They run before a request is logged, in etcd's order.
-import { EtcdError } from '../errors.js';
-import { isLockCall } from '../lock-calls.js';
-import { isRead, pb, type Method } from '../protocol.js';
+import { EtcdError } from '../protocol/errors.js';
+import { isLockCall } from '../protocol/lock-calls.js';
+import { isRead, maxOperations, pb, type Method } from '../protocol/protocol.js';
 import { commandCodec, type Command } from './commands.js';
 import { hasDuplicateKey } from './duplicate-keys.js';
 
-export const maxOperations = 128;
 /** The most that a replica takes as one command. */
 export const maxWriteBytes: number = 1.5 * 2 ** 20;
 /** The levels of a transaction that may have operations. The generated code cannot decode a deeper one from the log. */

@@ -1,17 +1,18 @@
 import { EventEmitter } from 'node:events';
 import { Metadata, status, type MethodDefinition, type StatusObject } from '@grpc/grpc-js';
 import { SynodError, type Random } from '@synod/kernel';
-import { wireOf } from '../wire.js';
+import { wireOf } from '../protocol/wire.js';
 import { Channel } from '../client/remote/channel.js';
 import { KvClient } from '../client/kv-client.js';
+import { withJobs } from '../jobs/client-jobs.js';
 import type { Attempt } from '../client/remote/pending-call.js';
 import { RemoteBackend } from '../client/remote/remote-backend.js';
-import { follow } from '../client/signals.js';
+import { follow } from '../common/signals.js';
 import { connectMs, errorOf, needsLeader } from '../client/remote/transport.js';
 import type { Stream, StreamListener, Transport, UnaryOptions } from '../client/remote/transport.js';
-import { after } from '../clock.js';
+import { after } from '../common/clock.js';
 import type { KvNode } from '../node/kv-node.js';
-import { isLocal, isRead, pb, type Method, type Request, type Response } from '../protocol.js';
+import { isLocal, isRead, pb, type Method, type Request, type Response } from '../protocol/protocol.js';
 import { EtcdServices } from '../server/etcd-services.js';
 import { callOptions } from '../server/serve-request.js';
 import type { ClientProcess } from './client-process.js';
@@ -102,7 +103,9 @@ export function memoryClient(
 ): KvClient {
   const endpoints = ports.map((_, i) => `memory.invalid:${i + 1}`);
   const dial = (address: string): Channel => new MemoryChannel(process, ports[endpoints.indexOf(address)]!);
-  return new KvClient(new RemoteBackend({ endpoints }, process, dial), options.timeoutMs, process, options.random);
+  return withJobs(
+    new KvClient(new RemoteBackend({ endpoints }, process, dial), options.timeoutMs, process, options.random),
+  );
 }
 
 /** Adds the fault `repeat`. */

@@ -2,10 +2,10 @@
 import { types } from 'node:util';
 import { TestClock } from '@synod/kernel/testing';
 import { startTestCluster } from '@synod/replica/testing';
-import type { CloseOptions, FullKv } from '../api.js';
-import { invalid, optionCheck } from '../client/requests.js';
+import type { CloseOptions, FullKv } from '../protocol/api.js';
+import { invalid, optionCheck } from '../protocol/requests.js';
 import { KvNode } from '../node/kv-node.js';
-import { defaults } from '../options.js';
+import { defaults } from '../protocol/options.js';
 import { commandCodec } from '../store/commands.js';
 import { ClientProcess, type ClientFaults } from './client-process.js';
 import { memoryClient, MemoryPort } from './memory-channel.js';

@@ -2,11 +2,11 @@
 // that it is unchanged, and after a conflict write again. Calls that arrive meanwhile join the next step.
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
-import type { TtlLeases } from '../client/leases/ttl-leases.js';
-import type { KvClock } from '../clock.js';
-import { hasCode, notOffered } from '../errors.js';
-import type { KeyValue, pb } from '../protocol.js';
-import type { IncrementRequest, IncrementResponse } from './increment.js';
+import type { TtlLeases } from './ttl-leases.js';
+import type { KvClock } from '../common/clock.js';
+import { hasCode, notOffered } from '../protocol/errors.js';
+import type { KeyValue, pb } from '../protocol/protocol.js';
+import type { IncrementRequest, IncrementResponse } from '../protocol/increment.js';
 import { SharedWrite } from './shared-write.js';
 import { UpdateCall, type Update } from './update-call.js';
 

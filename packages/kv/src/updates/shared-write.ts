@@ -3,7 +3,7 @@
 // The entry from which it is computed may be out of date. So no result counts, and no error of a function either, until the
 // store has confirmed the condition. All calls then take effect at that moment, in their order. Each was made before the
 // transaction was sent, and is answered after it, so they are linearizable.
-import { noBytes, pb, type KeyValue } from '../protocol.js';
+import { noBytes, pb, type KeyValue } from '../protocol/protocol.js';
 import type { UpdateCall } from './update-call.js';
 
 const { Compare_CompareResult: Result, Compare_CompareTarget: Target } = pb;

@@ -1,9 +1,9 @@
 // One call of `update` or `increment`, which keeps its own time limit and signal while it shares requests with others.
 import { invariant, type ErrorCode } from '@synod/kernel';
 import { outcomeError, outcomes } from '@synod/kernel/internal/error-fields';
-import { follow } from '../client/signals.js';
-import type { KvClock } from '../clock.js';
-import type { KeyValue } from '../protocol.js';
+import { follow } from '../common/signals.js';
+import type { KvClock } from '../common/clock.js';
+import type { KeyValue } from '../protocol/protocol.js';
 
 /** What a caller asks for. */
 export interface Update<T = unknown> {

@@ -3,9 +3,9 @@ import { SynodError } from '@synod/kernel';
 import { gate, startCluster } from '../../test/cluster.js';
 import { observedClient, Traffic, type Interference } from '../../test/observed-client.js';
 import { startStore } from '../../test/store.js';
-import type { Entry } from '../api.js';
-import { sleep } from '../clock.js';
-import { EtcdError, notOffered } from '../errors.js';
+import type { Entry } from '../protocol/api.js';
+import { sleep } from '../common/clock.js';
+import { EtcdError, notOffered } from '../protocol/errors.js';
 
 const append = (item: string) => (entry: Entry | undefined) => (entry?.value ?? '') + item;
 const times = <T>(length: number, make: (i: number) => T) => Array.from({ length }, (_, i) => make(i));

@@ -1,7 +1,7 @@
 // Changes values that others change too. A client runs this for its own calls of `update` and `increment`, and a server for
 // the increments of all its clients. Conflicts therefore grow with the number of those, and not with the number of calls.
 import { ChurnMap } from '@synod/kernel';
-import { includes, spanOf, type Method, type pb } from '../protocol.js';
+import { includes, spanOf, type Method, type pb } from '../protocol/protocol.js';
 import { KeyQueue, type UpdatedStore } from './key-queue.js';
 import type { Update } from './update-call.js';
 

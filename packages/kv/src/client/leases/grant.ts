@@ -1,8 +1,8 @@
 // Asks for a lease, and notes the moment from which the client counts its TTL.
 import type { CallOptions } from '@synod/replica';
-import type { KvClock } from '../../clock.js';
-import type { Backend, pb } from '../../protocol.js';
-import type { Cleanups } from '../cleanups.js';
+import type { KvClock } from '../../common/clock.js';
+import type { Backend, pb } from '../../protocol/protocol.js';
+import type { Cleanups } from '../../protocol/cleanups.js';
 
 /** A moment on two clocks. The monotonic one may stand still while the machine sleeps; the wall clock may be set back. */
 export interface Moment {

@@ -1,7 +1,7 @@
 // Bounds the leases that this process renews. Each takes far more of the heap in its client than in the store.
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import { ownHeapLimit } from '@synod/kernel/internal/own-heap';
-import { MiB, reservedBytes } from '../../node/heap-limit.js';
+import { MiB, reservedBytes } from '../../common/heap-limit.js';
 
 /** A lease takes about 5 KiB with its signal and its timer. The rest is for a store in the same process. */
 const bytesPerLease = 10 << 10;

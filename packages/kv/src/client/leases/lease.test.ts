@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { startCluster } from '../../../test/cluster.js';
-import { sleep } from '../../clock.js';
-import type { Backend } from '../../protocol.js';
+import { sleep } from '../../common/clock.js';
+import type { Backend } from '../../protocol/protocol.js';
 import { ClientProcess } from '../../testing/client-process.js';
 import { KvClient } from '../kv-client.js';
 

@@ -1,15 +1,15 @@
 import { SynodError } from '@synod/kernel';
 import { recognizeAcrossCopies } from '@synod/kernel/internal/copies';
 import type { CallOptions } from '@synod/replica';
-import type { Lease } from '../../api.js';
-import { after, type KvClock } from '../../clock.js';
-import { hasCode } from '../../errors.js';
-import type { BackendOptions } from '../../protocol.js';
+import type { Lease } from '../../protocol/api.js';
+import { after, type KvClock } from '../../common/clock.js';
+import { hasCode } from '../../protocol/errors.js';
+import type { BackendOptions } from '../../protocol/protocol.js';
 import type { ClientContext } from '../context.js';
 import { msSince, now, requestGrant, type Grant, type Moment } from './grant.js';
-import { ownLeases } from './own-leases.js';
-import { invalid } from '../requests.js';
-import { follow, LazyController } from '../signals.js';
+import { ownLeases } from '../../common/own-leases.js';
+import { checkTtl, invalid } from '../../protocol/requests.js';
+import { follow, LazyController } from '../../common/signals.js';
 
 /** The holder gives up after this share of the TTL. The rest covers clocks that differ in speed, and late timers. */
 const trustedShare = 0.9;
@@ -24,12 +24,6 @@ const retryMs = 50;
 export const defaultTtl = 10;
 /** A timer of Node that is set for longer runs at once. */
 const maxTimerMs = 2 ** 31 - 2;
-
-/** Returns the whole seconds to ask for. */
-export function checkTtl(ttl: number): number {
-  if (typeof ttl === 'number' && ttl > 0 && ttl < Infinity) return Math.ceil(ttl);
-  throw invalid('ttl', 'be a positive number of seconds', ttl);
-}
 
 function whyStopped(closing: AbortSignal): string {
   const hasServerEnded = hasCode(closing.reason, 'unavailable');

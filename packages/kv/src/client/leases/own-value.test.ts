@@ -1,7 +1,7 @@
 // Which value a registration puts back.
 import { expect, test } from '@jest/globals';
 import { startStore } from '../../../test/store.js';
-import type { FullKv } from '../../api.js';
+import type { FullKv } from '../../protocol/api.js';
 
 const key = 'web/1';
 

@@ -1,7 +1,7 @@
 // A registration puts its client's own last value back after a delete. The store does not say who has written a value,
 // so the client shows its writes to its registrations.
-import { includes, spanOf, type pb } from '../../protocol.js';
-import { revisionOf } from '../requests.js';
+import { includes, spanOf, type pb } from '../../protocol/protocol.js';
+import { revisionOf } from '../../protocol/requests.js';
 
 /** A put or a delete, as a request of its own or as a step of a transaction. */
 type Step = pb.RequestOp['request'];

@@ -1,13 +1,13 @@
 import type { CallOptions } from '@synod/replica';
-import type { Condition, Key, LeaseOptions, Registration, Value } from '../../api.js';
-import { hasCode, isTransient } from '../../errors.js';
-import { EventType, type Event, type KeyValue } from '../../protocol.js';
+import type { Condition, Key, LeaseOptions, Registration, Value } from '../../protocol/api.js';
+import { hasCode, isTransient } from '../../protocol/errors.js';
+import { EventType, type Event, type KeyValue } from '../../protocol/protocol.js';
 import type { ClientContext } from '../context.js';
 import { RenewedLease } from './lease.js';
 import { OwnValue } from './own-value.js';
-import { bytesOf, keysOf, keyValuesOf, putOf, rangeOf, revisionOf, txnOf } from '../requests.js';
-import { untilEvents } from '../scans.js';
-import { follow, sleepUnless, waitWithin } from '../signals.js';
+import { bytesOf, keysOf, keyValuesOf, putOf, rangeOf, revisionOf, txnOf } from '../../protocol/requests.js';
+import { untilEvents } from '../../protocol/scans.js';
+import { follow, sleepUnless, waitWithin } from '../../common/signals.js';
 
 const retryMs = 200;
 

@@ -1,6 +1,6 @@
-import { after } from '../../clock.js';
+import { after } from '../../common/clock.js';
 import type { Grant, GrantContext } from './grant.js';
-import { follow } from '../signals.js';
+import { follow } from '../../common/signals.js';
 
 const limits = {
   /** A spare lease is not renewed. It is revoked after this share of its TTL, or after `ms` if that is shorter. */

@@ -1,17 +1,17 @@
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
-import type { Condition, Holding, LockOptions, Value } from '../../api.js';
-import { after, sleep } from '../../clock.js';
-import { contenderKeyOf, type JoinResponse } from '../../lock-calls.js';
-import type { BackendOptions } from '../../protocol.js';
+import type { Condition, Holding, LockOptions, Value } from '../../protocol/api.js';
+import { after, sleep } from '../../common/clock.js';
+import { contenderKeyOf, type JoinResponse } from '../../protocol/lock-calls.js';
+import type { BackendOptions } from '../../protocol/protocol.js';
 import type { ClientContext } from '../context.js';
-import { hangingTaskAdvice } from '../reporter.js';
+import { hangingTaskAdvice } from '../../protocol/reporter.js';
 import { now } from '../leases/grant.js';
 import { join, leave } from './join-and-leave.js';
 import { RenewedLease } from '../leases/lease.js';
 import type { Place, QueueStanding } from './queue-view.js';
 import { marked } from './queue.js';
-import type { Thrown } from '../reporter.js';
+import type { Thrown } from '../../protocol/reporter.js';
 import {
   bytesOf,
   guardOf,
@@ -22,9 +22,9 @@ import {
   revisionOf,
   txnOf,
   wholeNumber,
-} from '../requests.js';
-import { untilChanged } from '../scans.js';
-import { follow, LazyController, unusedControllers, withLazySignal } from '../signals.js';
+} from '../../protocol/requests.js';
+import { untilChanged } from '../../protocol/scans.js';
+import { follow, LazyController, unusedControllers, withLazySignal } from '../../common/signals.js';
 import type { Waiter } from './waiters.js';
 
 /** A holder begins to watch its own key after this time, so that a short task costs no watch. */

@@ -1,7 +1,7 @@
 // Shared locks, semaphores, observers and registrations.
 import { expect, test } from '@jest/globals';
 import { contend, startStore } from '../../../test/store.js';
-import type { LockOptions } from '../../api.js';
+import type { LockOptions } from '../../protocol/api.js';
 
 /** Queues contenders one after another. `holding` names them by their place. */
 async function queue(...all: LockOptions[]) {

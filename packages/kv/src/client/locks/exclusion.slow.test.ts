@@ -1,9 +1,9 @@
 // The rules that keep two holders of a lease or a lock apart.
 import { describe, expect, jest, test } from '@jest/globals';
 import { gate, startCluster } from '../../../test/cluster.js';
-import { sleep } from '../../clock.js';
+import { sleep } from '../../common/clock.js';
 import { LeaseClock } from '../../node/lease-clock.js';
-import type { Backend, Method } from '../../protocol.js';
+import type { Backend, Method } from '../../protocol/protocol.js';
 import { KvClient } from '../kv-client.js';
 
 const long = { ttl: 600 };

@@ -7,7 +7,7 @@ import { startCluster } from '../../../test/cluster.js';
 import { contend, startStore } from '../../../test/store.js';
 import type { KvNode, KvNodeOptions } from '../../node/kv-node.js';
 import { openKv } from '../../open-kv.js';
-import type { Backend } from '../../protocol.js';
+import type { Backend } from '../../protocol/protocol.js';
 import { serveRequest, type Port } from '../../server/serve-request.js';
 import { ClientProcess } from '../../testing/client-process.js';
 import { memoryClient, MemoryPort } from '../../testing/memory-channel.js';

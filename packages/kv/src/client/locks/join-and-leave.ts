@@ -1,13 +1,13 @@
 // How a contender joins and leaves the queue of a lock. On Synod each is one command. On etcd, and in a cluster that has
 // a server of 0.4.0 or earlier, each is a few of etcd's requests, which are sent at once so that they share a commit.
-import { EtcdError, hasCode, ignoring, notOffered } from '../../errors.js';
-import { contenderKeyOf, type JoinRequest, type JoinResponse } from '../../lock-calls.js';
-import type { LeaveRequest, LeaveResponse } from '../../lock-calls.js';
-import type { Backend, BackendOptions, pb } from '../../protocol.js';
+import { EtcdError, hasCode, ignoring, notOffered } from '../../protocol/errors.js';
+import { contenderKeyOf, type JoinRequest, type JoinResponse } from '../../protocol/lock-calls.js';
+import type { LeaveRequest, LeaveResponse } from '../../protocol/lock-calls.js';
+import type { Backend, BackendOptions, pb } from '../../protocol/protocol.js';
 import type { ClientContext } from '../context.js';
 import { now, requestGrant, type Grant } from '../leases/grant.js';
 import { joiningOf } from './queue.js';
-import { keysOf, revisionOf } from '../requests.js';
+import { keysOf, revisionOf } from '../../protocol/requests.js';
 
 type Limits = Omit<BackendOptions, 'onLate'>;
 

@@ -4,7 +4,7 @@ import type { FullPosition } from '@synod/replica';
 import { gate, startCluster } from '../../../test/cluster.js';
 import { observedClient, Traffic } from '../../../test/observed-client.js';
 import { contend } from '../../../test/store.js';
-import type { LockOptions } from '../../api.js';
+import type { LockOptions } from '../../protocol/api.js';
 import type { KvNode } from '../../node/kv-node.js';
 import { knownLevel } from '../../store/commands.js';
 import { ClientProcess } from '../../testing/client-process.js';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { expect, jest, test } from '@jest/globals';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { gate, startCluster } from '../../../test/cluster.js';
-import type { Held, Kv } from '../../api.js';
+import type { Held, Kv } from '../../protocol/api.js';
 import { KvClient } from '../kv-client.js';
 
 const long = { ttl: 600 };

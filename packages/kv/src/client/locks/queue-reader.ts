@@ -1,8 +1,8 @@
-import { pb, type Backend, type Event } from '../../protocol.js';
+import { pb, type Backend, type Event } from '../../protocol/protocol.js';
 import { QueueView, type Place, type QueueListing, type QueueStanding } from './queue-view.js';
 import { isQueued, keysBelow, lacksItsLease, newestOf } from './queue.js';
-import { keysOf, rangeOf, revisionOf } from '../requests.js';
-import { scan, untilChanged, untilEvents } from '../scans.js';
+import { keysOf, rangeOf, revisionOf } from '../../protocol/requests.js';
+import { scan, untilChanged, untilEvents } from '../../protocol/scans.js';
 
 /** How much of a queue a client looks at. Safety depends on none of these, and a simulation lowers them. */
 export interface QueueLimits {

@@ -1,4 +1,4 @@
-import { EventType, type Event, type KeyValue } from '../../protocol.js';
+import { EventType, type Event, type KeyValue } from '../../protocol/protocol.js';
 import { formerLeaseOf, isQueued, permitsOf } from './queue.js';
 
 /** A contender's place in the queue of a lock. */

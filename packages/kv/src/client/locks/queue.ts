@@ -2,10 +2,10 @@
 // create revisions give the order. A contender that admits others says how many at the start of its value.
 import { isText } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
-import type { Entry, WatchEvent } from '../../api.js';
-import { contenderKeyOf } from '../../lock-calls.js';
-import { pb, type Backend, type KeyValue } from '../../protocol.js';
-import { invalid, keysOf, putOf, rangeOf, StoredEntry, type Keys } from '../requests.js';
+import type { Entry, WatchEvent } from '../../protocol/api.js';
+import { contenderKeyOf } from '../../protocol/lock-calls.js';
+import { pb, type Backend, type KeyValue } from '../../protocol/protocol.js';
+import { invalid, keysOf, putOf, rangeOf, StoredEntry, type Keys } from '../../protocol/requests.js';
 
 const { ASCEND, DESCEND } = pb.RangeRequest_SortOrder;
 const mark = { pattern: /^\0permits=(\d{1,16}|Infinity)\0/, maxBytes: 32 };

@@ -1,4 +1,4 @@
-import { follow } from '../signals.js';
+import { follow } from '../../common/signals.js';
 
 interface Counted {
   readonly isFromBeforeClose: boolean;

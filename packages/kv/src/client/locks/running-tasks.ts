@@ -1,5 +1,5 @@
-import type { KvClock } from '../../clock.js';
-import { follow, sleepUnless } from '../signals.js';
+import type { KvClock } from '../../common/clock.js';
+import { follow, sleepUnless } from '../../common/signals.js';
 
 /** Counts the tasks that run under a client's locks, so that `close` can let them finish. */
 export class RunningTasks {

@@ -4,8 +4,8 @@ import { SynodError } from '@synod/kernel';
 import { gate, startCluster } from '../../../test/cluster.js';
 import { observedClient, Traffic, type Interference } from '../../../test/observed-client.js';
 import { contend } from '../../../test/store.js';
-import type { FullKv, LockOptions } from '../../api.js';
-import { EtcdError } from '../../errors.js';
+import type { FullKv, LockOptions } from '../../protocol/api.js';
+import { EtcdError } from '../../protocol/errors.js';
 
 async function setUp(interference?: Interference) {
   const { clock, a } = await startCluster();

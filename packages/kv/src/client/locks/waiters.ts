@@ -1,12 +1,12 @@
 // All of a client's waiters for one lock share one view of its queue, and one watch. They get the lock in the order of
 // their tokens, so only the first of them decides what the client has to look at.
-import { after, type KvClock } from '../../clock.js';
-import { isTransient } from '../../errors.js';
-import type { Backend, Event } from '../../protocol.js';
-import { WriteOrder } from '../../write-order.js';
+import { after, type KvClock } from '../../common/clock.js';
+import { isTransient } from '../../protocol/errors.js';
+import type { Backend, Event } from '../../protocol/protocol.js';
+import { WriteOrder } from '../../protocol/write-order.js';
 import { queueLimits, QueueReader, type QueueLimits } from './queue-reader.js';
 import type { Place, QueueView } from './queue-view.js';
-import { follow, sleepUnless, waitWithin } from '../signals.js';
+import { follow, sleepUnless, waitWithin } from '../../common/signals.js';
 
 const timing = {
   retryMs: 200,

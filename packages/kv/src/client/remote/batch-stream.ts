@@ -1,9 +1,9 @@
 // The client's end of Synod's batches (proto/synod/kv/v1/batch_service.proto).
 import { status } from '@grpc/grpc-js';
 import { ChurnMap, type SynodError } from '@synod/kernel';
-import { after, type KvClock } from '../../clock.js';
-import { pb } from '../../protocol.js';
-import { batchedMethods, batchLimits, wireOf } from '../../wire.js';
+import { after, type KvClock } from '../../common/clock.js';
+import { pb } from '../../protocol/protocol.js';
+import { batchedMethods, batchLimits, wireOf } from '../../protocol/wire.js';
 import { ClientStream, type StreamContext } from './client-stream.js';
 import type { PendingCall } from './pending-call.js';
 import { errorOf } from './transport.js';

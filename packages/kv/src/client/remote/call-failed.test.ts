@@ -3,9 +3,9 @@ import { expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { fieldsOf, withFields } from '@synod/kernel/internal/error-fields';
 import { connectionErrors } from '@synod/rpc/internal/error-fields';
-import { EtcdError } from '../../errors.js';
+import { EtcdError } from '../../protocol/errors.js';
 import { callFailed } from './call-failed.js';
-import { remoteReporter } from '../reporter.js';
+import { remoteReporter } from '../../protocol/reporter.js';
 import { errorOf } from './transport.js';
 
 test.each([

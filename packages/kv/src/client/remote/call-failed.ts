@@ -1,7 +1,7 @@
 import type { SynodError } from '@synod/kernel';
 import { outcomeError, outcomes, withoutOutcome } from '@synod/kernel/internal/error-fields';
 import { connectionErrors } from '@synod/rpc/internal/error-fields';
-import type { Method } from '../../protocol.js';
+import type { Method } from '../../protocol/protocol.js';
 
 /**
  * The error of a call that is given up. It states the outcome of all attempts, in place of that of the one in `cause`.

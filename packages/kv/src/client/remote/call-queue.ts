@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/kernel';
-import { batchLimits } from '../../wire.js';
+import { batchLimits } from '../../protocol/wire.js';
 import { BatchStream, type BatchListener, type BatchOffer } from './batch-stream.js';
 import type { StreamContext } from './client-stream.js';
 import { Deadlines, type PendingCall } from './pending-call.js';

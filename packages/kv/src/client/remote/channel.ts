@@ -1,6 +1,6 @@
-import type { KvClock } from '../../clock.js';
-import { EtcdError } from '../../errors.js';
-import type { Method, pb, Request, Response } from '../../protocol.js';
+import type { KvClock } from '../../common/clock.js';
+import { EtcdError } from '../../protocol/errors.js';
+import type { Method, pb, Request, Response } from '../../protocol/protocol.js';
 import { BatchOffer, type OfferedCalls } from './batch-stream.js';
 import { CallQueue, type CallKind } from './call-queue.js';
 import type { StreamContext } from './client-stream.js';

@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/kernel';
-import { every, type KvClock } from '../../clock.js';
+import { every, type KvClock } from '../../common/clock.js';
 import type { Stream, Transport } from './transport.js';
 
 /** A stream that nobody needs is cancelled within this time. */

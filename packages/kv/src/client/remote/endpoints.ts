@@ -1,10 +1,10 @@
 import { parseEndpoint } from '@synod/cluster/internal/endpoint';
 import { SynodError } from '@synod/kernel';
 import { jsonOf } from '@synod/kernel/internal/arguments';
-import type { KvClock } from '../../clock.js';
-import { EtcdError, hasCode, isTransient } from '../../errors.js';
-import type { RemoteOptions } from '../../options.js';
-import { sleepUnless } from '../signals.js';
+import type { KvClock } from '../../common/clock.js';
+import { EtcdError, hasCode, isTransient } from '../../protocol/errors.js';
+import type { RemoteOptions } from '../../protocol/options.js';
+import { sleepUnless } from '../../common/signals.js';
 import type { OfferedCalls } from './batch-stream.js';
 import type { Channel } from './channel.js';
 

@@ -2,9 +2,9 @@ import { Metadata, status, type ServiceError } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { restate } from '@synod/kernel/internal/error-fields';
 import type { Connection } from '@synod/rpc/client';
-import { after, realClock } from '../../clock.js';
-import { pb } from '../../protocol.js';
-import { follow } from '../signals.js';
+import { after, realClock } from '../../common/clock.js';
+import { pb } from '../../protocol/protocol.js';
+import { follow } from '../../common/signals.js';
 
 const timeoutMs = 5_000;
 /** etcd refuses a request with these texts before it has any effect. Here and below, only its texts tell its errors apart. */

@@ -4,12 +4,12 @@ import { SynodError } from '@synod/kernel';
 import { TestClock } from '@synod/kernel/testing';
 import { startCluster } from '../../../test/cluster.js';
 import { WatchStream } from '../../node/watch-stream.js';
-import { pb } from '../../protocol.js';
+import { pb } from '../../protocol/protocol.js';
 import { ClientProcess } from '../../testing/client-process.js';
 import { memoryClient, MemoryPort } from '../../testing/memory-channel.js';
 import type { Channel } from './channel.js';
 import { RemoteBackend } from './remote-backend.js';
-import { keysOf, putOf } from '../requests.js';
+import { keysOf, putOf } from '../../protocol/requests.js';
 
 /** A client with one endpoint, which leads each new connection to `balancer.port`. */
 function behindBalancer(clock: TestClock, port: MemoryPort | undefined) {

@@ -1,10 +1,10 @@
 // One attempt of a call at one endpoint, and the timer that ends such attempts.
 import { SynodError } from '@synod/kernel';
 import { restate } from '@synod/kernel/internal/error-fields';
-import type { KvClock } from '../../clock.js';
-import { EtcdError, notOffered } from '../../errors.js';
-import { isRead, type Method, type Request, type Response } from '../../protocol.js';
-import { wireOf } from '../../wire.js';
+import type { KvClock } from '../../common/clock.js';
+import { EtcdError, notOffered } from '../../protocol/errors.js';
+import { isRead, type Method, type Request, type Response } from '../../protocol/protocol.js';
+import { wireOf } from '../../protocol/wire.js';
 import type { Transport } from './transport.js';
 
 /** Deadlines are checked at most this often, because a check looks at every call. */

@@ -4,7 +4,7 @@ import { afterEach, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { TestClock } from '@synod/kernel/testing';
 import { cleanup } from '@synod/rpc/testing';
-import { headerAt, pb } from '../../protocol.js';
+import { headerAt, pb } from '../../protocol/protocol.js';
 import { Channel } from './channel.js';
 import { KvClient } from '../kv-client.js';
 import { RemoteBackend } from './remote-backend.js';

@@ -2,9 +2,9 @@ import { Server, ServerCredentials, type handleUnaryCall, type UntypedServiceImp
 import { afterEach, expect, test } from '@jest/globals';
 import { TestClock } from '@synod/kernel/testing';
 import { gate } from '../../../test/cluster.js';
-import { pb } from '../../protocol.js';
+import { pb } from '../../protocol/protocol.js';
 import { RemoteBackend } from './remote-backend.js';
-import { keysOf, rangeOf } from '../requests.js';
+import { keysOf, rangeOf } from '../../protocol/requests.js';
 
 const cleanups: (() => unknown)[] = [];
 afterEach(async () => {

@@ -1,16 +1,16 @@
 import { SynodError } from '@synod/kernel';
 import { checkSignal } from '@synod/kernel/internal/arguments';
 import type { CallOptions } from '@synod/replica';
-import type { DownloadOptions } from '../../backup/download.js';
-import { realClock, type KvClock } from '../../clock.js';
-import type { RemoteOptions } from '../../options.js';
-import type { Backend, BackendOptions, Event, Method, pb, Request, Response } from '../../protocol.js';
+import type { DownloadOptions } from './download.js';
+import { realClock, type KvClock } from '../../common/clock.js';
+import type { RemoteOptions } from '../../protocol/options.js';
+import type { Backend, BackendOptions, Event, Method, pb, Request, Response } from '../../protocol/protocol.js';
 import { Channel } from './channel.js';
 import { Endpoints } from './endpoints.js';
 import type { Credentials } from './login.js';
 import { RemoteCall } from './remote-call.js';
 import { RemoteWatch, type WatchContext } from './remote-watch.js';
-import { invalid, optionCheck, rangeOf, type Keys } from '../requests.js';
+import { invalid, optionCheck, rangeOf, type Keys } from '../../protocol/requests.js';
 import { GrpcTransport } from './transport.js';
 import { WatchReader } from './watch-reader.js';
 
@@ -107,7 +107,7 @@ export class RemoteBackend implements Backend {
     servers: Omit<DownloadOptions, keyof CallOptions>,
     { signal, timeoutMs = defaultTimeoutMs }: CallOptions,
   ): Promise<void> {
-    const { downloadBackup } = await import('../../backup/download.js');
+    const { downloadBackup } = await import('./download.js');
     await downloadBackup(file, { ...servers, signal, timeoutMs });
   }
 

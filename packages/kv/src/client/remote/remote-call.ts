@@ -1,11 +1,18 @@
 import { SynodError } from '@synod/kernel';
-import { after, every, type KvClock } from '../../clock.js';
-import { EtcdError, hasCode, isFromServer, isTransient } from '../../errors.js';
-import { isLocal, isRead, type BackendOptions, type Method, type Request, type Response } from '../../protocol.js';
+import { after, every, type KvClock } from '../../common/clock.js';
+import { EtcdError, hasCode, isFromServer, isTransient } from '../../protocol/errors.js';
+import {
+  isLocal,
+  isRead,
+  type BackendOptions,
+  type Method,
+  type Request,
+  type Response,
+} from '../../protocol/protocol.js';
 import { callFailed } from './call-failed.js';
 import { Refusals, type Endpoints, type Link } from './endpoints.js';
 import type { Attempt } from './pending-call.js';
-import { follow } from '../signals.js';
+import { follow } from '../../common/signals.js';
 
 const timing = {
   /** A request that can be repeated also goes to the next server if this one answers nothing for so long. */

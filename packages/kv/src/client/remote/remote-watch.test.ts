@@ -3,7 +3,7 @@ import { EventEmitter, on } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import { TestClock } from '@synod/kernel/testing';
-import { headerAt, pb } from '../../protocol.js';
+import { headerAt, pb } from '../../protocol/protocol.js';
 import { RemoteWatch } from './remote-watch.js';
 
 function scriptedServer() {

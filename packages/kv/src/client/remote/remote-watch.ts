@@ -1,10 +1,10 @@
 import { crc32 } from 'node:zlib';
 import { SynodError } from '@synod/kernel';
-import { every, type KvClock } from '../../clock.js';
-import { errorIn, EtcdError, hasCode, isFromServer, isTransient, WentBack } from '../../errors.js';
-import { EventType, noBytes, type Backend, type Event, type KeyValue, type pb } from '../../protocol.js';
+import { every, type KvClock } from '../../common/clock.js';
+import { errorIn, EtcdError, hasCode, isFromServer, isTransient, WentBack } from '../../protocol/errors.js';
+import { EventType, noBytes, type Backend, type Event, type KeyValue, type pb } from '../../protocol/protocol.js';
 import { Refusals, type Endpoints, type Link } from './endpoints.js';
-import { rangeOf, revisionOf, type Keys } from '../requests.js';
+import { rangeOf, revisionOf, type Keys } from '../../protocol/requests.js';
 import type { WatchFeed, WatchReader } from './watch-reader.js';
 
 const limits = {

@@ -1,6 +1,6 @@
 // Renewals by etcd's own method, for a server without batches.
 import type { SynodError } from '@synod/kernel';
-import { pb } from '../../protocol.js';
+import { pb } from '../../protocol/protocol.js';
 import { ClientStream, type StreamContext } from './client-stream.js';
 import type { PendingCall } from './pending-call.js';
 

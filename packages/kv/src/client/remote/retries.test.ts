@@ -2,10 +2,10 @@
 import { Server, ServerCredentials, status, type sendUnaryData, type ServerDuplexStream } from '@grpc/grpc-js';
 import { afterEach, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
-import { statusOf } from '../../errors.js';
-import { pb } from '../../protocol.js';
+import { statusOf } from '../../protocol/errors.js';
+import { pb } from '../../protocol/protocol.js';
 import { RemoteBackend } from './remote-backend.js';
-import { keysOf, putOf } from '../requests.js';
+import { keysOf, putOf } from '../../protocol/requests.js';
 
 const cleanups: (() => unknown)[] = [];
 afterEach(async () => {

@@ -4,7 +4,7 @@ import { constants, createServer, type Http2Server, type ServerHttp2Stream } fro
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { cleanup } from '@synod/rpc/testing';
-import { pb } from '../../protocol.js';
+import { pb } from '../../protocol/protocol.js';
 import { GrpcTransport } from './transport.js';
 
 type Behaviour = (stream: ServerHttp2Stream, server: Http2Server) => void;

@@ -3,11 +3,11 @@ import { SynodError } from '@synod/kernel';
 import { restate } from '@synod/kernel/internal/error-fields';
 import { Connection, fromServiceError, takeFastPath } from '@synod/rpc/internal/etcd-connection';
 import { connectionErrors } from '@synod/rpc/internal/error-fields';
-import { wireOf } from '../../wire.js';
-import { realClock } from '../../clock.js';
-import { catchingUp, errorIn, EtcdError } from '../../errors.js';
-import type { RemoteOptions } from '../../options.js';
-import { isLocal, isRead, pb, type Method, type Request, type Response } from '../../protocol.js';
+import { wireOf } from '../../protocol/wire.js';
+import { realClock } from '../../common/clock.js';
+import { catchingUp, errorIn, EtcdError } from '../../protocol/errors.js';
+import type { RemoteOptions } from '../../protocol/options.js';
+import { isLocal, isRead, pb, type Method, type Request, type Response } from '../../protocol/protocol.js';
 import { Login, type Credentials } from './login.js';
 
 /** An attempt waits this long for the connection, which goes on connecting afterwards. */

@@ -1,5 +1,5 @@
-import type { Event, KeyValue } from '../../protocol.js';
-import { follow } from '../signals.js';
+import type { Event, KeyValue } from '../../protocol/protocol.js';
+import { follow } from '../../common/signals.js';
 import { maxUnreadBytes, overheadBytes } from './watcher.js';
 
 /** Where a reader gets its events. */

@@ -1,7 +1,7 @@
 import type { SynodError } from '@synod/kernel';
-import { pb } from '../../protocol.js';
+import { pb } from '../../protocol/protocol.js';
 import { ClientStream, type StreamContext } from './client-stream.js';
-import { revisionOf } from '../requests.js';
+import { revisionOf } from '../../protocol/requests.js';
 import { overheadBytes, type Watcher, type WatcherCarrier } from './watcher.js';
 
 const wire = pb.WatchService.watch;

@@ -1,6 +1,6 @@
 import type { SynodError } from '@synod/kernel';
-import type { pb } from '../../protocol.js';
-import { follow } from '../signals.js';
+import type { pb } from '../../protocol/protocol.js';
+import { follow } from '../../common/signals.js';
 
 /** A watcher with so much unread is cancelled at the server, because pausing the stream would stop the others too. */
 export const maxUnreadBytes = 4 << 20;

@@ -1,6 +1,6 @@
 // Patterns as people bring them from crontab, node-cron, Spring, Quartz and AWS. Each becomes the spelling that is stored, which
 // means the same to every release, because it is plain syntax of `croner`.
-import { invalid } from '../../client/requests.js';
+import { invalid } from '../../protocol/requests.js';
 import { Ticks } from './ticks.js';
 
 const nicknames: Readonly<Record<string, string>> = {

@@ -1,6 +1,6 @@
 // A job's schedule as `synod kv jobs` shows and checks it.
-import type { Kv } from '../../api.js';
-import { keysOfJob } from '../keys.js';
+import type { Kv } from '../../protocol/api.js';
+import { keysOfJob } from '../../protocol/job-keys.js';
 import { graceMs, StoredSchedule } from './stored-schedule.js';
 import type { TickRange } from './ticks.js';
 

@@ -7,10 +7,10 @@
 // dealt with is *missed*, whether the cause was a deploy, a sleep of the machine or an outage of the store.
 import { randomUUID } from 'node:crypto';
 import type { CallOptions } from '@synod/replica';
-import type { Kv, Operation } from '../../api.js';
-import { sleepUnless } from '../../client/signals.js';
+import type { Kv, Operation } from '../../protocol/api.js';
+import { sleepUnless } from '../../common/signals.js';
 import type { Definition, Schedule } from '../definition.js';
-import type { JobWorker } from '../job-worker.js';
+import type { JobWorker } from '../queue/job-worker.js';
 import type { RecordStore } from '../record-store.js';
 import { liveMs, newDrop, reportTimeOf, unqueuedRangesOf, type Drop } from './drops.js';
 import { StoredSchedule, withDrop, withLateTick, withReport, type ScheduleRecord } from './stored-schedule.js';

@@ -1,8 +1,8 @@
 // What the store knows about the ticks of a job. Its workers and `synod kv jobs` judge by the same rules.
 import type { CallOptions } from '@synod/replica';
-import type { Condition, Entry, Kv } from '../../api.js';
+import type { Condition, Entry, Kv } from '../../protocol/api.js';
 import { parseRecord } from '../attempts.js';
-import type { JobKeys } from '../keys.js';
+import type { JobKeys } from '../../protocol/job-keys.js';
 import { parsePause, type Pause } from '../pause.js';
 import { covers, isDrop, liveMs, type Drop } from './drops.js';
 import { idOfTick, isTime, tickInId, Ticks, type TickRange } from './ticks.js';

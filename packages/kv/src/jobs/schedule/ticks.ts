@@ -1,5 +1,5 @@
 import { Cron, CronPattern } from 'croner';
-import { invalid } from '../../client/requests.js';
+import { invalid } from '../../protocol/requests.js';
 import { isTimeZone, offsetOf } from './zones.js';
 
 const minutesOfDay = 1_440;

@@ -1,0 +1,110 @@
+// Fetches a backup from a client port, or from the socket of a shared store.
+import { writeFile } from 'node:fs/promises';
+import { status, type Metadata, type ServiceError } from '@grpc/grpc-js';
+import { SynodError } from '@synod/kernel';
+import { Connection } from '@synod/rpc/internal/etcd-connection';
+import { isEtcdSnapshot } from '@synod/server/internal/backup-file';
+import { sleepUnless } from '../../common/signals.js';
+import { connectMs, needsLeader, translated } from './transport.js';
+import { after, realClock } from '../../common/clock.js';
+import { hasCode, isTransient } from '../../protocol/errors.js';
+import type { RemoteOptions } from '../../protocol/options.js';
+import { pb } from '../../protocol/protocol.js';
+import { unsizedKey } from '../../protocol/unsized.js';
+
+/** The pause after all servers have failed. */
+const pauseMs = 100;
+
+export interface DownloadOptions {
+  /** They are tried in this order. */
+  readonly addresses: readonly string[];
+  readonly tls?: RemoteOptions['tls'];
+  /** How long a server may be silent, and for how long the servers are tried again. */
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+  /** Runs before each attempt, and rejects to end the download. */
+  readonly beforeAttempt?: () => Promise<void>;
+}
+
+/**
+ * Fills a file with the backup of the first server that sends a whole one. The caller must verify its checksum. Rejects
+ * with `SynodError`, or with what `node:fs` throws.
+ */
+export async function downloadBackup(file: string, options: DownloadOptions): Promise<void> {
+  const { addresses, timeoutMs, signal } = options;
+  const deadline = realClock.now() + timeoutMs;
+  for (;;) {
+    const failures: SynodError[] = [];
+    for (const address of addresses) {
+      await options.beforeAttempt?.();
+      try {
+        return await writeFile(file, partsFrom(address, options));
+      } catch (error) {
+        if (!(error instanceof SynodError) || signal?.aborted) throw error;
+        failures.push(withAddress(error, address));
+      }
+    }
+    const mayPass = failures.some(isTransient);
+    if (!mayPass || realClock.now() >= deadline) throw summaryOf(failures);
+    await sleepUnless(realClock, pauseMs, signal);
+  }
+}
+
+/** It has a connection of its own, so that the renewals of leases do not wait behind it. */
+async function* partsFrom(address: string, { tls, timeoutMs, signal }: DownloadOptions): AsyncGenerator<Buffer> {
+  const connection = new Connection(address, { tls, connectTimeoutMs: connectMs });
+  let isSilent = false;
+  const giveUp = (): void => {
+    isSilent = true;
+    connection.close();
+  };
+  const watchSilence = (): (() => void) => after(realClock, timeoutMs, giveUp);
+  let stopWatching = watchSilence();
+  let isFirst = true;
+  try {
+    const metadata = requestMetadata();
+    for await (const { blob } of connection.pages(pb.MaintenanceService.snapshot, {}, { signal, metadata })) {
+      stopWatching();
+      if (!blob) throw new SynodError('internal', 'it has sent an empty part of a backup');
+      if (isFirst && isEtcdSnapshot(blob)) throw isEtcd();
+      isFirst = false;
+      yield blob;
+      stopWatching = watchSilence();
+    }
+  } catch (error) {
+    if (isSilent) throw new SynodError('deadline', `it has sent nothing for ${timeoutMs} ms`);
+    throw error instanceof SynodError ? explained(error) : error;
+  } finally {
+    stopWatching();
+    connection.close();
+  }
+}
+
+function requestMetadata(): Metadata {
+  const metadata = needsLeader.clone();
+  metadata.set(unsizedKey, 'true');
+  return metadata;
+}
+
+function isEtcd(): SynodError {
+  return new SynodError('refused', 'it is a server of etcd: back it up with etcdctl snapshot save');
+}
+
+/** Another attempt does not help against a damaged store or a full disk, although their statuses may also mean a reset. */
+function explained(error: SynodError): SynodError {
+  const { code, details = '' } = (error.cause ?? {}) as Partial<ServiceError>;
+  if (code === status.DATA_LOSS) return new SynodError('corrupt', details, { cause: error });
+  const lacksRoom = hasCode(error, 'resource_exhausted') && details.includes('no room');
+  return lacksRoom ? error : translated(error);
+}
+
+function withAddress(error: SynodError, address: string): SynodError {
+  if (error.message.includes(address)) return error;
+  return new SynodError(error.code, `${address}: ${error.message}`, { cause: error });
+}
+
+function summaryOf(failures: readonly SynodError[]): SynodError {
+  const [first] = failures;
+  const reasons = failures.map(({ message }) => message).join('; ');
+  return new SynodError(first!.code, `no backup was written: ${reasons}`, { cause: first });
+}

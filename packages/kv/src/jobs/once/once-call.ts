@@ -1,0 +1,337 @@
+// One call of `runOnce`. It makes attempts until the record of completion exists, and is the `Run` of those attempts.
+//
+// A name has two keys. The record of completion only says that the task is done, and is all that release 0.4.0 knows. The record
+// of attempts is the same as a job's. Nothing takes the run up after this call has ended, so a failure goes to the caller.
+import { SynodError } from '@synod/kernel';
+import { restate, withoutNothingDone } from '@synod/kernel/internal/error-fields';
+import type { CallOptions } from '@synod/replica';
+import type { Condition, Holding, RunOnceOptions, RunOnceResult } from '../../protocol/api.js';
+import type { Contender, Task } from '../../client/locks/contender.js';
+import { defaultTtl } from '../../client/leases/lease.js';
+import { acquire, checkWait } from '../../client/locks/lock.js';
+import { optionCheck } from '../../protocol/requests.js';
+import { follow } from '../../common/signals.js';
+import { every } from '../../common/clock.js';
+import type { KeyValue } from '../../protocol/protocol.js';
+import { Attempt, type Hold, type Run, type TaskEnd } from '../attempt.js';
+import { attemptOf, describeAttempt, endingOf, openAttemptOf, withEnding, withoutRunner } from '../attempts.js';
+import { uncalledEnding, withStart, type Ending, type RunRecord } from '../attempts.js';
+import { checkIsObject, checkName, checkRunOptions, defaultKeep, maxKeep } from '../checks.js';
+import { GuardedRecord } from '../guarded-record.js';
+import { oncePrefixes } from '../../protocol/job-keys.js';
+import type { RecordStore, Try } from '../record-store.js';
+import { TimeLimit } from '../time-limit.js';
+
+/** A task that loses every lock must not be repeated for ever. */
+const maxStarts = 2;
+/** The record of a failure is tried once, because the caller waits for its error. */
+const failureMs = 2_000;
+const longestRenewalMs = 3_600_000;
+const checkNames = optionCheck('runOnce', 'ttl', 'keep', 'attempts', 'signal', 'timeoutMs');
+
+/** An attempt of this call that is done. The token in `ending` tells it from every other. */
+interface Completion<T> {
+  readonly value: T;
+  readonly ending: Ending;
+}
+
+export class OnceCall<T> implements Run<T> {
+  readonly subject: string;
+  readonly #store: RecordStore;
+  readonly #name: string;
+  readonly #key: string;
+  readonly #task: Task<T>;
+  readonly #options: RunOnceOptions;
+  /** It limits the wait before the task, and then again the wait for its record. */
+  readonly #limit: TimeLimit;
+  /** Fires when the caller's signal does, or when the closing client gives no more locks. */
+  readonly #cancelled = new AbortController();
+  /** The revision at which the call began. */
+  #arrivedAt: number | undefined;
+  #starts = 0;
+  /** The end of this call's latest attempt whose task was never called. */
+  #uncalled: Ending | undefined;
+  #completion: Completion<T> | undefined;
+  /** The record of completion, whoever has written it. */
+  #done: KeyValue | undefined;
+
+  constructor(store: RecordStore, name: string, task: Task<T>, options: RunOnceOptions) {
+    // Everything is checked first, so that a mistake shows neither only after the task nor only for the runner.
+    checkName('name', name);
+    checkIsObject(options);
+    checkNames(options);
+    checkWait(task, options);
+    checkRunOptions(options);
+    this.subject = `the task ${name}`;
+    this.#store = store;
+    this.#name = name;
+    this.#key = oncePrefixes.record + name;
+    this.#task = task;
+    this.#options = options;
+    this.#limit = new TimeLimit(store.context.clock, options.timeoutMs);
+  }
+
+  async run(): Promise<RunOnceResult<T>> {
+    const { attempts } = this.#store.context;
+    const unfollow = follow(this.#cancelled, attempts.locksEnd, this.#options.signal);
+    try {
+      await this.#readDone();
+      while (!this.#done) await this.#makeAttempt();
+    } catch (error) {
+      attempts.callFailed(error);
+      throw this.#completion ? this.#unconfirmed(error) : error;
+    } finally {
+      unfollow();
+    }
+    const completion = this.#completion;
+    const isOwn = completion !== undefined && doneValueOf(completion.ending.token) === this.#done.value.toString();
+    return isOwn ? { ran: true, value: completion.value } : { ran: false };
+  }
+
+  /** If there is no record of completion afterwards, the lock was lost. */
+  async #makeAttempt(): Promise<void> {
+    const attempt = new Attempt(this.#store, this, {
+      blindTaskIsDoneAfter: 'lostLock',
+      closed: this.#store.context.attempts.locksEnd,
+      callerSignal: this.#options.signal,
+    });
+    const lost = await attempt.make();
+    // Once the task is done, the loss of its lock is no failure: the next attempt only writes the record.
+    if (!lost || this.#done || this.#completion) return;
+    const mayStartAgain = this.#starts < maxStarts && this.#limit.leftMs > 0;
+    if (!mayStartAgain) throw lost;
+  }
+
+  get unrecorded(): Ending | undefined {
+    return this.#done ? undefined : this.#completion?.ending;
+  }
+
+  async acquire(): Promise<Contender | undefined> {
+    const { ttl, signal } = this.#options;
+    const { context, holder } = this.#store;
+    // With 0, the requests of a lock would have the client's limit instead of this call's.
+    const timeoutMs = this.#limit.isImmediate ? 0 : Math.max(1, this.#limit.leftMs);
+    const options = { ttl, signal, timeoutMs, value: holder };
+    try {
+      return await acquire(context, oncePrefixes.lock + this.#name, options, context.attempts.locksEnd);
+    } catch (error) {
+      // The holder may be another waiter, or a runner that has died after it wrote the record.
+      if ('busy' in (error as Error)) await this.#readDone();
+      if (!this.#done) throw error;
+      return undefined;
+    }
+  }
+
+  recordUnder(guard: Condition): GuardedRecord {
+    const keepOf = (record: RunRecord): number => (openAttemptOf(record) ? this.#keepWhileOpen : this.#keep);
+    return new GuardedRecord(this.#store, oncePrefixes.attempts + this.#name, [guard], keepOf);
+  }
+
+  async read({ record }: Hold): Promise<boolean> {
+    await Promise.all([this.#readDone(), this.#beforeTask((limits) => record.read(limits))]);
+    return !this.#done;
+  }
+
+  patience(): { ms: number; signal: AbortSignal } {
+    return { ms: this.#limit.leftMs, signal: this.#cancelled.signal };
+  }
+
+  /** A task that was done under an earlier lock only lacks its record. Any other attempt is ended with the next start. */
+  async settle(hold: Hold): Promise<boolean> {
+    const completedBy = this.#completion?.ending.token ?? hold.record.record.completedBy;
+    if (completedBy === undefined) return true;
+    await this.#writeDone(hold, completedBy);
+    return false;
+  }
+
+  /** Rejects if the callers that wait together have used up their attempts. */
+  async recordStart(hold: Hold): Promise<boolean> {
+    const { held, record } = hold;
+    const { runner } = this.#store;
+    this.#throwIfCancelled();
+    held.signal.throwIfAborted();
+    // The note of it may have failed.
+    const uncalled = this.#uncalled;
+    if (uncalled) await this.#beforeTask((limits) => record.update((before) => withEnding(before, uncalled), limits));
+    const round = this.#startsOfRound(hold);
+    const isExhausted = round >= (this.#options.attempts ?? Infinity);
+    const change = (before: RunRecord): RunRecord => {
+      if (attemptOf(before, held.token) || before.completedBy !== undefined) return before;
+      const settled = withoutRunner(before, this.#store.now);
+      if (!isExhausted) return withStart({ ...settled, round: round + 1 }, held.token, runner, this.#store.now);
+      return settled === before ? before : { ...settled, round };
+    };
+    const isRecorded = await this.#beforeTask((limits) => record.update(change, limits)).catch((error: unknown) => {
+      // Whatever has become of the write, the task has not started. The caller's time may be up, so it does not wait.
+      void this.#noteUncalled(held.token);
+      throw error instanceof SynodError ? restate(error, error.code, { definite: true, cause: error }) : error;
+    });
+    // A late runner may have noted its completion just now.
+    const isNeeded = await this.settle(hold);
+    if (!isNeeded) return false;
+    if (isRecorded && isExhausted) throw this.#exhausted(round, record.record);
+    return isRecorded;
+  }
+
+  /** How many starts were made by the callers that have waited together with this one. */
+  #startsOfRound({ contender, record: { stored, record } }: Hold): number {
+    const isWrittenSinceArrival = stored !== undefined && stored.modRevision > this.#arrivedAt!;
+    if (isWrittenSinceArrival) return record.round ?? 0;
+    // Its runner may have died before this call began, as before the deploy of a fix. So its predecessors do not count.
+    const hasWaitedForRunner = contender.wasBlocked && openAttemptOf(record) !== undefined;
+    return hasWaitedForRunner ? 1 : 0;
+  }
+
+  async callTask({ record }: Hold, observed: Holding): Promise<T> {
+    this.#starts++;
+    const stopRenewals = this.#renewWhileRunning(record);
+    // The task is no method of this call.
+    const task = this.#task;
+    try {
+      return await task(observed);
+    } finally {
+      stopRenewals();
+    }
+  }
+
+  /** The record of a task that runs for longer than `keep` must not expire meanwhile. Returns the function that stops this. */
+  #renewWhileRunning(record: GuardedRecord): () => void {
+    const { backend, clock } = this.#store.context;
+    const renew = (): void => {
+      const ID = record.stored?.lease;
+      // The next renewal makes up for one that fails.
+      if (ID) backend.call('leaseKeepAlive', { ID }, { isIdempotent: true }).catch(() => {});
+    };
+    const everyMs = Math.min((this.#keepWhileOpen * 1000) / 4, longestRenewalMs);
+    return every(clock, everyMs, renew, { background: true });
+  }
+
+  /** Rejects with the caller's error unless the attempt is done. */
+  async recordEnd(hold: Hold, { outcome, result, wasCalled, wasLockLost, stop }: TaskEnd<T>): Promise<void> {
+    const { contender, held } = hold;
+    if (outcome === 'done' && result.hasReturned) {
+      this.#completion = { value: result.value, ending: endingOf(held.token, outcome, this.#store.now) };
+      this.#limit.restart();
+      return this.#writeDone(hold, held.token);
+    }
+    const error = result.hasReturned ? this.#stoppedEarly(stop?.reason) : result.error;
+    if (!wasCalled) {
+      await this.#noteUncalled(held.token);
+      throw error;
+    }
+    // Without the lock it may be unable to write, and the next holder records the loss.
+    if (contender.isKept) await this.#recordFailure(hold, endingOf(held.token, outcome, this.#store.now, error));
+    // After the loss of the lock the call starts the task again, so its caller may never get this error.
+    const isLostSince = contender.isLost && !wasLockLost;
+    if (isLostSince) contender.warnOfLoss(this.subject, 'This attempt had failed before', { error });
+    throw error;
+  }
+
+  async #recordFailure({ record }: Hold, ending: Ending): Promise<void> {
+    const { closing, warn } = this.#store.context;
+    if (closing.aborted) {
+      const advice =
+        'It runs again only if a process calls runOnce for it; with defineJob, the next worker would take it up';
+      warn('job-interrupted', `${this.subject} was interrupted, because the client has closed. ${advice}`);
+    }
+    // If this fails, the attempt reads as lost.
+    await record.update((before) => withEnding(before, ending), { timeoutMs: failureMs }).catch(() => {});
+  }
+
+  /** Takes the attempt out of its round. That needs no lock, and never rejects. */
+  #noteUncalled(token: number): Promise<void> {
+    const ending = uncalledEnding(token, this.#store.now);
+    this.#uncalled = ending;
+    return this.recordUnder({ key: this.#key, createRevision: 0 }).tryToNote((record) => withEnding(record, ending));
+  }
+
+  noteCompletion(ending: Ending): Promise<void> {
+    return this.recordUnder({ key: this.#key, createRevision: 0 }).noteCompletion(ending);
+  }
+
+  async #readDone(): Promise<void> {
+    const { kv, revision } = await this.#beforeTask((limits) => this.#store.read(this.#key, limits));
+    this.#done = kv;
+    this.#arrivedAt ??= revision;
+  }
+
+  /** It goes on after the holder's own deadline, because a store that was down has kept the lock. The guard decides. */
+  async #writeDone({ contender, held, record }: Hold, completedBy: number): Promise<void> {
+    const key = this.#key;
+    const withOwn = this.#completion ? withEnding(record.record, this.#completion.ending) : record.record;
+    // Somebody may delete the record of completion, and the task must then run again.
+    const ended = { ...withoutRunner(withOwn, this.#store.now), completedBy: undefined };
+    const write: Try<(KeyValue | undefined)[]> = (limits) => {
+      // A client that closes does not wait for the store for longer than its lock lasts.
+      const hasOutlastedDoubt = contender.isLost && contender.isKept;
+      if (held.signal.aborted && !hasOutlastedDoubt) this.#throwIfCancelled();
+      return this.#store.commit(
+        {
+          conditions: [held.guard, { key, createRevision: 0 }],
+          writes: (lease) => [
+            { put: key, value: doneValueOf(completedBy), lease },
+            { put: record.key, value: ended, lease },
+          ],
+          keep: this.#keep,
+          reads: [key, record.key],
+        },
+        limits,
+      );
+    };
+    const [done, stored] = await this.#throughOutages(this.#options.signal, write);
+    this.#done = done;
+    record.saw(stored);
+  }
+
+  #beforeTask<R>(request: (limits: CallOptions) => Promise<R>): Promise<R> {
+    return this.#throughOutages(this.#cancelled.signal, (limits) => {
+      this.#throwIfCancelled();
+      return request(limits);
+    });
+  }
+
+  #throughOutages<R>(signal: AbortSignal | undefined, request: Try<R>): Promise<R> {
+    const patience = this.#limit.patienceFor({ kind: 'runOnce for', key: this.#key, signal });
+    return this.#store.throughOutages(patience, request);
+  }
+
+  get #keep(): number {
+    return this.#options.keep ?? defaultKeep;
+  }
+
+  /** The record of an attempt must outlast the lock of a runner that dies, and the next holder's pause, to be counted. */
+  get #keepWhileOpen(): number {
+    const twoTtls = Math.min(2 * Math.max(this.#options.ttl ?? defaultTtl, 3), maxKeep);
+    return Math.max(this.#keep, twoTtls);
+  }
+
+  #throwIfCancelled(): void {
+    const { signal } = this.#options;
+    this.#store.context.attempts.locksEnd.throwIfAborted();
+    if (signal?.aborted)
+      throw new SynodError('cancelled', `the wait for ${this.#name} was cancelled`, { cause: signal.reason });
+  }
+
+  #stoppedEarly(cause: unknown): SynodError {
+    const message = `${this.subject} was told to stop before it returned, so it is not recorded and may run again`;
+    return new SynodError('cancelled', message, { definite: false, cause });
+  }
+
+  #exhausted(starts: number, { attempts }: RunRecord): SynodError {
+    const last = attempts.at(-1);
+    const failure = last ? `; ${describeAttempt(last)}` : '';
+    return new SynodError('refused', `${this.subject} has used up its attempts (${starts})${failure}`);
+  }
+
+  #unconfirmed(cause: unknown): unknown {
+    if (!(cause instanceof SynodError)) return cause;
+    const reason = withoutNothingDone(cause);
+    const message = `${this.subject} has run, but its record is not confirmed, so it may run again: ${reason}`;
+    return new SynodError(cause.code, message, { definite: false, cause });
+  }
+}
+
+/** The value of the record of completion. Release 0.4.0 writes the same. */
+function doneValueOf(token: number): string {
+  return JSON.stringify({ token });
+}

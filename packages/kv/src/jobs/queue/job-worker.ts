@@ -1,0 +1,212 @@
+import type { CallOptions } from '@synod/replica';
+import type { RunOnceResult } from '../../protocol/api.js';
+import { follow, sleepUnless } from '../../common/signals.js';
+import { after } from '../../common/clock.js';
+import { hasCode, isTransient } from '../../protocol/errors.js';
+import type { RunRecord } from '../attempts.js';
+import { isAttended } from './attendance.js';
+import type { Definition } from '../definition.js';
+import { JobWarnings } from '../job-warnings.js';
+import { OpenRuns, type OpenRun } from './open-runs.js';
+import { untilResumed } from '../pause.js';
+import { QueuedRun, type OwnAttempt } from './queued-run.js';
+import type { RecordStore } from '../record-store.js';
+import { RunCall } from './run-call.js';
+import { RunQueue, type Together } from './run-queue.js';
+import type { TickOrder } from './tick-order.js';
+
+const timing = {
+  /**
+   * A worker that has asked for no run leaves a new one to the others for this long. So the task's value reaches a caller, and
+   * only one worker queues for the lock at a tick.
+   */
+  deferMs: 1_000,
+  /** A shorter wait behind another run is no backlog. A frequent job has one at each deploy. */
+  backlogMs: 10_000,
+  afterOutageMs: 200,
+  /** A full store gets room whenever a run expires, and new runs take it unless the workers do. */
+  afterFullStoreMs: 1_000,
+  afterRefusalMs: 5_000,
+};
+
+/** One process's part in a job. Until the client closes or the job's signal fires, it makes attempts for the oldest open run of any process. */
+export class JobWorker<T> {
+  readonly warnings: JobWarnings;
+  readonly #store: RecordStore;
+  readonly #job: Definition<T>;
+  readonly #order: TickOrder;
+  readonly #open: OpenRuns;
+  readonly #runs: RunQueue;
+  /** The calls that wait, by the id of their run, oldest first. */
+  readonly #calls = new Map<string, Set<RunCall<T>>>();
+  /** The run of the latest attempt. It may have ended. */
+  #current: QueuedRun<T> | undefined;
+  /** The latest run that this worker has queued without a caller. */
+  #queuedId: string | undefined;
+  #hasEndedAttempt = false;
+  #isPaused = false;
+  /** The end of the last pause. The time that a run has waited before it is no sign of a backlog. */
+  #resumedAt = -Infinity;
+  /** Ends the worker's wait, because there may be something new to do. */
+  #announce = (): void => {};
+  #cancelBacklogWarning = (): void => {};
+
+  constructor(store: RecordStore, job: Definition<T>, order: TickOrder) {
+    store.context.closing.throwIfAborted();
+    this.warnings = new JobWarnings(store, job);
+    this.#store = store;
+    this.#job = job;
+    this.#order = order;
+    this.#open = new OpenRuns(store.context, job.keys.open, {
+      changed: (ended) => this.#changed(ended),
+      refused: (error) => this.warnings.refused(error),
+    });
+    this.#runs = new RunQueue(store, job, (limits) => this.#isOldestAttended(limits));
+    void this.#open.follow();
+    void this.#work();
+  }
+
+  async run(id: string, options: CallOptions): Promise<RunOnceResult<T>> {
+    const isAttemptedHere = (): boolean => this.#current?.open.id === id && this.#current.isAttempting;
+    const parts = { store: this.#store, job: this.#job, order: this.#order, runs: this.#runs, isAttemptedHere };
+    const call = new RunCall(parts, id, options);
+    const calls = this.#calls.get(id) ?? new Set();
+    calls.add(call);
+    this.#calls.set(id, calls);
+    this.#announce();
+    try {
+      return await call.run();
+    } finally {
+      calls.delete(call);
+      if (calls.size === 0) this.#calls.delete(id);
+    }
+  }
+
+  /** Tries once to queue a run, and does not wait for its end. Resolves to whether this try has written. */
+  async queue(id: string, together: Together, limits: CallOptions): Promise<boolean> {
+    const { hasWritten, found } = await this.#runs.add(id, together, limits);
+    const [open] = found;
+    if (hasWritten && open) {
+      this.#queuedId = id;
+      this.#announce();
+    }
+    return hasWritten;
+  }
+
+  /** Fires the signal of a running task. Its lock is kept until it has returned. */
+  stopTask(): void {
+    this.#current?.stopTask(this.#store.context.draining.reason);
+  }
+
+  async #isOldestAttended(limits: CallOptions): Promise<boolean> {
+    const isAtWork = this.#hasEndedAttempt || this.#current?.isAttempting === true;
+    if (isAtWork) return true;
+    const worker = { startRevision: () => this.#open.startRevision, hasCallerFor: (id: string) => this.#calls.has(id) };
+    return isAttended(this.#store, this.#job.keys, worker, limits);
+  }
+
+  get #hasAskedForRun(): boolean {
+    return this.#calls.size > 0 || (this.#queuedId !== undefined && this.#open.has(this.#queuedId));
+  }
+
+  async #work(): Promise<void> {
+    const { clock, draining } = this.#store.context;
+    while (!draining.aborted) {
+      const run = this.#open.oldest;
+      // The watch may not have shown yet that the last run is over.
+      const isOver = run !== undefined && run === this.#current?.open && this.#current.isOver;
+      if (!run || isOver) {
+        await this.#untilNews();
+        continue;
+      }
+      const deferMs = this.#hasAskedForRun ? 0 : run.seenAt + timing.deferMs - clock.now();
+      if (deferMs >= 1) await this.#untilNews(deferMs);
+      else await this.#attempt(run);
+    }
+    this.#cancelBacklogWarning();
+  }
+
+  async #attempt(open: OpenRun): Promise<void> {
+    const { clock, draining } = this.#store.context;
+    // The same run keeps its object, which may hold the end of an attempt that the store does not have yet.
+    const run = this.#current?.open === open ? this.#current : this.#newRun(open);
+    this.#current = run;
+    try {
+      await run.makeAttempt();
+      if (run.wasStartRefused) await this.#waitOutPause(open);
+    } catch (error) {
+      if (run.isOver || draining.aborted) return;
+      if (!isTransient(error)) this.warnings.refused(error);
+      await sleepUnless(clock, pauseAfter(error), draining);
+    } finally {
+      this.#calls.get(open.id)?.forEach((call) => call.wake());
+    }
+  }
+
+  async #waitOutPause({ id }: OpenRun): Promise<void> {
+    await untilResumed(this.#store, this.#job.keys.paused, () => {
+      this.#isPaused = true;
+      this.warnings.paused(id);
+    }).finally(() => {
+      if (this.#isPaused) this.#resumedAt = this.#store.context.clock.now();
+      this.#isPaused = false;
+    });
+  }
+
+  #newRun(open: OpenRun): QueuedRun<T> {
+    const listener = {
+      attempted: (id: string, own: OwnAttempt<T>): void => this.#attempted(id, own),
+      ended: (id: string, record: RunRecord): void => this.#calls.get(id)?.forEach((call) => call.end(record)),
+    };
+    return new QueuedRun({ store: this.#store, job: this.#job, listener, warnings: this.warnings }, open);
+  }
+
+  /** Only the first caller gets the task's value, so that exactly one has `ran: true`. */
+  #attempted(id: string, own: OwnAttempt<T>): void {
+    this.#hasEndedAttempt = true;
+    const [first] = this.#calls.get(id) ?? [];
+    if (first) first.own = own;
+  }
+
+  #changed(ended: readonly string[] | undefined): void {
+    for (const id of ended ?? this.#calls.keys()) this.#calls.get(id)?.forEach((call) => call.lookAgain());
+    const { oldest } = this.#open;
+    const current = this.#current;
+    if (current && current.open !== oldest) current.giveUp();
+    // A restore may have brought the run back.
+    else if (current && ended === undefined) current.isOver = false;
+    this.#watchBacklog();
+    this.#announce();
+  }
+
+  #watchBacklog(): void {
+    const { clock, draining } = this.#store.context;
+    const { oldest, next, size } = this.#open;
+    this.#cancelBacklogWarning();
+    if (!next) return;
+    const warn = (): void => {
+      // A worker that closes no longer follows the runs.
+      if (draining.aborted) return;
+      if (this.#isPaused) this.warnings.paused(oldest!.id);
+      else this.warnings.backlog(oldest!.id, size - 1);
+    };
+    const waitsSince = Math.max(next.seenAt, this.#resumedAt);
+    const leftMs = Math.max(0, waitsSince + timing.backlogMs - clock.now());
+    this.#cancelBacklogWarning = after(clock, leftMs, warn, { background: true });
+  }
+
+  async #untilNews(mostMs = Infinity): Promise<void> {
+    const { clock, draining } = this.#store.context;
+    const news = new Promise<void>((resolve) => (this.#announce = resolve));
+    const cancelTimer = mostMs < Infinity ? after(clock, mostMs, this.#announce) : undefined;
+    const unfollow = follow({ abort: this.#announce }, draining);
+    await news;
+    cancelTimer?.();
+    unfollow();
+  }
+}
+
+function pauseAfter(error: unknown): number {
+  if (isTransient(error)) return timing.afterOutageMs;
+  return hasCode(error, 'resource_exhausted') ? timing.afterFullStoreMs : timing.afterRefusalMs;
+}

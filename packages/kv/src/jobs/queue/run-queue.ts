@@ -1,0 +1,74 @@
+// How a new run enters the store: among the open runs, or with `overlap: 'skip'` among the ended ones.
+import type { CallOptions } from '@synod/replica';
+import type { Condition, Operation } from '../../protocol/api.js';
+import { newRecord, type RunRecord } from '../attempts.js';
+import type { Definition } from '../definition.js';
+import type { Committed, RecordStore } from '../record-store.js';
+
+/** What the same transaction demands and writes besides. */
+export interface Together {
+  readonly conditions: readonly Condition[];
+  readonly writes: readonly Operation[];
+}
+
+export const alone: Together = { conditions: [], writes: [] };
+
+type QueuedJob = Pick<Definition<unknown>, 'keys' | 'keep' | 'overlap'>;
+
+/** Each write leaves a run alone that the store knows, and finds its open and its ended key. It has at most one of them. */
+export class RunQueue {
+  readonly #store: RecordStore;
+  readonly #job: QueuedJob;
+  readonly #isAttended: (limits: CallOptions) => Promise<boolean>;
+
+  /** `isAttended`: whether there is an open run that a live worker attends to. */
+  constructor(store: RecordStore, job: QueuedJob, isAttended: (limits: CallOptions) => Promise<boolean>) {
+    this.#store = store;
+    this.#job = job;
+    this.#isAttended = isAttended;
+  }
+
+  /** Afterwards the store knows the run, unless a condition of `together` has failed. */
+  async add(id: string, together: Together, limits: CallOptions): Promise<Committed> {
+    const committed = await this.addUnlessOverlapping(id, together, limits);
+    if (isKnown(committed) || this.#job.overlap === 'wait') return committed;
+    // A script ends once its run is skipped. If a crash has left the earlier run behind, nobody would ever finish that.
+    const mustSkip = await this.#isAttended(limits);
+    return mustSkip ? this.#putAsSkipped(id, together, limits) : this.#putAsOpen(id, together, limits);
+  }
+
+  /** With `overlap: 'skip'` it does nothing while another run is open. */
+  addUnlessOverlapping(id: string, together: Together, limits: CallOptions): Promise<Committed> {
+    const { keys, overlap } = this.#job;
+    const conditions = [...together.conditions];
+    if (overlap === 'skip') conditions.push({ key: keys.open, prefix: true, createRevision: 0 });
+    return this.#putAsOpen(id, { ...together, conditions }, limits);
+  }
+
+  #putAsOpen(id: string, together: Together, limits: CallOptions): Promise<Committed> {
+    const put = { put: this.#job.keys.open + id, value: newRecord(this.#store.now) };
+    const writes = (): Operation[] => [put, ...together.writes];
+    return this.#store.tryCommit({ ...this.#unlessKnown(id, together), writes, keep: Infinity }, limits);
+  }
+
+  #putAsSkipped(id: string, together: Together, limits: CallOptions): Promise<Committed> {
+    const { keys, keep } = this.#job;
+    const record = newRecord(this.#store.now);
+    const value: RunRecord = { ...record, end: { state: 'skipped', at: record.queuedAt } };
+    const writes = (lease: bigint | undefined): Operation[] => [
+      { put: keys.ended + id, value, lease },
+      ...together.writes,
+    ];
+    return this.#store.tryCommit({ ...this.#unlessKnown(id, together), writes, keep }, limits);
+  }
+
+  #unlessKnown(id: string, together: Together): { conditions: Condition[]; reads: string[] } {
+    const reads = [this.#job.keys.open + id, this.#job.keys.ended + id];
+    const isUnknown = reads.map((key) => ({ key, createRevision: 0 }));
+    return { conditions: [...isUnknown, ...together.conditions], reads };
+  }
+}
+
+export function isKnown({ found }: Committed): boolean {
+  return found.some((kv) => kv !== undefined);
+}

@@ -1,0 +1,23 @@
+import { WriteOrder, type Place } from '../../protocol/write-order.js';
+
+/** A call's place among those that have yet to queue their run. */
+export interface TickPlace extends Place {
+  /** The key under which the call before this one queues its run. It matters only if there is a `turn` to wait for. */
+  readonly previousKey: string;
+}
+
+/**
+ * The order of one client's calls of one job. Each call repeats its write until the store answers, so after an outage they would
+ * arrive in any order, and an old tick could overwrite the work of a newer one.
+ */
+export class TickOrder {
+  readonly #order = new WriteOrder();
+  #lastKey = '';
+
+  /** `key`: where the call queues its run. */
+  take(key: string): TickPlace {
+    const previousKey = this.#lastKey;
+    this.#lastKey = key;
+    return { ...this.#order.take(), previousKey };
+  }
+}

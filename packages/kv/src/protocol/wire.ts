@@ -1,0 +1,78 @@
+// The encodings of calls, and what both ends of the batched stream agree on (proto/synod/kv/v1/batch_service.proto).
+import type { MethodDefinition } from '@grpc/grpc-js';
+import * as generated from '@synod/rpc/internal/etcd-encoders';
+import { joinWire, leaveWire } from './lock-calls.js';
+import { pb, type Method, type Request, type Response } from './protocol.js';
+import { incrementWire } from './increment.js';
+
+/** A method's place here is its number in a batch. Only methods that every client may call belong here. */
+export const batchedMethods: readonly Method[] = [
+  'range',
+  'put',
+  'deleteRange',
+  'txn',
+  'leaseGrant',
+  'leaseRevoke',
+  'leaseKeepAlive',
+  'leaseTimeToLive',
+  'lockJoin',
+  'lockLeave',
+  'increment',
+];
+
+/** The most in a message with several calls, and the open calls above which a server stops reading a stream. */
+export const batchLimits = { calls: 256, bytes: 128 << 10, openCalls: 4_096 };
+
+type Writer = ReturnType<typeof pb.PutRequest.encode>;
+
+interface Encodable<T> {
+  encode(message: T, writer?: Writer): Writer;
+}
+
+/** An encoder that keeps its buffer. The generated one allocates a new one outside the heap for each message. */
+export function encoderOf<T>(type: Encodable<T>): (message: T) => Buffer {
+  let spare: Writer | undefined;
+  return (message) => {
+    const taken = spare;
+    spare = undefined; // a throw would leave bytes in it
+    const writer = type.encode(message, taken);
+    const bytes = writer.finish();
+    if (bytes.length > batchLimits.bytes) return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    spare = writer;
+    return Buffer.from(bytes);
+  };
+}
+
+/** The same method with encoders that keep their buffers. */
+function frequent<Asked, Answer>(
+  method: MethodDefinition<Asked, Answer>,
+  request: Encodable<Asked>,
+  response: Encodable<Answer>,
+): MethodDefinition<Asked, Answer> {
+  return { ...method, requestSerialize: encoderOf(request), responseSerialize: encoderOf(response) };
+}
+
+const { range, put, deleteRange, txn } = pb.KVService;
+const { leaseGrant, leaseRevoke, leaseKeepAlive } = pb.LeaseService;
+const methods = {
+  ...pb.KVService,
+  ...pb.ImportService,
+  ...pb.LeaseService,
+  ...pb.MaintenanceService,
+  range: frequent(range, pb.RangeRequest, pb.RangeResponse),
+  put: frequent(put, pb.PutRequest, pb.PutResponse),
+  deleteRange: frequent(deleteRange, pb.DeleteRangeRequest, generated.DeleteRangeResponse),
+  txn: frequent(txn, pb.TxnRequest, generated.TxnResponse),
+  leaseGrant: frequent(leaseGrant, pb.LeaseGrantRequest, generated.LeaseGrantResponse),
+  leaseRevoke: frequent(leaseRevoke, pb.LeaseRevokeRequest, generated.LeaseRevokeResponse),
+  leaseKeepAlive: frequent(leaseKeepAlive, pb.LeaseKeepAliveRequest, generated.LeaseKeepAliveResponse),
+  // These have no path, because they travel only in batches.
+  lockJoin: joinWire,
+  lockLeave: leaveWire,
+  increment: incrementWire,
+};
+
+/** The path of a method, and the encodings of its messages. */
+export function wireOf<M extends Method>(method: M): MethodDefinition<Request<M>, Response<M>> {
+  return methods[method] as unknown as MethodDefinition<Request<M>, Response<M>>;
+}

@@ -1,0 +1,183 @@
+import type { Random } from '@synod/kernel';
+import type { CallOptions } from '@synod/replica';
+import type { PutOptions, Transaction } from '../protocol/api.js';
+import { every, type KvClock } from '../common/clock.js';
+import { ignoring } from '../protocol/errors.js';
+import { isTtlLease, newLeaseId, type Backend, type KeyValue, type pb } from '../protocol/protocol.js';
+import { emptiedLimits } from '../store/emptied-leases.js';
+import type { Cleanups } from '../protocol/cleanups.js';
+import { checkTtl, invalid, rangeOf, type Keys } from '../protocol/requests.js';
+import { scan } from '../protocol/scans.js';
+
+/** After a delete, only the leases of this many keys are revoked. The rest expire. */
+const maxSweptKeys = 10_000n;
+/** Beyond this number, the oldest leases are revoked early. A client that closes has time for about so many. */
+const maxLeftLeases = 1_024;
+const checkEveryMs = 5_000;
+
+/** A client has these, and so has a server that carries out increments. */
+interface Context {
+  readonly backend: Backend;
+  readonly clock: KvClock;
+  readonly cleanups: Cleanups;
+  readonly closing: AbortSignal;
+}
+
+export interface WantedLease<T> {
+  readonly seconds: number;
+  /** Whether the write with this result has put a key under the lease. */
+  readonly hasWritten: (result: T, lease: bigint) => boolean;
+}
+
+/** The TTL of a write that has one. Throws `SynodError` `invalid_argument`. */
+export function secondsOf({ ttl, lease }: Pick<PutOptions, 'ttl' | 'lease'>): number {
+  if (lease !== undefined) throw invalid('ttl', 'not be combined with lease', ttl);
+  return checkTtl(ttl!);
+}
+
+/** The lease that each put with a `ttl` needs, and that put in the transaction's request. */
+export function leasesWantedBy(
+  transaction: Transaction,
+  request: pb.TxnRequest,
+): (WantedLease<pb.TxnResponse> & { readonly put: pb.PutRequest })[] {
+  const branches = [
+    { operations: transaction.then, steps: request.success, isThen: true },
+    { operations: transaction.else, steps: request.failure, isThen: false },
+  ];
+  return branches.flatMap(({ operations, steps, isThen }) =>
+    (operations ?? []).flatMap((operation, i) => {
+      if (!('put' in operation) || operation.ttl === undefined) return [];
+      const hasWritten = ({ succeeded }: pb.TxnResponse): boolean => succeeded === isThen;
+      return [{ seconds: secondsOf(operation), hasWritten, put: steps[i]!.request!.value as pb.PutRequest }];
+    }),
+  );
+}
+
+/**
+ * The leases behind the option `ttl`, one for each write. Synod ends such a lease some time after its last key. On etcd and
+ * on release 0.2.0, the client that replaces or deletes the key revokes it as late, or when it closes.
+ */
+export class TtlLeases {
+  readonly #context: Context;
+  readonly #random: Random | undefined;
+  /** A client that has never used `ttl` does not pay for the search. */
+  #isUsed = false;
+  /** The leases that have lost a key, and when, oldest first. */
+  readonly #left = new Map<bigint, number>();
+  #stopChecks: (() => void) | undefined;
+
+  constructor(context: Context, random: Random | undefined) {
+    this.#context = context;
+    this.#random = random;
+  }
+
+  /** Grants a lease and runs `write` with it. The lease is revoked if the write certainly did not happen. */
+  async with<T>(
+    options: PutOptions,
+    write: (lease: bigint) => Promise<T>,
+    hasWritten: (result: T, lease: bigint) => boolean,
+  ): Promise<T> {
+    const wanted = { seconds: secondsOf(options), hasWritten };
+    return this.withEach([wanted], options, ([lease]) => write(lease!));
+  }
+
+  /** The same for a write that needs several leases, and may use only some of them. */
+  async withEach<T>(
+    wanted: readonly WantedLease<T>[],
+    limits: CallOptions,
+    write: (leases: readonly bigint[]) => Promise<T>,
+  ): Promise<T> {
+    this.#isUsed = true;
+    const grants = await Promise.allSettled(wanted.map(({ seconds }) => this.#grantInTime(seconds, limits)));
+    const leases = grants.flatMap((grant) => (grant.status === 'fulfilled' ? [grant.value] : []));
+    const failed = grants.find((grant) => grant.status === 'rejected');
+    if (failed) {
+      // The revocations are behind the place that the caller keeps in the order of writes, so it must not wait for them.
+      void this.#revoke(leases);
+      throw failed.reason;
+    }
+    const result = await write(leases).catch(async (error: { readonly definite?: boolean }) => {
+      if (error.definite) await this.#revoke(leases);
+      throw error;
+    });
+    await this.#revoke(leases.filter((lease, i) => !wanted[i]!.hasWritten(result, lease)));
+    return result;
+  }
+
+  async #revoke(leases: readonly bigint[]): Promise<void> {
+    const { cleanups } = this.#context;
+    if (leases.length > 0) await cleanups.briefly(Promise.all(leases.map((lease) => cleanups.revoke(lease))));
+  }
+
+  async #grantInTime(seconds: number, limits: CallOptions): Promise<bigint> {
+    const { clock, cleanups } = this.#context;
+    const askedAt = clock.now();
+    const ID = await this.#grant(seconds, limits);
+    if (clock.now() - askedAt <= (seconds * 1000) / 2) return ID;
+    // A server that is catching up answers long after the lease has begun, which may then end before the write arrives.
+    void cleanups.revoke(ID);
+    return this.#grant(seconds, limits);
+  }
+
+  async #grant(seconds: number, { signal, timeoutMs }: CallOptions): Promise<bigint> {
+    const { backend } = this.#context;
+    const options = { signal, timeoutMs, isIdempotent: true };
+    for (;;) {
+      const ID = newLeaseId(this.#random, true);
+      const request = { ID, TTL: BigInt(seconds) };
+      // An id that exists belongs to a repeat of this grant, or by rare chance to another key.
+      const granted = await backend.call('leaseGrant', request, options).catch(ignoring('exists'));
+      if (granted) return ID;
+    }
+  }
+
+  /** A write at this revision has replaced or deleted the keys. */
+  sweepBefore(keys: Keys, revision: number): void {
+    const { backend, cleanups } = this.#context;
+    if (!this.#isUsed || backend.endsTtlLeases?.()) return;
+    const request = rangeOf(keys, { revision: BigInt(revision - 1), keysOnly: true, limit: maxSweptKeys });
+    void cleanups.run(async (options) => this.sweep((await scan(backend, request, options)).kvs));
+  }
+
+  /** A write has replaced or deleted these keys. */
+  sweep(kvs: readonly KeyValue[]): void {
+    const { backend, clock, closing } = this.#context;
+    const ids = kvs.map(({ lease }) => lease).filter(isTtlLease);
+    if (ids.length === 0 || backend.endsTtlLeases?.()) return;
+    for (const id of ids) {
+      this.#left.delete(id); // moves it to the end
+      this.#left.set(id, clock.now());
+    }
+    this.#stopChecks ??= this.#startChecks();
+    if (closing.aborted || this.#left.size > maxLeftLeases) this.#revokeDue();
+  }
+
+  /** Returns the function that stops them. */
+  #startChecks(): () => void {
+    const { clock, closing } = this.#context;
+    const stopTimer = every(clock, checkEveryMs, this.#revokeDue, { background: true });
+    closing.addEventListener('abort', this.#revokeDue);
+    return () => {
+      stopTimer();
+      closing.removeEventListener('abort', this.#revokeDue);
+    };
+  }
+
+  readonly #revokeDue = (): void => {
+    const { clock, cleanups, closing } = this.#context;
+    for (const [id, leftAt] of this.#left) {
+      const isDue = closing.aborted || this.#left.size > maxLeftLeases || clock.now() - leftAt >= emptiedLimits.ms;
+      if (!isDue) return;
+      this.#left.delete(id);
+      void cleanups.run((options) => this.#revokeIfEmpty(id, options));
+    }
+    this.#stopChecks?.();
+    this.#stopChecks = undefined;
+  };
+
+  async #revokeIfEmpty(ID: bigint, options: CallOptions): Promise<void> {
+    const { backend, cleanups } = this.#context;
+    const { keys, grantedTTL } = await backend.call('leaseTimeToLive', { ID, keys: true }, options);
+    if (grantedTTL > 0n && keys.length === 0) void cleanups.revoke(ID);
+  }
+}

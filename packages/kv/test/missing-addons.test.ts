@@ -1,0 +1,29 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+
+for (const addon of ['classic-level', 'fs-native-extensions']) {
+  jest.unstable_mockModule(addon, () => {
+    throw new Error('No native build was found');
+  });
+}
+const { openKv } = await import('../src/index.js');
+
+let dataDirectory: string;
+beforeEach(() => {
+  dataDirectory = mkdtempSync(join(tmpdir(), 'synod-kv-'));
+});
+afterEach(() => rmSync(dataDirectory, { recursive: true }));
+
+test.each([false, true])('without LevelDB, the error names it and the deployment (shared: %s)', async (shared) => {
+  const message = expect.stringMatching(
+    '^the native addon classic-level is missing.*No native build.*Deploy the whole',
+  );
+  await expect(openKv({ dataDirectory, shared })).rejects.toMatchObject({ code: 'config', message });
+});
+
+test('a store in memory needs no addon', async () => {
+  await using kv = await openKv({ memory: true });
+  expect(await kv.put('key', 'value')).toBe(2);
+});
