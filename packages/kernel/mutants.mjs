@@ -105,12 +105,4 @@ export const mutants = [
     replace: '',
     killedBy: { file: naturalOrder, test: 'S2 stands before S10' },
   },
-  {
-    name: 'an ended period that does not warn',
-    rule: 'any other statement of an ended period warns',
-    file: 'src/statement-warnings.ts',
-    find: '(until <= now || until <= serverTime)',
-    replace: 'until <= serverTime',
-    killedBy: { file: 'src/statement-warnings.test.ts', test: 'a period that only the reader' },
-  },
 ];

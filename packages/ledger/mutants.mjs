@@ -767,7 +767,7 @@ export const mutants = [
   {
     name: 'an ended period that does not warn, among others',
     rule: 'any other statement of an ended period warns',
-    file: '../kernel/src/statement-warnings.ts',
+    file: 'src/internal/statement-warnings.ts',
     find: '(until <= now || until <= serverTime)',
     replace: 'until <= serverTime',
     killedBy: { file: simulation, test: '3 servers' },
@@ -803,5 +803,13 @@ export const mutants = [
     find: 'this.#marks.findLast(({ sequence }) => sequence < oldest)?.time',
     replace: 'this.#consensus.time',
     killedBy: { file: simulation, test: '3 servers' },
+  },
+  {
+    name: 'an ended period that does not warn',
+    rule: 'any other statement of an ended period warns',
+    file: 'src/internal/statement-warnings.ts',
+    find: '(until <= now || until <= serverTime)',
+    replace: 'until <= serverTime',
+    killedBy: { file: 'src/internal/statement-warnings.test.ts', test: 'a period that only the reader' },
   },
 ];

@@ -1,5 +1,5 @@
 import type { NodeId, PerformanceReport } from '@synod/kernel';
-import type { ReasonCode } from '@synod/kernel/internal/transfer-reasons';
+import type { ReasonCode } from './internal/transfer-reasons.js';
 import type { Ballot, Block, Change, PaxosMessage, ReplaceResult } from '@synod/paxos';
 import type { LedgerRecord } from './encoding/records.js';
 import type {

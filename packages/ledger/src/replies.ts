@@ -1,5 +1,5 @@
 import type { Effects, OperationId } from '@synod/kernel';
-import type { ReasonCode } from '@synod/kernel/internal/transfer-reasons';
+import type { ReasonCode } from './internal/transfer-reasons.js';
 import type { Consensus } from '@synod/paxos';
 import type { LedgerProtocol, TransferOutcome } from './protocol.js';
 import type { Outcome } from './encoding/records.js';

@@ -1,5 +1,5 @@
 import { SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
-import { reasonPhrases } from '@synod/kernel/internal/transfer-reasons';
+import { reasonPhrases } from './internal/transfer-reasons.js';
 import type { Consensus } from '@synod/paxos';
 import type { AccountRequests } from './account-requests.js';
 import { isName, notDecided, notPending, notUpgraded, tooManyPending, validate, validateGather } from './checks.js';

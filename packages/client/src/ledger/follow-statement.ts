@@ -2,7 +2,7 @@
 // state at the server, and a restart of the home is only a request that fails.
 import { SynodError, type ErrorCode } from '@synod/kernel';
 import { checkFunction } from '@synod/kernel/internal/arguments';
-import { warningsOf } from '@synod/kernel/internal/statement-warnings';
+import { warningsOf } from '@synod/ledger/internal/statement-warnings';
 import type { AccountId, Movement } from '@synod/ledger';
 import { pause } from '../calls/pause.js';
 import type { StatementOptions } from '../options.js';

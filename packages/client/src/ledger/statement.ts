@@ -1,7 +1,7 @@
 import { inspect, types } from 'node:util';
 import { SynodError } from '@synod/kernel';
 import { checkFunction, checkNotNull } from '@synod/kernel/internal/arguments';
-import { warningsOf } from '@synod/kernel/internal/statement-warnings';
+import { warningsOf } from '@synod/ledger/internal/statement-warnings';
 import type { AccountId, Movement } from '@synod/ledger';
 import type { LedgerConnection } from '@synod/transport/client';
 import type { StatementOptions, StatementSummary, StatementWarning } from '../options.js';

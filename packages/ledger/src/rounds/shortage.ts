@@ -1,5 +1,5 @@
 import { quorumSize, SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
-import { reasonPhrases, type ReasonCode } from '@synod/kernel/internal/transfer-reasons';
+import { reasonPhrases, type ReasonCode } from '../internal/transfer-reasons.js';
 import type { Consensus, RoundEnd } from '@synod/paxos';
 import type { LedgerState } from '../state/ledger-state.js';
 import { isMinority } from '../checks.js';

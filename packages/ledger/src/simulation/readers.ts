@@ -1,5 +1,5 @@
 import { invariant, type NodeId, type Random } from '@synod/kernel';
-import { warningsOf } from '@synod/kernel/internal/statement-warnings';
+import { warningsOf } from '../internal/statement-warnings.js';
 import { clockToleranceMs } from '@synod/kernel/internal/time-of-day';
 import { drawIndex } from '@synod/simulator';
 import type { LedgerBlock, LedgerCommand, LedgerResult, Movement, StatementPage } from '../protocol.js';

@@ -1,5 +1,5 @@
 import { invariant, type Effects, type NodeId, type RecordReader } from '@synod/kernel';
-import { reasonPhrases } from '@synod/kernel/internal/transfer-reasons';
+import { reasonPhrases } from '../internal/transfer-reasons.js';
 import { entriesOf, type Consensus } from '@synod/paxos';
 import { normalName } from '../account-names.js';
 import { Accounts, type Account } from './accounts.js';

@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/kernel';
-import { reasonCodeOf, reasonCodes } from '@synod/kernel/internal/transfer-reasons';
+import { reasonCodeOf, reasonCodes } from '@synod/ledger/internal/transfer-reasons';
 import type { GatherFrom, TransferCommand, TransferOutcome, TransferStatus, Transfer } from '@synod/ledger';
 import { reject, required } from '@synod/rpc/internal/encoding/wire-checks';
 import { readFailure, writeFailure } from '@synod/rpc/internal/errors/failure-wire';

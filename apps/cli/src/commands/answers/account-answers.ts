@@ -1,6 +1,6 @@
 import type { AccountBalance, FoundTransfer, Movement, StatementSummary } from '@synod/client';
 import { escapeLine } from '@synod/kernel';
-import { reasonCodeOf } from '@synod/kernel/internal/transfer-reasons';
+import { reasonCodeOf } from '@synod/ledger/internal/transfer-reasons';
 import { table } from '@synod/lab/internal/text';
 import type { Zone } from '../iso-date.js';
 

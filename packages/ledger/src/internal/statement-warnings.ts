@@ -1,6 +1,6 @@
 // Why a statement of the ledger may not be what its reader takes it for. The client and the simulator share these rules,
 // which are here because the client loads no code of the ledger.
-import { clockToleranceMs, showSpan } from './time-of-day.js';
+import { clockToleranceMs, showSpan } from '@synod/kernel/internal/time-of-day';
 
 export interface Warning {
   readonly code:
