@@ -59,7 +59,6 @@ async function session() {
   await pty.shows('5 of 5 up');
   await command('5', 'Set 1, live');
   await close();
-  keep('terminal-cluster.svg');
   const leader = /, (\S+)\) committed/.exec(pty.screen.join('\n'))[1];
 
   await command(`6 ${leader}`, `${leader} was killed`);
@@ -74,16 +73,10 @@ async function session() {
   pty.press('t');
   await pty.shows(`${leader} up`);
   await pty.until((screen) => !screen.some((line) => line.includes('in flight')));
-  keep('terminal-timeline.svg');
   pty.press('x');
   await pty.shows('exported:');
   const picture = readdirSync(folder).find((name) => name.endsWith('.svg'));
   write('timeline.svg', readFileSync(join(folder, picture), 'utf8'));
-
-  pty.press('l');
-  await pty.shows('[l Ledger');
-  await pty.shows('on its home');
-  keep('terminal-ledger.svg');
 }
 
 async function command(line, answer) {

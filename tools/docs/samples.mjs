@@ -9,8 +9,6 @@ import { copyFileSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { menuLine } from './menu-lines.mjs';
-import { terminalSvg } from './terminal-svg.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const samples = join(root, 'docs', 'samples');
@@ -56,19 +54,10 @@ const tokens = {
   ],
 };
 
-const picture = {
-  svg: 'run.svg',
-  file: 'all-live.csv',
-  commands: ['NextIteration', 'PrintDB S1', 'PrintLog S1', 'CrashServer S4', 'NextIteration', 'RestartServer S4'],
-};
-
 mkdirSync(samples, { recursive: true });
 for (const sample of logs) keep(sample.log, withoutPorts(await play(sample)));
 keep(tokens.log, await play(tokens));
 keep('tokens-by-hand.log', await run('sh', [join(root, 'examples', 'tokens.sh')]));
-const shown = fromFirstCommand(withoutPorts(await play(picture)));
-const columns = Math.max(...shown.map((line) => line.length));
-keep(picture.svg, terminalSvg(`synod up ${picture.file}`, shown.map(menuLine), columns));
 
 /** Runs `synod up` with these commands as its input; resolves with what it printed, rejects if it failed. */
 async function play({ file, flags = [], commands }) {
@@ -100,11 +89,6 @@ async function run(program, args, { cwd = root, input = '' } = {}) {
 
 function withoutPorts(printed) {
   return printed.replace(/127\.0\.0\.1:\d+/g, '127.0.0.1:<port>');
-}
-
-function fromFirstCommand(printed) {
-  const lines = printed.trimEnd().split('\n');
-  return lines.slice(lines.findIndex((line) => line.startsWith('> ')));
 }
 
 function keep(name, text) {

@@ -14,7 +14,8 @@ import {
 import { compareBallots, defaultLimits, entriesOf, hasItsHash, makeBlock, paxosKeys } from '@synod/paxos';
 import type { MissingBlocks } from '@synod/paxos';
 import { configurationKey } from '@synod/server';
-import { corrupt, counted, recordsIn, type Image, type NewStore, type System } from '@synod/server/internal/backup';
+import { counted } from '@synod/kernel/internal/narrator';
+import { corrupt, recordsIn, type Image, type NewStore, type System } from '@synod/server/internal/backup';
 import { checkStatementIndex } from './statement-check.js';
 import { format, storeConfiguration } from './store-configuration.js';
 

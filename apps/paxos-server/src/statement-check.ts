@@ -1,6 +1,7 @@
 import { Accounts, ledgerRecordCodec as codec, type Account, type AccountId } from '@synod/ledger';
 import { indexKeys, lastPageKey } from '@synod/ledger/internal/statement-index';
-import { counted, recordsIn, type Finding, type Image } from '@synod/server/internal/backup';
+import { counted } from '@synod/kernel/internal/narrator';
+import { recordsIn, type Finding, type Image } from '@synod/server/internal/backup';
 
 /** How many movements an account has, and its balance after them. */
 interface Total {

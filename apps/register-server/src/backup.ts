@@ -7,7 +7,8 @@ import {
   type RegisterRecord,
 } from '@synod/register';
 import { loadRegisterConfig, replicationIn, type RegisterConfig } from '@synod/tokens';
-import { corrupt, counted, recordsIn, type Image, type NewStore, type System } from '@synod/server/internal/backup';
+import { counted } from '@synod/kernel/internal/narrator';
+import { corrupt, recordsIn, type Image, type NewStore, type System } from '@synod/server/internal/backup';
 import { format, storeConfiguration } from './store-configuration.js';
 
 /**

@@ -2,8 +2,8 @@ import { Option, type Command } from 'commander';
 import { SynodError } from '@synod/kernel';
 import type { FullKv, Kv } from '@synod/kv';
 import { quoted, shownName } from '@synod/lab/internal/text';
+import { counted } from '@synod/kernel/internal/narrator';
 import type { ExitCode } from '../exit-codes.js';
-import { count } from '../shell/menu/count.js';
 import { entryAnswer, eventAnswer, keyAnswer, renderEntry, renderEvent, shownKey } from './answers/kv-answers.js';
 import { countOf, wholeNumberFrom } from './arguments.js';
 import {
@@ -118,7 +118,7 @@ async function remove(kv: Kv, key: string, { prefix, json }: Choices): Promise<v
   if (prefix && key === '')
     throw new SynodError('invalid_argument', 'an empty prefix would delete every key; give a longer one');
   const deleted = await kv.delete(key, { prefix });
-  await writeFound({ key, deleted }, { json, render: () => [`${count(deleted, 'key')} deleted`] });
+  await writeFound({ key, deleted }, { json, render: () => [`${counted(deleted, 'key')} deleted`] });
 }
 
 async function list(kv: Kv, prefix: string, { revision, stale, limit, keysOnly, json }: Choices): Promise<void> {

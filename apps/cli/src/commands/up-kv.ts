@@ -6,7 +6,7 @@ import { escapeLine, SynodError } from '@synod/kernel';
 import { ensureWritable } from '@synod/server/writable';
 import { isTerminal } from '@synod/tui';
 import { startKv, type LocalKv } from '@synod/lab/internal/cluster';
-import { count } from '../shell/menu/count.js';
+import { counted } from '@synod/kernel/internal/narrator';
 import { Screen } from '../shell/screen.js';
 import { showKv } from '../shell/terminal/show-kv.js';
 import type { UpChoices } from './up-setup.js';
@@ -61,7 +61,7 @@ async function chooseCluster({ config, servers, data }: UpChoices, kept: string 
   if (servers === undefined || servers === cluster.servers.length) return cluster;
   throw new SynodError(
     'config',
-    `--servers ${servers}: ${data} holds a store of ${count(cluster.servers.length, 'server')}`,
+    `--servers ${servers}: ${data} holds a store of ${counted(cluster.servers.length, 'server')}`,
   );
 }
 
@@ -75,7 +75,7 @@ function connectLines({ servers, configFile, tls }: LocalKv): string[] {
   // Paths get lines of their own, because the terminal UI would break a long line where a shell cannot join it.
   const command = (...parts: string[]): string[] => parts.join(tls ? ' \\\n  ' : ' ').split('\n');
   return [
-    `${count(servers.length, 'key-value server')} running. To connect:`,
+    `${counted(servers.length, 'key-value server')} running. To connect:`,
     ...command(
       'synod kv put greeting hello',
       `--connect ${quote(endpoints)}`,

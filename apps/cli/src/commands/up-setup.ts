@@ -2,10 +2,10 @@ import { resolve } from 'node:path';
 import { escapeLine, SynodError } from '@synod/kernel';
 import { loadRegisterConfig } from '@synod/tokens';
 import { hasRoomForTokens, type RegisterSetup, type Started } from '@synod/lab/internal/cluster';
+import { counted } from '@synod/kernel/internal/narrator';
 import { setUp, type Setup } from './run-setup.js';
 import { notesOn } from './transaction-source.js';
 import type { PlayChoices } from './play-options.js';
-import { count } from '../shell/menu/count.js';
 
 export interface UpChoices extends PlayChoices {
   /** Path of a `cluster.yaml` or a replication scheme. */
@@ -78,7 +78,7 @@ export function setupNotes({ ledger }: UpSetup, { registers, whyNoTokens = [] }:
 
 function transactionsLine({ transactions }: Setup): string {
   if (!transactions) return 'none, the bundled example does not fit this cluster';
-  return `${transactions.source}, ${count(transactions.file.sets.length, 'set')}`;
+  return `${transactions.source}, ${counted(transactions.file.sets.length, 'set')}`;
 }
 
 /** Refuses a server name that both systems use, because menu commands would be ambiguous. */

@@ -1,7 +1,8 @@
 import { loadCluster, type Cluster, type ClusterServer } from '@synod/cluster';
 import { SynodError } from '@synod/kernel';
 import { advance, firstHead, multiKeys, multiRecordCodec as codec, type MultiRecord } from '@synod/paxos/multi';
-import { counted, type Image, type NewCluster, type NewStore, type System } from '@synod/server/internal/backup';
+import { counted } from '@synod/kernel/internal/narrator';
+import { type Image, type NewCluster, type NewStore, type System } from '@synod/server/internal/backup';
 import { format } from '../encoding/format.js';
 import {
   divergenceIn,

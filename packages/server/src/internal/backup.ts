@@ -119,8 +119,3 @@ export function isNewlyRestored(storage: Pick<Storage, 'get'>): boolean {
 export function corrupt(message: string): SynodError {
   return new SynodError('corrupt', message);
 }
-
-/** `1 block`, `2 blocks`. */
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
-}

@@ -3,6 +3,7 @@ import type { AccountId, LedgerBlock, ShortPolicy, Transfer } from '@synod/ledge
 import type { TransactionSet } from '@synod/ledger/file';
 import { LedgerView, type LedgerCluster } from '@synod/lab';
 import { missingBlocks } from '@synod/lab/internal/cluster';
+import { counted } from '@synod/kernel/internal/narrator';
 import { transferRow, type TransferRow } from '../play/played-transfer.js';
 import type { Player } from '../play/player.js';
 import { presentReasons } from '../play/present-reasons.js';
@@ -15,7 +16,6 @@ import { OneAtATime } from './one-at-a-time.js';
 import { Payments } from './payments.js';
 import { said, startedElsewhere } from './said.js';
 import type { Processes, ServerCommands } from './server-commands.js';
-import { count } from './count.js';
 import { lineOf } from './words.js';
 
 export interface LedgerOperatorOptions {
@@ -221,7 +221,7 @@ export class LedgerOperator implements ServerCommands {
     if (!this.#processes) throw startedElsewhere(server, 'start');
     await this.#processes.restart(server);
     const height = this.#cluster.board.get(server)?.status.height ?? 0;
-    const chain = count(height, 'block');
+    const chain = counted(height, 'block');
     if (this.#cluster.isLinked(server)) return said(`${server} restarted from its data and caught up: ${chain}.`);
     return said(
       `${server} restarted from its data with ${chain}. It has no links, because it is not live in this set or was disconnected.`,

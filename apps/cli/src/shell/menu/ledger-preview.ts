@@ -1,11 +1,11 @@
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { AccountId } from '@synod/ledger';
 import type { LedgerCluster } from '@synod/lab';
+import { counted } from '@synod/kernel/internal/narrator';
 import type { Player } from '../play/player.js';
 import type { OneAtATime } from './one-at-a-time.js';
 import { doesNotAnswer, hasCrashed, startedElsewhere } from './said.js';
 import type { ServerPreview } from './server-commands.js';
-import { count } from './count.js';
 
 export interface LedgerPreviewOptions {
   readonly cluster: LedgerCluster;
@@ -60,7 +60,7 @@ export class LedgerPreview implements ServerPreview {
     this.#turns.require('NextIteration');
     const { next, begun, total } = this.#player;
     if (!next) return 'no sets left to play';
-    const transfers = count(next.transfers.length, 'transfer');
+    const transfers = counted(next.transfers.length, 'transfer');
     const live = next.live.length > 0 ? `live ${next.live.join(' ')}` : 'no live servers';
     return `plays set ${begun + 1} of ${total}: ${transfers}, ${live}${this.#absent(next.live)}`;
   }

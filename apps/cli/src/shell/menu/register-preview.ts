@@ -4,9 +4,9 @@ import type { Domain } from '@synod/tokens/vocabulary';
 import type { RegisterCluster } from '@synod/lab';
 import { shownName } from '@synod/lab/internal/text';
 import type { TokenLayout } from '@synod/transport/client';
+import { counted } from '@synod/kernel/internal/narrator';
 import { doesNotAnswer, hasCrashed, refusesFaults, startedElsewhere } from './said.js';
 import type { ServerPreview } from './server-commands.js';
-import { count } from './count.js';
 
 /** One-line previews of the token commands. Each throws `SynodError` if the command would be refused. */
 export class RegisterPreview implements ServerPreview {
@@ -20,14 +20,14 @@ export class RegisterPreview implements ServerPreview {
 
   tokens(): string {
     const { tokens } = this.#cluster.layout;
-    return `shows ${count(tokens.length, 'token')} and the local state of each replica`;
+    return `shows ${counted(tokens.length, 'token')} and the local state of each replica`;
   }
 
   read(id: string, reader?: NodeId): string {
     const { replicas } = this.#token(id);
     if (reader === undefined) return `reads token ${shownName(id)} from a majority of ${replicas.join(', ')}`;
     this.requireReader(id, reader);
-    return `${reader} reads token ${shownName(id)} from a majority of its ${count(replicas.length, 'replica')}`;
+    return `${reader} reads token ${shownName(id)} from a majority of its ${counted(replicas.length, 'replica')}`;
   }
 
   write(id: string, name: string, { low, mid, high }: Domain): string {

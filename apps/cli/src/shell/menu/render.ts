@@ -1,6 +1,7 @@
 import { showTransfer, type LedgerBlock, type Transfer } from '@synod/ledger';
 import { showBallot } from '@synod/paxos';
 import { table, shownName } from '@synod/lab/internal/text';
+import { counted } from '@synod/kernel/internal/narrator';
 import { renderCreated, renderDropped, renderToken } from '../../commands/answers/token-answers.js';
 import { sum, type Money } from '../play/money.js';
 import type { TransferRow } from '../play/played-transfer.js';
@@ -9,7 +10,6 @@ import { mark } from './mark.js';
 import { renderTokens } from './render-tokens.js';
 import { isPrefixedFileId, withoutRunPrefix } from './run-prefix.js';
 import { lineOf } from './words.js';
-import { count } from './count.js';
 
 /** How many items of a list are shown. */
 const listed = 50;
@@ -77,7 +77,9 @@ function renderFacts(facts: Exclude<Facts, { kind: 'all' }>, shownId: (id: strin
 }
 
 function renderLog({ server, state, entries, pending, reasons }: LogFacts, shownId: (id: string) => string): string[] {
-  const lines = [`${server}${mark(state)}: ${count(entries.length, 'transfer')} in the log, ${pending.length} pending`];
+  const lines = [
+    `${server}${mark(state)}: ${counted(entries.length, 'transfer')} in the log, ${pending.length} pending`,
+  ];
   for (const { sequence, value } of entries)
     lines.push(`  ${sequence}. ${showTransfer(value)}  [${shownId(value.id)}]`);
   for (const [i, transfer] of pending.entries()) {
@@ -90,7 +92,7 @@ function renderLog({ server, state, entries, pending, reasons }: LogFacts, shown
 function renderBlocks({ server, state, blocks, missing }: BlockFacts, shownId: (id: string) => string): string[] {
   const gap = missing && `; ${missing.from} to ${missing.to} skipped with a snapshot and not filled in yet`;
   return [
-    `${server}${mark(state)}: ${count(blocks.length, 'block')}${gap ?? ''}`,
+    `${server}${mark(state)}: ${counted(blocks.length, 'block')}${gap ?? ''}`,
     ...blocks.flatMap((block) => renderBlock(block, shownId)),
   ];
 }
@@ -101,7 +103,7 @@ function renderBlock(
 ): string[] {
   const head = `  block ${height}  ballot ${showBallot(ballot)}  proposer ${ballot.server}  hash ${hash.slice(0, 16)}…`;
   return [
-    `${head}  ${count(entries.length, 'transfer')}`,
+    `${head}  ${counted(entries.length, 'transfer')}`,
     ...(change ? [`    ${change.server} replaced: disk ${change.disk} at ${change.address}`] : []),
     ...entries.map(
       ({ owner, sequence, value }) => `    ${owner} #${sequence}  ${showTransfer(value)}  [${shownId(value.id)}]`,
@@ -124,7 +126,7 @@ function renderPerformance(
   lines.push(...table(['RPC method', 'count', 'total ms', 'mean', 'p50', 'p99'], rows, [1, 2, 3, 4, 5]));
   const { count: decided, meanMs, p50Ms, p99Ms, perSecond, recent } = requests;
   const figures = `mean ${ms(meanMs)} ms, p50 ${ms(p50Ms)}, p99 ${ms(p99Ms)}, ${perSecond.toFixed(1)}/s`;
-  lines.push(`  ${count(decided, what)}${decided > 0 ? `: ${figures}` : ''}`);
+  lines.push(`  ${counted(decided, what)}${decided > 0 ? `: ${figures}` : ''}`);
   for (const { id, status, ms: took } of recent) lines.push(`    ${shownId(id)}  ${status}  ${ms(took)} ms`);
   return lines;
 }
@@ -169,7 +171,7 @@ function renderSet({ result, transfers, crashed, money, waiting, note }: SetFact
           `Set ${result.set}: ${crashed.join(', ')} should be live, but ${crashed.length === 1 ? 'has' : 'have'} crashed.`,
         ]
       : [];
-  lines.push(`Set ${result.set}, live ${result.live.join(', ') || 'none'}: ${count(transfers.length, 'transfer')}`);
+  lines.push(`Set ${result.set}, live ${result.live.join(', ') || 'none'}: ${counted(transfers.length, 'transfer')}`);
   const shown = transfers.length <= 100 ? transfers : transfers.filter(({ fate }) => fate !== 'local').slice(0, 100);
   const rows = shown.map(({ id, transfer, fate, reason }) => [id, transfer, fate, reason]);
   if (rows.length > 0) lines.push(...table(['id', 'transfer', 'outcome', ''], rows));
