@@ -363,7 +363,7 @@ export const mutants = [
     name: 'a Nack without the blocks that are missing',
     rule: 'for a lower one it answers Nack with the blocks',
     file: 'src/acceptor/voter.ts',
-    find: '      blocks: chain.page(height, limits),\n    });',
+    find: '      blocks,\n    });',
     replace: '      blocks: [],\n    });',
     killedBy: { file: scenarios, test: '06-heights' },
   },

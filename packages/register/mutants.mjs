@@ -1005,8 +1005,8 @@ const directed = [
     name: 'a read phase that never asks beyond its first quorum',
     rule: 'a call fails only for a cause among the faults',
     file: 'src/coordinator/coordinator.ts',
-    find: 'now - sentAt >= (asked === replicas ? this.#patienceIn(phase).ms : this.parts.timing.tickMs);',
-    replace: 'asked === replicas && now - sentAt >= this.#patienceIn(phase).ms;',
+    find: 'return waitedMs >= this.parts.timing.tickMs;',
+    replace: 'return false;',
     killedBy: { file: scenarios, test: '17-quorum-asked' },
   },
   {

@@ -42,6 +42,13 @@ test('after kill -9 all that was acknowledged is there, and what is there is a p
   expect(found).toEqual([...stamps.map((stamp) => `a${stamp}`), ...stamps.map((stamp) => `b${stamp}`)]);
 });
 
+test('large and small entries that have shared the buffers of the journal all survive a crash', async () => {
+  const storage = await store.open();
+  const values = { a: 'a'.repeat(100_000), b: 'b', c: 'c'.repeat(200_000), d: 'd'.repeat(70_000) };
+  for (const [key, value] of Object.entries(values)) await put(storage, { [key]: value });
+  expect(await content(await store.crash())).toEqual(values);
+});
+
 test('files copied while writes are in flight hold a prefix of the calls', async () => {
   const storage = await store.open();
   let acknowledged = 0;
