@@ -57,7 +57,7 @@ class SlowCluster {
     const { inFlight, now } = this.scenario.simulation;
     const next = [...inFlight].find((flight) => flight.from === from && flight.to === to);
     if (!next) return 0;
-    return Math.max(0, bytesIn(next.message) - (next.arrival - now) * bytesPerMs);
+    return Math.max(0, bytesIn(next.message as Message) - (next.arrival - now) * bytesPerMs);
   }
 }
 
