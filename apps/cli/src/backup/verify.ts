@@ -8,15 +8,8 @@ import type { Mended } from '@synod/storage/internal/mending';
 import { ledger } from '@synod/paxos-server/internal/backup';
 import { registers } from '@synod/register-server/internal/backup';
 import { replica } from '@synod/replica/internal/backup';
-import {
-  allKeys,
-  corrupt,
-  counted,
-  type Contents,
-  type Finding,
-  type Image,
-  type System,
-} from '@synod/server/internal/backup';
+import { counted } from '@synod/kernel/internal/narrator';
+import { allKeys, corrupt, type Contents, type Finding, type Image, type System } from '@synod/server/internal/backup';
 import { withTemporaryDirectory } from '../files/undo.js';
 import { readBackup, type Backup } from './backup-file.js';
 
