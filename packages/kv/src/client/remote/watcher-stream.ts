@@ -78,7 +78,10 @@ export class WatcherStream extends ClientStream implements WatcherCarrier {
   }
 
   protected get isNeeded(): boolean {
-    return this.#unsent.size > 0 || [...this.#sent.values()].some(({ isCancelled }) => !isCancelled);
+    for (const { isCancelled } of this.#sent.values()) {
+      if (!isCancelled) return true;
+    }
+    return this.#unsent.size > 0;
   }
 
   protected opened(): void {
