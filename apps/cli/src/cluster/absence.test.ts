@@ -7,6 +7,7 @@ test.each([
   ['silent', 'it is not ready', 'still reached by S1'],
   ['refused', 'connection refused, although it has connected to this server', 'the address on which it listens'],
   ['refused', 'it is connected, but silent', 'frozen'],
+  ['open', 'timed out, although it has connected to this server', 'the process is frozen'],
   ['open', 'connecting', 'frozen'],
   ['silent', 'connecting', 'firewall'],
   ['unknown name', 'the name does not resolve', 'check the address'],

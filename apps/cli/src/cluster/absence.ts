@@ -70,8 +70,9 @@ export function explainAbsence(id: NodeId, state: PortState, servers: readonly S
   }
   const waiting = witnessesOf('silent');
   if (waiting) {
-    const finding = `${findings[state]}, and it is connected to ${waiting}, but silent`;
-    return `${finding}: the process is frozen or blocked by its disk, or its host is cut off`;
+    const finding = `${findings[state]}, and its links to ${waiting} are open, but silent`;
+    if (state === 'open') return `${finding}: the process is frozen, or blocked by its disk`;
+    return `${finding}: check the firewall and the network, and whether it is frozen`;
   }
   return explainPort(state);
 }

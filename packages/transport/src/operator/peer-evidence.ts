@@ -17,6 +17,8 @@ const oneWayProblems = [
 
 export function evidenceIn({ problem }: { readonly problem?: string | undefined }): PeerEvidence {
   if (problem === undefined || problem === 'it is not ready') return 'reached';
+  // The connection that a peer has opened stays open for a while after that peer has frozen.
+  if (problem === 'timed out, although it has connected to this server') return 'silent';
   if (oneWayProblems.some((words) => problem.endsWith(words))) return 'one way';
   return problem === 'it is connected, but silent' ? 'silent' : 'none';
 }
