@@ -120,7 +120,7 @@ test.each([
 
 test('a client that has made a put may send the largest request in one round trip', async () => {
   const { reader } = await setUp();
-  const stream = reader.send(pb.KVService.put, putOf('key', 'value', {})).end();
+  const stream = reader.send(pb.KVService.put, putOf('key', 'value', undefined)).end();
   const session = stream.session!;
   expect(await outcomeOf(stream)).toBe('OK');
   expect(session.remoteSettings.initialWindowSize).toBeGreaterThan(2 * MiB);
