@@ -5,7 +5,7 @@ import { compareNatural, type NodeId } from '@synod/kernel';
  * use the same one. A server never reuses a round, restarts included. (Lamport, *Paxos Made Simple*, section 2.5.)
  */
 export interface Ballot {
-  /** From 1. */
+  /** The round number, counted from 1. */
   readonly round: number;
   readonly server: NodeId;
 }

@@ -2,7 +2,10 @@ import { hash as digest } from 'node:crypto';
 import { ByteWriter, compareNatural, type ByteReader, type NodeId } from '@synod/kernel';
 import type { Ballot } from './ballot.js';
 
-/** One contribution: the `sequence`-th that its owner ever appended to its local log, from 1, without gaps. */
+/**
+ * A value that the server `owner` has appended to its local log. Each owner numbers its entries in `sequence`, from 1
+ * and without gaps.
+ */
 export interface Entry<T> {
   readonly owner: NodeId;
   readonly sequence: number;
@@ -24,13 +27,13 @@ export interface Change {
  * two hashes. The ballot under which it is accepted is kept beside the block.
  */
 export interface Block<T> {
-  /** From 1, without gaps. */
+  /** The block's position in the chain, counted from 1 without gaps. */
   readonly height: number;
   /** Hash of the block before it, or of the genesis. Hexadecimal SHA-256. */
   readonly previous: string;
   /** The ballot of its first proposal; `ballot.server` is the proposer. */
   readonly ballot: Ballot;
-  /** By owner in natural order, then by sequence. Empty only beside a change. */
+  /** The entries, sorted by owner in natural order and then by sequence. Only a block with a `change` may have none. */
   readonly entries: readonly Entry<T>[];
   /** Replaces a server from the next height on. */
   readonly change?: Change;
@@ -99,7 +102,10 @@ export function writeBlock<T>(writer: ByteWriter, block: Block<T>, codec: ValueC
   writer.text(block.hash);
 }
 
-/** The block keeps the bytes that it was read from: they must not change. */
+/**
+ * Decodes a block. The block keeps a view of the reader's bytes for later hashing and writing, so the caller must not
+ * modify them.
+ */
 export function readBlock<T>(reader: ByteReader, codec: ValueCodec<T>): Block<T> {
   const start = reader.at;
   const { time, change, height } = readStart(reader);
@@ -163,8 +169,9 @@ function hashOf(bytes: Uint8Array): string {
 }
 
 /**
- * Marks an optional part in place of the height, which is never 0, so that blocks without one keep their original
- * encoding. A change continues with the name of its server, and a time with an empty string, which no name is.
+ * An encoded block starts with its height, which is never 0. A 0 in that place announces an optional part (a time or a
+ * change), so blocks without such parts need no extra bytes. A change continues with its server's name. A time
+ * continues with an empty string, which is not a valid name.
  */
 const partFollows = 0;
 

@@ -61,12 +61,14 @@ import { recoverRecord, type DurableState } from './encoding/recovery.js';
 import { Voter } from './acceptor/voter.js';
 
 /**
- * One server's part in a chain of blocks, each chosen by one Paxos instance: acceptor, proposer, learner and the local
- * log in one place, because one step of it is one durable write. It is no machine by itself: an application's machine
- * hands it inputs and effects, so that both persist atomically (see `ReplicatedLog` for the smallest one).
+ * One server's part in a chain of blocks, each chosen by one Paxos instance. It combines the acceptor, the proposer,
+ * the learner and the local log, so that all their changes in one step form one durable write.
+ *
+ * This class is not a `Machine` itself. The application's machine passes it inputs and its own effects, so that the
+ * state of both is stored atomically. `ReplicatedLog` is the smallest example.
  */
 export class Consensus<T> {
-  /** What messages carry at most, defaults included. */
+  /** The limits on the size of messages, with the defaults filled in. */
   readonly limits: Limits;
   readonly #options: ConsensusOptions<T>;
   readonly #timing: Timing;
@@ -191,7 +193,7 @@ export class Consensus<T> {
     return this.#linked;
   }
 
-  /** May vote and append. */
+  /** Whether this server may vote and append entries: its disk has been admitted, and has not been replaced. */
   get ready(): boolean {
     return this.#registration.ready;
   }
@@ -210,7 +212,10 @@ export class Consensus<T> {
     return this.#catchUp.running;
   }
 
-  /** See `Machine.hasHistory`. A replacement follows the chain before it is admitted. */
+  /**
+   * See `Machine.hasHistory`. A replacement disk fetches blocks before it is admitted, and these already tie it to the
+   * cluster.
+   */
   get hasHistory(): boolean {
     return this.#registration.wasAdmitted || this.height > this.#recoveredHeight;
   }
@@ -229,7 +234,10 @@ export class Consensus<T> {
     return this.#chain.missing;
   }
 
-  /** Committed blocks from a height on, at least one if there is one. Those that are missing are passed over. */
+  /**
+   * Returns a page of at most `count` committed blocks, starting at the height `from`. If that height lies in the gap
+   * that a snapshot has left (`missing`), the page starts after the gap.
+   */
   blocks(from: number, count?: number): readonly Block<T>[] {
     const { missing } = this.#chain;
     const first = missing && from >= missing.from ? Math.max(from, missing.to + 1) : from;
@@ -243,8 +251,9 @@ export class Consensus<T> {
   }
 
   /**
-   * Asks for one round led by this server; see `Application.ended` for how it ends. `gather`: it must hear these
-   * servers before it proposes; otherwise a quorum, and for a bounded time the rest that is connected.
+   * Requests one round led by this server. `Application.ended` reports how it ends. `gather` names the servers whose
+   * logs the round must gather. Without it, the round waits for a quorum, and for a limited time for the other
+   * connected servers.
    */
   requestRound(gather: readonly NodeId[] | undefined, effects: PaxosEffects<T>, now: Time): void {
     this.#proposer.requestRound(gather, effects, now);
@@ -289,7 +298,10 @@ export class Consensus<T> {
     this.#barrier.linkUp(peer, effects);
   }
 
-  /** `unproven`: see `Input`. */
+  /**
+   * Handles a message from a member. `unproven` lists the peers whose confirmation of this disk must not count, because
+   * they may have lost their own disks (see `Input`).
+   */
   deliver(
     from: NodeId,
     message: PaxosMessage<T>,
@@ -396,7 +408,10 @@ export class Consensus<T> {
     this.#proposer.refused(message, now);
   }
 
-  /** A server ignores its peers until it is ready, so at that moment it exchanges its status with them. */
+  /**
+   * Handles a peer's confirmation of this disk. A server ignores status messages and leads no round until its disk is
+   * admitted, so on admission it sends its status to its peers, and starts any round that was requested.
+   */
   #acquainted(
     from: NodeId,
     message: Acquainted,

@@ -40,9 +40,12 @@ export interface PromiseMessage<T> {
   readonly accepted: { readonly ballot: Ballot; readonly block: Block<T> } | undefined;
   /** The oldest entries of the local log, up to the gather limit. */
   readonly log: readonly Entry<T>[];
-  /** The local log holds more than these. */
+  /** Whether the local log holds more entries than fit into `log`. */
   readonly more: boolean;
-  /** The sender needs to lead a round itself, because rounds of others do not serve it. */
+  /**
+   * Whether the sender asks to lead a round itself: it has a replacement to propose, or the rounds of others miss logs
+   * that it needs.
+   */
   readonly wants: boolean;
   /** The sender's highest request number that still waits for a round; 0 if none. */
   readonly asked: number;
@@ -58,8 +61,8 @@ export interface Nack<T> {
   readonly height: number;
   readonly promised: Ballot;
   /**
-   * The height that `promised` was promised for. Below `committed + 1` that instance is decided, so waiting is
-   * pointless.
+   * The height for which `promised` was promised. If that height is already committed, the rival's round is over, and
+   * the refused proposer need not wait for it.
    */
   readonly promisedFor: number;
   /** The refusing server's committed height. */
@@ -68,7 +71,7 @@ export interface Nack<T> {
   readonly blocks: readonly Block<T>[];
 }
 
-/** Phase 2a. */
+/** Phase 2a: asks the acceptors to accept `block` under `ballot`. */
 export interface Accept<T> {
   readonly type: 'accept';
   readonly ballot: Ballot;
@@ -81,19 +84,20 @@ export interface Accepted {
   readonly type: 'accepted';
   readonly ballot: Ballot;
   readonly height: number;
-  /** As in the promise. */
+  /** The sender's highest request number that still waits for a round; 0 if none. */
   readonly asked: number;
-  /** Whether a new request for a block has arrived since the promise. */
+  /** Whether the sender has had a new request for a round since it sent its promise. */
   readonly more: boolean;
 }
 
 /**
- * What a finished round covered: it gathered the logs of these servers, and began after each server's requests up to
- * these numbers. For those requests it is as good as a round of their own server.
+ * Tells the servers which of their requests a finished round has served. The round gathered the logs of the servers in
+ * `gathered`, and began after each server had made its requests up to the number in `asked`. See
+ * `proposer/shared-rounds.ts`.
  */
 export interface RoundCoverage {
   readonly gathered: readonly NodeId[];
-  /** Some log held more than it could send. */
+  /** Whether some server's local log was too long for its promise, so that the round gathered only a part of it. */
   readonly more: boolean;
   readonly asked: readonly (readonly [server: NodeId, number: number])[];
 }
@@ -108,7 +112,10 @@ export interface Commit {
   readonly height: number;
   readonly hash: string;
   readonly next: NodeId | undefined;
-  /** The round's coverage. Undefined if the block was taken over from an earlier ballot. */
+  /**
+   * The logs that the round gathered, and the requests that it served. Undefined if the block was taken over from an
+   * earlier ballot.
+   */
   readonly survey: RoundCoverage | undefined;
 }
 
@@ -117,7 +124,7 @@ export interface Withdraw {
   readonly type: 'withdraw';
   readonly ballot: Ballot;
   readonly height: number;
-  /** The round's coverage. Set only if all gathered logs were empty. */
+  /** The logs that the round gathered, and the requests that it served. Set only if all these logs were empty. */
   readonly survey: RoundCoverage | undefined;
 }
 
@@ -141,9 +148,9 @@ export interface Fetch {
   readonly type: 'fetch';
   readonly ballot: Ballot;
   readonly height: number;
-  /** How many entries the blocks below `height` hold together: how far behind the sender is. */
+  /** The total number of entries in the sender's chain, from which the recipient sees how far behind it is. */
   readonly entries: number;
-  /** The sender needs every block: no snapshot helps. */
+  /** Whether the sender needs every block, and so must not be sent a snapshot. */
   readonly whole: boolean;
 }
 
@@ -151,7 +158,7 @@ export interface Fetch {
 export interface Blocks<T> {
   readonly type: 'blocks';
   readonly ballot: Ballot;
-  /** The sender's committed height: above the last block here, there is more. */
+  /** The sender's committed height. If it is above the last of `blocks`, there are more pages to fetch. */
   readonly height: number;
   readonly blocks: readonly Block<T>[];
 }
@@ -166,11 +173,11 @@ export interface Snapshot {
   readonly hash: string;
   /** The time of that block, if it has one. */
   readonly time?: number | undefined;
-  /** The highest sequence of each owner that a block holds; owners without one are left out. */
+  /** The sequence number of each server's last committed entry. Servers without such an entry are left out. */
   readonly sequences: readonly (readonly [owner: NodeId, sequence: number])[];
   /** The servers that were replaced up to this height. */
   readonly members: readonly (readonly [server: NodeId, member: Member])[];
-  /** The application's committed state, in bytes of its own. */
+  /** The application's committed state, as `Application.snapshot` has encoded it. */
   readonly state: Uint8Array;
 }
 
@@ -182,8 +189,9 @@ export interface Backfill {
 }
 
 /**
- * One page of old blocks, from the height asked for downwards; empty if the sender does not hold that one. Proves
- * nothing by itself: each counts if it has the hash that the block above it names.
+ * The answer to a Backfill: a page of old blocks from the requested height downwards, or none if the sender lacks that
+ * block. Some may only have been accepted, so the recipient keeps a block only if it has the hash that the block above
+ * it names.
  */
 export interface History<T> {
   readonly type: 'history';
@@ -199,13 +207,13 @@ export interface Introduce {
   readonly ballot: Ballot;
   /** The height of the block that admitted this disk; 0 for the server's first disk. */
   readonly height: number;
-  /** 16 hexadecimal digits. */
+  /** The identity of the sender's disk, as 16 hexadecimal digits. */
   readonly identity: string;
   /** Whether enough peers know this disk for it to vote. */
   readonly established: boolean;
 }
 
-/** The identity by which the answering server knows, durably, the one that introduced itself. */
+/** The answer to an Introduce. `identity` is the disk that the sender has durably recorded for the recipient. */
 export interface Acquainted {
   readonly type: 'acquainted';
   readonly ballot: Ballot;

@@ -4,26 +4,38 @@ import type { Member } from './membership/member.js';
 import type { PaxosMessage } from './messages.js';
 import type { PaxosRecord } from './encoding/records.js';
 
-/** All in milliseconds. */
+/** The timeouts and intervals of the protocol, all in milliseconds. */
 export interface Timing {
-  /** A phase is sent again after this time to those who have not answered, then after twice as long, up to eight times. */
+  /**
+   * A Prepare or Accept is resent after this time to the servers that have not answered. The interval then doubles, up
+   * to eight times this value.
+   */
   readonly resendMs: number;
-  /** After a quorum of promises, how long to wait for the rest that is connected, so that a block gathers every reachable log. */
+  /**
+   * How long a proposer with a quorum of promises waits for the other connected servers, so that its block includes
+   * their logs too.
+   */
   readonly gatherMs: number;
-  /** How long to wait for the outcome of somebody else's higher ballot, once for each. */
+  /**
+   * How long a server waits for the outcome of another server's higher ballot before it starts its own round. Each
+   * ballot gets this time once.
+   */
   readonly roundTimeoutMs: number;
   /** After a block, how long to wait for the ballot of the server that is to lead next. */
   readonly turnMs: number;
   /**
-   * Without answers by a quorum for this long, a round ends: no majority. Above `roundTimeoutMs` and `backoffMaxMs`
-   * together, so that there is time left to ask.
+   * A round fails with `no-quorum` if no quorum has answered for this long. It should exceed `roundTimeoutMs` plus
+   * `backoffMaxMs`, so that a proposer which has waited for a rival still has time for its own attempt.
    */
   readonly noQuorumMs: number;
-  /** A server that a round must gather from may leave it without an answer for this long. */
+  /** A round fails with `silent` if a server whose log it must gather has not answered for this long. */
   readonly silentMs: number;
-  /** Background exchange of heights. */
+  /** The interval at which a server sends its committed height to its peers. */
   readonly statusMs: number;
-  /** After the k-th lost duel in a row a proposer waits a random part of this, times 2^k, at most `backoffMaxMs`. */
+  /**
+   * The base of the exponential backoff. After losing to a higher ballot k times in a row, a proposer waits for a
+   * random time of up to `backoffMs` * 2^k, capped at `backoffMaxMs`.
+   */
   readonly backoffMs: number;
   readonly backoffMaxMs: number;
   /** The pause between two pages of blocks that a snapshot skipped, so that fetching them does not slow new rounds. */
@@ -45,20 +57,24 @@ export const defaultTiming: Timing = {
 
 /** Bounds of what one message carries. */
 export interface Limits {
-  /** Entries of a local log in a Promise. Longer logs take several rounds. */
+  /** The most entries of a local log that one Promise carries. Longer logs take several rounds. */
   readonly gatherEntries: number;
-  /** Entries of the blocks in one page; a page holds at least one block, whatever its size. */
+  /**
+   * The most entries in one page of blocks for a peer that catches up. A page holds at least one block, whatever its
+   * size.
+   */
   readonly pageEntries: number;
   /**
-   * Approximate bytes of a Promise or a page, and the limit for one value of a replicated log. A message that takes
-   * longer to send than a round lasts is resent for ever. A block holds the Promises of all servers.
+   * The approximate limit in bytes for a Promise or a page of blocks, and the limit for one value of a replicated log.
+   * A block can be several times as large, because it combines the Promises of all servers. A message that takes longer
+   * to send than a round lasts is resent for ever.
    */
   readonly messageBytes: number;
   /** A server that lacks more entries than this is sent a snapshot instead of pages. */
   readonly snapshotEntries: number;
 }
 
-/** What bounds a page of blocks. */
+/** The limits on the size of one page of blocks. */
 export type PageLimits = Pick<Limits, 'pageEntries' | 'messageBytes'>;
 
 export const defaultLimits: Limits = {
@@ -70,42 +86,58 @@ export const defaultLimits: Limits = {
 
 /** The identity of a server's disk, as its peers see it. */
 export interface OwnDisk {
-  /** 16 hexadecimal digits. */
+  /** The disk's random identity, as 16 hexadecimal digits. */
   readonly identity: string;
-  /** The height of the block that admitted it; 0 for the server's first disk. */
+  /** The height of the block that admitted the disk; 0 for the server's first disk, and while `waits` is true. */
   readonly since: number;
-  /** It waits for the block that names it. */
+  /** Whether the disk is a replacement that still waits for the block that admits it. */
   readonly waits: boolean;
 }
 
-/** What a round covered for this server, whichever server led it. */
+/**
+ * Describes which of this server's requests a round has served, and with which logs. Any server may have led the round.
+ */
 export interface LocalCoverage {
-  /** Highest request number issued before the round began (`Consensus.nextRequestNumber`). It covers all up to that. */
+  /** The round began after all requests of this server up to this number (see `Consensus.nextRequestNumber`). */
   readonly asked: number;
-  /** The servers whose logs it gathered. */
+  /** The servers whose logs the round gathered. */
   readonly gathered: readonly NodeId[];
-  /** Some log held more than it could send. */
+  /** Whether some server's local log was too long for its promise, so that the round gathered only a part of it. */
   readonly more: boolean;
 }
 
-/** How a round ended, or what came instead of it. */
+/** The outcome of a request for a round. */
 export type RoundEnd =
-  /** A block made of fresh logs is committed. */
+  /** The round has committed a new block, made of the local logs that it gathered. */
   | (LocalCoverage & { readonly kind: 'fresh' })
-  /** Nobody has anything in its log. */
+  /** All gathered logs were empty, so the round proposed no block. */
   | (LocalCoverage & { readonly kind: 'empty' })
-  /** A block is committed that says nothing about what the logs still hold. */
+  /**
+   * The chain has grown in a way that does not show what the local logs still hold, for example by a fetched block or
+   * one from an earlier ballot.
+   */
   | { readonly kind: 'other' }
-  /** No majority answered in time, or fewer servers than a majority were to be gathered from. The block may be chosen yet. */
+  /**
+   * No majority answered in time, or `gather` named fewer servers than a majority. A block that was proposed may still
+   * be chosen later.
+   */
   | { readonly kind: 'no-quorum' }
   /** Servers that the round must gather from stayed silent. */
   | { readonly kind: 'silent'; readonly missing: readonly NodeId[] }
-  /** A block has replaced this server's disk. It decides nothing more, and ends once that block is durable. */
+  /**
+   * A block has replaced this server's disk. The server takes no further part, and stops once that block is durable.
+   */
   | { readonly kind: 'replaced'; readonly error: SynodError };
 
-/** What is replicated. Called inside a step; what it persists joins the same atomic write. */
+/**
+ * The replicated state machine. Its methods are called inside a step, and the records that they put join that step's
+ * atomic write.
+ */
 export interface Application<T> {
-  /** The next block of the chain is committed: apply it. Called once per height, in order, but for those skipped. */
+  /**
+   * Applies the next committed block. Called once per height and in order, except for the heights that a snapshot
+   * skips.
+   */
   apply(block: Block<T>, effects: PaxosEffects<T>, now: Time): void;
   /** The state after all blocks so far, for a server that is far behind. Return undefined to send blocks instead. */
   snapshot(): Uint8Array | undefined;
@@ -125,11 +157,17 @@ export interface Application<T> {
    * change the values of entries that conflict with earlier ones, but not their owners, sequence numbers or order.
    */
   reconcile?(entries: readonly Entry<T>[]): readonly Entry<T>[];
-  /** The proposer is idle again, or a block came. Call `requestRound` if another round is needed. */
+  /**
+   * Called when a round has ended or the chain has grown. Both clear the pending requests, so call `requestRound` if
+   * another round is needed.
+   */
   ended(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void;
 }
 
-/** The effects of one step, as far as Paxos makes them: the kernel's `Effects` of any machine it is part of. */
+/**
+ * The part of the kernel's `Effects` that Paxos uses to store records and send messages. The enclosing machine passes
+ * in its own.
+ */
 export interface PaxosEffects<T> {
   put(key: string, value: PaxosRecord<T> | undefined): void;
   to(node: NodeId, message: PaxosMessage<T>): void;

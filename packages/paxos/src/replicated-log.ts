@@ -21,23 +21,31 @@ import { Replacing, type ReplaceResult } from './membership/replacing.js';
 import { liveKeys, readPaxosRecord, writePaxosRecord, type PaxosRecord } from './encoding/records.js';
 import { Syncs } from './log/syncs.js';
 
-/** The vocabularies of a replicated log of `T`. */
+/** The commands, results, messages and stored records of a replicated log of `T`. */
 export interface LogProtocol<T> {
   command:
     | { readonly type: 'append'; readonly value: T }
     /** Committed blocks from a height on, as this server has them. */
     | { readonly type: 'read'; readonly from: number }
-    /** A round that nobody's value needs: after it this server has every block that held an answered append before. */
+    /**
+     * Runs a round without appending a value. Afterwards this server holds every block that was committed before the
+     * call.
+     */
     | { readonly type: 'sync' }
-    /** How this server stands, as it knows without asking anybody. */
+    /** Reports this server's own state, without contacting its peers. */
     | { readonly type: 'status' }
-    /** Gives a server another disk and address. Done already, it is done again with the same result. */
+    /**
+     * Gives a server another disk and address. Repeating a change that is already in effect returns the same result.
+     */
     | { readonly type: 'replace'; readonly change: Change };
   result:
-    /** The value stands in the committed block of this height, or below it if a snapshot brought it. */
+    /**
+     * The value is committed in the block at `height`. If this server learned of it from a snapshot, the block may be a
+     * lower one.
+     */
     | { readonly type: 'appended'; readonly height: number; readonly sequence: number }
     | { readonly type: 'blocks'; readonly height: number; readonly blocks: readonly Block<T>[] }
-    /** Nothing above this height was committed when it was asked for. */
+    /** No block above `height` had been committed when `sync` was called. */
     | { readonly type: 'synced'; readonly height: number }
     /** `ready`: enough peers know its disk for it to vote. `linked`: peers whose links are up. */
     | { readonly type: 'status'; readonly height: number; readonly ready: boolean; readonly linked: readonly NodeId[] }
@@ -52,15 +60,24 @@ export interface ReplicatedLogOptions<T> extends Omit<ConsensusOptions<T>, 'appl
    * with `read` (the package's README shows how).
    */
   readonly onBlock?: (block: Block<T>) => void;
-  /** With it a server that is far behind skips blocks and gets their sum instead. Default: it gets all blocks. */
+  /**
+   * Enables snapshots: a server that is far behind then gets the application's state instead of the blocks. By default
+   * it gets every block.
+   */
   readonly state?: LogState;
 }
 
 /** The state machine that follows the log, as far as snapshots need it. */
 export interface LogState {
-  /** What all blocks so far amount to; undefined while the application does not know that, after a restart. */
+  /**
+   * Encodes the state after all blocks so far. Returns undefined if that state is not available, for example just after
+   * a restart.
+   */
   snapshot(): Uint8Array | undefined;
-  /** Replaces all that blocks amounted to: blocks up to `height` were skipped. */
+  /**
+   * Replaces the whole state with a peer's snapshot, which includes the blocks up to `height`. `onBlock` is not called
+   * for the skipped blocks.
+   */
   restore(state: Uint8Array, height: number): void;
 }
 
@@ -92,9 +109,12 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
   readonly #options: ReplicatedLogOptions<T>;
   readonly #consensus: Consensus<T>;
   readonly #replacing = new Replacing();
-  /** Appends that wait for a promise to carry them: their entries need no durable write but that of the promise. */
+  /**
+   * The appends that are not in the local log yet. They enter it with this server's next promise, and so share that
+   * promise's disk write.
+   */
   readonly #unlogged: { readonly id: OperationId; readonly value: T }[] = [];
-  /** Appends of this incarnation that wait for their block, by sequence. */
+  /** The appends since this process started that are in the local log and wait to be committed, by sequence number. */
   readonly #waiting = new Map<number, OperationId>();
   readonly #syncs = new Syncs();
   #effects = new Effects<LogProtocol<T>>();
@@ -224,7 +244,10 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
     );
   }
 
-  /** Entries stay in the local log, and a later round may still commit them. What no promise carried is nowhere. */
+  /**
+   * Fails all waiting callers, because no majority answers. An append that has not entered the local log has definitely
+   * failed. One that has entered it has an unknown outcome, because a later round may still commit it.
+   */
   #giveUp(): void {
     const because = (consequence: string): SynodError =>
       this.#consensus.ready
@@ -238,7 +261,10 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
     this.#waiting.clear();
   }
 
-  /** Fails all waiting callers, because this server has stopped deciding. What only its log holds is lost. */
+  /**
+   * Fails all waiting callers, because this server's disk was replaced. Entries that are only in its local log are
+   * lost.
+   */
   #fail(error: SynodError): void {
     this.#refuse([...this.#unlogged.splice(0).map(({ id }) => id), ...this.#syncs.giveUp()], error);
     this.#refuse(this.#waiting.values(), error);

@@ -6,8 +6,9 @@ import type { PaxosEffects } from '../options.js';
 import { paxosKeys } from '../encoding/records.js';
 
 /**
- * The acceptor of *Paxos Made Simple*, section 2.2, for the one height that is open: the committed one plus one. The
- * promise outlives the height it was given for; what is accepted is forgotten when its height commits.
+ * The acceptor of *Paxos Made Simple*, section 2.2. It votes only at the open height, which is the committed height
+ * plus one. A promise also binds it at all later heights, but the accepted block is forgotten once its height is
+ * committed.
  */
 export class Acceptor<T> {
   #promised: Ballot = noBallot;
@@ -60,7 +61,10 @@ export class Acceptor<T> {
     return true;
   }
 
-  /** The open height is committed: what was accepted for it is history. */
+  /**
+   * Drops the accepted block, because its height is committed and this server never votes there again. The promise
+   * stays.
+   */
   forget(effects: PaxosEffects<T>): void {
     if (this.#accepted === undefined) return;
     this.#accepted = undefined;

@@ -1,3 +1,10 @@
+// Answers the Prepare and Accept messages of proposers. `Acceptor` applies the rules for ballots, and this file adds
+// the rule for heights: a server votes only at its *open height*, which is its committed height plus one.
+//
+// Safety depends on that rule, because an acceptor forgets its vote once the height is committed. Say that S1 has
+// committed block 5, and S2, which missed it, prepares height 5. A promise from S1 would report no accepted block, so
+// S2 could get a different block 5 chosen. S1 therefore refuses, and sends the committed block instead. A request above
+// the open height is kept until this server has caught up.
 import { invariant, type NodeId, type Time } from '@synod/kernel';
 import { transferMs } from '@synod/kernel/internal/transfer-time';
 import { sameBallot } from '../ballot.js';
@@ -13,19 +20,27 @@ interface VoterContext<T> extends DurableState<T> {
   readonly catchUp: CatchUp<T>;
 }
 
-/** An answer that carries entries, and until when it may be crossing the link. */
+/**
+ * A Promise or Nack that was sent: the request that it answers, and when it should have arrived, judging by its size.
+ */
 interface Answer {
   readonly request: Pick<Prepare | Accept<unknown>, 'type' | 'ballot' | 'height'>;
   readonly inTransitUntil: Time;
 }
 
-/** How long a Commit may lag behind the next round's message. */
+/** How long to wait for a Commit that the next round's request has overtaken, before fetching the committed block. */
 const commitLateMs = 20;
 
-/** How a server votes: as its acceptor says, for the one height that is open, with its local log in each promise. */
+/**
+ * Passes requests for the open height to the acceptor, and sends its answers. It adds the local log to a promise that
+ * carries no accepted block.
+ */
 export class Voter<T> {
   readonly #context: VoterContext<T>;
-  /** What was asked for the height after the one that is open: that one is about to be committed here, too. */
+  /**
+   * The last request for a height above the open one. It is answered when the chain has caught up. `at` is when the
+   * wait for the missing Commit began, or infinity if the missing blocks are left to `CatchUp`.
+   */
   #early: { readonly from: NodeId; readonly message: Prepare | Accept<T>; readonly at: Time } | undefined;
   /** The last promise or refusal that each proposer was sent. */
   readonly #answers = new Map<NodeId, Answer>();
@@ -65,7 +80,10 @@ export class Voter<T> {
     effects.to(from, { type: 'accepted', ballot, height, ...proposer.shared.accepting() });
   }
 
-  /** The chain has grown: what came too early is answered now, for nobody asks again soon. */
+  /**
+   * Called when the chain has grown. Answers the request that came too early, if its height is open now, so that its
+   * proposer need not wait until it resends the request.
+   */
   opened(effects: PaxosEffects<T>, now: Time): void {
     const early = this.#early;
     if (!early || early.message.height > this.#context.chain.height + 1) return;
@@ -76,13 +94,19 @@ export class Voter<T> {
     else this.accept(from, message, effects, now);
   }
 
-  /** Drops the early message of a peer whose link is down. It needs no answer, and cannot be asked for a block. */
+  /**
+   * Forgets the last answer to a peer whose link is down, which may be lost. Also drops that peer's early request,
+   * because the peer can neither be answered nor asked for blocks.
+   */
   linkDown(peer: NodeId): void {
     this.#answers.delete(peer);
     if (this.#early?.from === peer) this.#early = undefined;
   }
 
-  /** What came early waits for a Commit that does not come: the block is fetched from who has it. */
+  /**
+   * If an early request has waited in vain for the Commit of the preceding block, fetches that block from the request's
+   * sender, which knows that it is chosen.
+   */
   wake(effects: PaxosEffects<T>, now: Time): void {
     if (!this.#early || now < this.wakeAt!) return;
     const { from, message } = this.#early;
@@ -94,16 +118,21 @@ export class Voter<T> {
     return this.#early && this.#early.at + commitLateMs;
   }
 
-  /** A server votes only for its own committed height + 1: below it sends the blocks, above it catches up first. */
+  /**
+   * Whether the request is for the open height (the committed height + 1), the only one at which this server votes. A
+   * request for a lower height is refused with the committed blocks. One for a higher height is kept while this server
+   * catches up.
+   */
   #isOpen(from: NodeId, message: Prepare | Accept<T>, effects: PaxosEffects<T>, now: Time): boolean {
     const { acceptor, chain, catchUp, proposer } = this.#context;
     const { ballot, height } = message;
     if (height > chain.height + 1) {
-      // The next leader begins at once, and may overtake the Commit that has named it. If this server has
-      // not accepted that block, it lacks more than the Commit and must fetch.
+      // If S1's Commit names S2 to lead next, S2's Prepare can arrive here before that Commit. A server that has
+      // accepted a block probably lacks only the Commit, and waits briefly for it. Any other server must fetch blocks.
       const isNext = height === chain.height + 2 && acceptor.accepted !== undefined;
       if (!isNext) catchUp.fetch(from, height - 1, ballot, effects, now);
-      // Or what it fetches would make it begin a round of its own, which beats this one.
+      // Give way to the sender's round already. Otherwise the arrival of the missing blocks could make this server
+      // start a round of its own, whose higher ballot would abort the sender's.
       proposer.yieldTo(ballot, height, now);
       this.#early = { from, message, at: isNext ? now : Number.POSITIVE_INFINITY };
       return false;
@@ -115,7 +144,10 @@ export class Voter<T> {
     return true;
   }
 
-  /** A proposer cannot know how large an answer is, and repeats its request too early for a large one. That needs no second answer. */
+  /**
+   * Whether the answer to this same request may still be crossing the link. A proposer cannot know how large an answer
+   * is, so it may repeat its request before a large one has arrived. A second copy would only load the link further.
+   */
   #isAnswerInTransit(to: NodeId, { type, ballot, height }: Answer['request'], now: Time): boolean {
     const answer = this.#answers.get(to);
     if (!answer || now >= answer.inTransitUntil) return false;

@@ -33,8 +33,9 @@ export const messageTypes = [
 ] as const satisfies readonly Type[];
 
 /**
- * Messages as bytes, for links between servers whose values have a form on disk and no other: a type, the ballot, the
- * height, and what is left. Blocks travel in the bytes that their hash was made of.
+ * Makes a codec for the messages between servers, from the codec with which values are stored on disk. A message is
+ * encoded as its type, ballot and height, followed by the fields of that type. A block is sent as the exact bytes that
+ * its hash covers, followed by the hash.
  */
 export function messageCodec<T>(values: ValueCodec<T>): {
   encode(message: PaxosMessage<T>): Uint8Array;
@@ -184,7 +185,10 @@ function readTime(reader: ByteReader): { readonly time?: number } {
   return reader.hasMore ? { time: reader.number() } : {};
 }
 
-/** Writes nothing for a plain status, which so keeps its original bytes. */
+/**
+ * Appends the optional `poll` and `answer` of a status. With neither it writes nothing, so a plain status is encoded as
+ * in releases that have no polls.
+ */
 function writePoll(writer: ByteWriter, { poll, answer }: Status): void {
   if (poll === undefined && answer === undefined) return;
   writer.boolean(poll !== undefined);

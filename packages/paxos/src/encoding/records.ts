@@ -27,7 +27,7 @@ export type PaxosRecord<T> =
   | { readonly kind: 'accepted'; readonly ballot: Ballot; readonly block: Block<T> }
   /** The end of the committed chain. */
   | { readonly kind: 'head'; readonly height: number; readonly hash: string; readonly time?: number | undefined }
-  /** The highest sequence of one owner that a block holds. */
+  /** The sequence number of the last committed entry of the server that the record's key names. */
   | { readonly kind: 'owner'; readonly sequence: number }
   | EntryRecord<T>
   | { readonly kind: 'block'; readonly block: Block<T> }
@@ -35,14 +35,17 @@ export type PaxosRecord<T> =
   | { readonly kind: 'identity'; readonly identity: string; readonly standing: MemberState }
   /** The identity of a peer's disk. */
   | { readonly kind: 'peer'; readonly identity: string }
-  /** The heights whose blocks a snapshot let this server skip, not filled in yet; `hash`: that of block `to`. */
+  /**
+   * The range of blocks that this server has skipped with a snapshot, and has yet to fetch. `hash` is the hash of block
+   * `to`.
+   */
   | { readonly kind: 'missing'; readonly from: number; readonly to: number; readonly hash: string }
   /** The current disk and address of a replaced server, according to the chain. */
   | ({ readonly kind: 'member' } & Member);
 
 /**
- * An entry of the local log, linked to the earlier entries that share its record. The run is stored under its first
- * key.
+ * A *run*: consecutive entries of the local log that are stored as one record. `entry` is the newest one, and `before`
+ * links to the earlier ones. The record's key holds the sequence number with which the run began.
  */
 export interface EntryRecord<T> {
   readonly kind: 'entry';
@@ -50,7 +53,7 @@ export interface EntryRecord<T> {
   readonly before?: EntryRecord<T>;
 }
 
-/** In order of sequence. */
+/** Returns the entries of a record, oldest first. */
 export function entriesOf<T>(record: EntryRecord<T>): Entry<T>[] {
   const entries: Entry<T>[] = [];
   for (let at: EntryRecord<T> | undefined = record; at; at = at.before) entries.push(at.entry);
@@ -70,7 +73,10 @@ export const paxosKeys = {
   member: (server: NodeId) => `state/paxos/member/${keyPart(server)}`,
   entry: (sequence: number) => `state/log/${hex(sequence)}`,
   block: (height: number) => `block/${hex(height)}`,
-  /** A block that was accepted, but that a snapshot overtook: perhaps the chosen one. */
+  /**
+   * A block that this server had accepted when a snapshot made it skip that height. It is kept because it may be the
+   * chosen block.
+   */
   overtaken: (height: number) => `overtaken/${hex(height)}`,
 };
 
@@ -79,7 +85,7 @@ export function nodeOfKey(key: string): NodeId {
   return decodeURIComponent(key.slice(key.lastIndexOf('/') + 1));
 }
 
-/** The sequence that ends the key of a run. */
+/** Parses the sequence number at the end of a key that `paxosKeys.entry` has made. */
 export function sequenceOfKey(key: string): number {
   return parseInt(key.slice(key.lastIndexOf('/') + 1), 16);
 }
@@ -101,7 +107,7 @@ const kinds = [
   'member',
   'dated-head',
 ] as const;
-/** Indexed by their stored number. */
+/** A state is stored as its index in this list, so the order must not change. */
 const memberStates: readonly MemberState[] = ['new', 'established', 'replacement'];
 
 /** Writes a record as a kind number and its fields. */
@@ -148,7 +154,10 @@ export function writePaxosRecord<T>(writer: ByteWriter, record: PaxosRecord<T>, 
   }
 }
 
-/** The bytes of `reader` end with the record. */
+/**
+ * Decodes one record. `reader` must hold nothing after it, because an `entry` record is read up to the end of the
+ * bytes.
+ */
 export function readPaxosRecord<T>(reader: ByteReader, codec: ValueCodec<T>): PaxosRecord<T> {
   const kind = kinds[reader.number()];
   if (kind === undefined) return damaged('unknown kind');

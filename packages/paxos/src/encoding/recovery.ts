@@ -16,7 +16,7 @@ export interface DurableState<T> {
   readonly registration: DiskRegistration<T>;
 }
 
-/** Gives the part that it is of one record of what a crash left. */
+/** Passes one stored record, at the server's start, to the component whose state it holds. */
 export function recoverRecord<T>(key: string, record: PaxosRecord<T>, parts: DurableState<T>): void {
   switch (record.kind) {
     case 'round':

@@ -6,7 +6,7 @@ import type { PaxosMessage, PromiseMessage } from '../messages.js';
 /** Formats the value of an entry, such as a transfer. */
 export type ShowValue<T> = (value: T) => string;
 
-/** What a message carries, in lines for people. */
+/** Describes the contents of a message in human-readable lines. */
 export function contentsOf<T>(message: PaxosMessage<T>, showValue: ShowValue<T>): string[] {
   const head = `ballot ${showBallot(message.ballot)}, height ${message.height}`;
   return [head, ...bodyOf(message, showValue)];
@@ -68,7 +68,7 @@ function entryLines<T>(entries: readonly Entry<T>[], showValue: ShowValue<T>): s
   return lines.map((line) => `  ${line}`);
 }
 
-/** `1 entry`, `2 entries` */
+/** Formats the length of a list as `1 entry` or `2 entries`. */
 export function entryCount({ length }: readonly unknown[]): string {
   return counted(length, 'entry', 'entries');
 }

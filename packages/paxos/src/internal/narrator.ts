@@ -18,7 +18,7 @@ type Head = Extract<PaxosRecord<unknown>, { kind: 'head' }>;
 interface Led {
   readonly ballot: Ballot;
   readonly height: number;
-  /** The reply that its running phase waits for; undefined once the attempt is over. */
+  /** The type of reply that the attempt's current phase waits for; undefined once the attempt is over. */
   readonly awaits: 'promise' | 'accepted' | undefined;
   readonly heard: Set<NodeId>;
 }
@@ -91,7 +91,8 @@ export class PaxosNarrator<T> implements Narrator<Narrated<T>> {
     const isOfAttempt = this.#led !== undefined && isOfRound(message, this.#led);
     if (type === 'status') this.#height = height;
     if (isOfAttempt && (type === 'commit' || type === 'withdraw')) this.#endAttempt();
-    // A phase begins with a request to all, this server included. One that is only seen resent has unknown replies.
+    // A phase begins with a request to all servers, including this one. If the narrator sees only a resend to peers, it
+    // has missed the earlier replies, and so does not track that phase.
     const beginsPhase = to === this.#self && (type === 'prepare' || type === 'accept');
     if (!beginsPhase) return;
     const awaits = type === 'prepare' ? 'promise' : 'accepted';

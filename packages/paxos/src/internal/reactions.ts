@@ -9,19 +9,22 @@ type Message = PaxosMessage<unknown>;
 /** One delivery, and what the receiver was seen to do in that step. */
 export interface Handled {
   readonly from: NodeId;
-  /** Everything that it sent. */
+  /** All messages that the receiver sent in this step. */
   readonly sent: readonly Message[];
-  /** What it sent to the sender. */
+  /** The messages that the receiver sent back to `from`. */
   readonly answers: readonly Message[];
-  /** Whether its chain grew. */
+  /** Whether the receiver's chain grew. */
   readonly hasGrown: boolean;
-  /** Its committed height after the step; undefined if it has not shown it yet. */
+  /** The receiver's committed height after the step; undefined if no write or status message has revealed it yet. */
   readonly height: number | undefined;
   /** How a reply relates to the receiver's own attempt; undefined if that began before the narration. */
   readonly standing: ReplyStanding | undefined;
   /** The replies to the running phase so far, this one and the receiver's own included. */
   readonly heard: number;
-  /** Whether the receiver's own reply is among them. It waits for the disk, so it may come after those of its peers. */
+  /**
+   * Whether `heard` includes the receiver's reply to itself. That reply waits for the disk, so it may come after those
+   * of the peers.
+   */
   readonly hasOwnReply: boolean;
   readonly quorum: number;
 }
@@ -123,7 +126,7 @@ function toAccepted(accepted: Accepted, handled: Handled): string {
   return toUndecisive('vote', `${counted(handled.heard, 'vote')} so far, and waited, because ${rule}`, handled);
 }
 
-/** A reply that ended no phase. */
+/** Describes the handling of a promise or vote that did not complete its phase. */
 function toUndecisive(reply: string, progress: string, { from, standing }: Handled): string {
   switch (standing) {
     case 'counts':

@@ -4,7 +4,7 @@ import type { Blocks, Fetch, Snapshot } from '../messages.js';
 import type { Membership } from '../membership/membership.js';
 import type { Application, Limits } from '../options.js';
 
-/** What an answer is made of. */
+/** The parts of a server from which it answers a Fetch. */
 interface Sources<T> {
   readonly chain: Chain<T>;
   readonly membership: Pick<Membership<T>, 'all'>;

@@ -6,8 +6,9 @@ import type { History } from '../messages.js';
 import type { PageLimits, PaxosEffects, Timing } from '../options.js';
 
 /**
- * Fills in the blocks that a snapshot let this server skip, so that its chain can be read in full again: from the
- * highest downwards, a page at a time, from one server at a time, with pauses. Each page is durable progress.
+ * Fetches the blocks that this server has skipped with a snapshot, so that its whole chain can be read again. It works
+ * from the highest block downwards, asks one peer for one page at a time, and pauses between pages. Each page is
+ * stored, so a restart continues where it left off.
  */
 export class Backfill<T> {
   readonly #chain: Chain<T>;
@@ -44,7 +45,10 @@ export class Backfill<T> {
     effects.to(from, { type: 'backfill', ballot, height: missing.to });
   }
 
-  /** Handles a page. A useless one is left to time out, after which another server is asked. */
+  /**
+   * Stores the requested page. If the page fills in no block, the request is left to time out, and then another peer is
+   * asked.
+   */
   received(from: NodeId, { height, blocks }: History<T>, effects: PaxosEffects<T>, now: Time): void {
     if (this.#asked?.from !== from || this.#asked.height !== height) return;
     if (this.#chain.fill(blocks, effects) === 0) return;

@@ -12,35 +12,48 @@ export class CatchUp<T> {
   readonly #chain: Chain<T>;
   readonly #needsAll: () => boolean;
   #fetching: { readonly from: NodeId; readonly height: number; readonly until: Time } | undefined;
-  /** Out of reach: a message from before may still arrive, but a request would be lost. */
+  /**
+   * The peers whose links have gone down. An earlier message from one may still be delivered, but a request to it would
+   * be lost.
+   */
   readonly #unreachable = new Set<NodeId>();
-  /** The highest height that somebody said to have committed. */
+  /** The highest committed height that any peer has reported. */
   #known = 0;
 
-  /** `needsAll`: asked at each request, whether a snapshot would not do. */
+  /**
+   * `needsAll` is called for each request. It returns true if this server needs every block, and so cannot use a
+   * snapshot.
+   */
   constructor(chain: Chain<T>, needsAll: () => boolean) {
     this.#chain = chain;
     this.#needsAll = needsAll;
   }
 
-  /** Blocks are committed that this server does not hold. */
+  /** Whether a peer has reported committed blocks that this server does not hold yet. */
   get running(): boolean {
     return this.#chain.height < this.#known;
   }
 
-  /** `from` holds the blocks up to height `theirs`; we do not. */
+  /**
+   * Notes that the peer `from` has committed up to the height `theirs`, and asks it for the missing blocks unless a
+   * request is pending.
+   */
   fetch(from: NodeId, theirs: number, ballot: Ballot, effects: PaxosEffects<T>, now: Time): void {
     this.#known = Math.max(this.#known, theirs);
     if (this.#unreachable.has(from)) return;
     if (this.#fetching && now < this.#fetching.until) return;
-    // It let the last request wait, perhaps for it speaks and does not hear: first come those who speak up within as long again.
+    // If this peer has left the last request unanswered, its link may work in one direction only. So give the other
+    // peers one more timeout in which to offer the blocks, before asking it again.
     if (this.#fetching?.from === from && now < this.#fetching.until + fetchTimeoutMs) return;
     const height = this.#chain.height + 1;
     this.#fetching = { from, height, until: now + fetchTimeoutMs };
     effects.to(from, { type: 'fetch', ballot, height, entries: this.#chain.entries, whole: this.#needsAll() });
   }
 
-  /** A page arrived and was applied. Only the page that was asked for asks for the next one. */
+  /**
+   * Called after a page of blocks was applied. Requests the next page only if this one answers the pending request, so
+   * that a duplicate does not start a second series of requests.
+   */
   received(from: NodeId, page: Blocks<T>, ballot: Ballot, effects: PaxosEffects<T>, now: Time): void {
     if (this.#fetching?.from !== from || page.blocks[0]?.height !== this.#fetching.height) return;
     this.#fetching = undefined;

@@ -1,3 +1,9 @@
+// Appends chosen blocks to this server's chain. A block is known to be chosen if a Commit names its hash, or if a peer
+// sends it as committed. Having accepted a block is not enough, because a higher ballot may have chosen another one.
+//
+// Everything that follows from a block is stored in the same atomic write: its entries leave the local log, the
+// acceptor forgets its vote, the application applies it, and a replacement of a server takes effect. So a crash cannot
+// leave a block half applied, or the vote forgotten while its height is still open.
 import { invariant, SynodError, type NodeId, type Time } from '@synod/kernel';
 import type { Acceptor } from '../acceptor/acceptor.js';
 import type { DiskRegistration } from '../membership/disk-registration.js';
@@ -20,7 +26,7 @@ interface LearnerContext<T> extends DurableState<T> {
   readonly status: () => Status;
 }
 
-/** The learner: makes the chain grow, by a block or by a snapshot of many, each with all that follows from it in one durable write. */
+/** The learner of Paxos. It extends the chain by chosen blocks, or skips ahead to a peer's snapshot. */
 export class Learner<T> {
   readonly #options: ConsensusOptions<T>;
   readonly #chain: Chain<T>;
@@ -47,16 +53,19 @@ export class Learner<T> {
   }
 
   /**
-   * Goes on from a snapshot, in one atomic durable write, as if all the blocks below had been appended: what was
-   * accepted is history, the promise stays, and exactly what the chain holds leaves the local log. The accepted block
-   * may be the chosen one, and on few disks: it is kept aside until its height is filled in.
+   * Adopts a peer's snapshot in one atomic write, as if all blocks up to its height had been appended. The acceptor
+   * forgets its vote but keeps its promise, and the entries that the snapshot includes leave the local log.
+   *
+   * The accepted block may be the chosen one, and few other disks may hold it. So it is stored under a separate key
+   * until the block of its height has been filled in.
    */
   skip(snapshot: Snapshot, effects: PaxosEffects<T>, now: Time): void {
     if (snapshot.height <= this.#chain.height) return;
     this.#registration.skip(snapshot.members);
     const changed = this.#membership.adopt(snapshot.members, effects);
     this.reportMembers(changed);
-    // If this disk was replaced, the chain holds its successor's entries, which it cannot distinguish from its own.
+    // A replaced disk must not adopt the snapshot. The skipped blocks may hold entries that its successor made under
+    // the same name and sequence numbers, and this server would mistake them for its own.
     const { replaced } = this.#registration;
     if (replaced) {
       const error = new SynodError('replaced', replaced.message, { definite: false }); // a block that was skipped may hold it
@@ -72,7 +81,9 @@ export class Learner<T> {
     this.ended({ kind: 'other' }, effects, now);
   }
 
-  /** Appends the blocks that come next, in order; what is known already is passed over. */
+  /**
+   * Appends committed blocks from a peer, in order. It skips those that the chain already holds, and stops at a gap.
+   */
   adopt(blocks: readonly Block<T>[], effects: PaxosEffects<T>, now: Time): void {
     const before = this.#chain.height;
     for (const block of blocks) {
@@ -95,8 +106,8 @@ export class Learner<T> {
     const accepted = this.#acceptor.accepted?.block;
     const block = own?.block ?? (accepted?.height === height && accepted.hash === hash ? accepted : undefined);
     if (block?.change && this.#registration.isReplacedBy(block.change)) {
-      // This block would stop this server before it could pass the block on. So it waits to get it from a surviving
-      // peer.
+      // The block replaces this server's disk, so appending it would stop the server, which may still be needed to pass
+      // the block on. The server therefore waits until it gets the block from a peer that has committed it.
       if (own) this.#proposer.abandonChosen(now);
     } else if (block) {
       const coverage = isOwn ? undefined : this.#proposer.shared.recordPeerCoverage(message.survey, now);
@@ -107,8 +118,8 @@ export class Learner<T> {
   }
 
   /**
-   * Reports the end of a round. The application requests another if it needs one; for a pending change that is done
-   * here.
+   * Reports the end of a round to the application, which requests another round if it needs one. If a replacement of a
+   * server is still pending, this method requests the next round for it.
    */
   ended(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void {
     const { replaced } = this.#registration;
@@ -122,7 +133,7 @@ export class Learner<T> {
     if (this.#membership.wanted) this.#proposer.requestRound(undefined, effects, now);
   }
 
-  /** One atomic durable write: the block, what it changes, and exactly its entries out of the local log. */
+  /** Appends a chosen block, applies it, and removes its entries from the local log, all in one atomic write. */
   #append(block: Block<T>, effects: PaxosEffects<T>, now: Time, message?: Commit): void {
     this.#chain.append(block, effects);
     if (this.#registration.waits) this.#log.passOver(block.entries);
@@ -131,13 +142,14 @@ export class Learner<T> {
     this.#proposer.advanced(now, message);
     this.#options.application.apply(block, effects, now);
     if (!block.change) return;
-    // The server is replaced from the next height on. A replacement votes for no height up to this one, and the former
-    // disk for none above: a waiting disk has not voted, and a replaced one stops in this very step.
+    // The block replaces a server's disk from the next height on. The two disks never vote at the same height: the new
+    // one does not vote before it appends this block, and the former one stops voting when it appends it.
     const last = this.#chain.committedSequence(block.change.server);
     const member = this.#membership.apply(block, block.change, last, effects);
     this.#registration.changed(effects);
     this.reportMembers([[block.change.server, member]]);
-    // The status makes the former disk learn of its replacement and stop, and gets the new one the status of its peers.
+    // Announce the new height at once. The former disk and the new one then fetch this block, and learn of the
+    // replacement.
     if (!this.#registration.replaced) effects.toAll(this.#linked, this.#status());
   }
 

@@ -11,20 +11,23 @@ interface BarrierContext<T> extends DurableState<T> {
   readonly status: () => Status;
 }
 
-/** Where a server stood at some moment after the poll began. */
+/** A server's committed height, and whether it had voted above it, at some moment after the poll began. */
 interface Position {
   readonly height: number;
-  /** It had accepted a block above `height`. */
+  /** Whether the server had accepted a block for `height` + 1. */
   readonly hasAccepted: boolean;
 }
 
 interface Poll {
   readonly number: number;
-  /** Ballots of this server above this round were made after the poll began. */
+  /**
+   * The highest round number that this server had used when the poll began. Its ballots with higher rounds were made
+   * later.
+   */
   readonly round: number;
   readonly positions: Map<NodeId, Position>;
   resendAt: Time;
-  /** It has lasted for one resend interval, so a Commit that was in flight would have arrived. */
+  /** Whether the poll has lasted for one resend interval, by when a Commit that was in flight should have arrived. */
   isOverdue: boolean;
 }
 
@@ -60,7 +63,8 @@ export class ReadBarrier<T> {
   /** Starts a poll in place of the last one. The server must be ready. */
   begin(effects: PaxosEffects<T>, now: Time): void {
     const { options, timing, chain, acceptor, proposer } = this.#context;
-    // Each incarnation starts at a random number, because answers to the previous one may still be in flight.
+    // Each process numbers its polls from a random start, so that an answer to a poll from before a restart matches no
+    // new one.
     this.#lastNumber = (this.#lastNumber ?? Math.floor(options.random() * 2 ** 32) * 2 ** 20) + 1;
     const own = { height: chain.height, hasAccepted: acceptor.accepted !== undefined };
     this.#poll = {
@@ -86,7 +90,8 @@ export class ReadBarrier<T> {
   /** Answers a peer's poll, or records its answer to this server's. */
   heard(from: NodeId, { height, poll, answer }: Status, effects: PaxosEffects<T>): void {
     const { acceptor, registration, status } = this.#context;
-    // A replacement follows the chain before it votes, but knows nothing of what the former disk has accepted.
+    // Only an admitted disk answers polls. A replacement that waits for admission does not know what the former disk
+    // has accepted, so its answer could hide a chosen block.
     if (poll !== undefined && registration.ready) {
       effects.to(from, { ...status(), answer: { poll, hasAccepted: acceptor.accepted !== undefined } });
     }
@@ -95,7 +100,10 @@ export class ReadBarrier<T> {
     if (answer.poll === this.#poll?.number) this.#record(from, { height, hasAccepted: answer.hasAccepted });
   }
 
-  /** A promise of a later ballot says as much as an answer, and every release gives one. */
+  /**
+   * Counts a promise as an answer to the poll, if its ballot was made after the poll began. A promise also shows its
+   * sender's height and accepted block, and even releases that ignore polls send promises.
+   */
   promised(from: NodeId, { ballot, height, accepted }: PromiseMessage<T>): void {
     if (!this.#poll || ballot.round <= this.#poll.round) return;
     this.#record(from, { height: height - 1, hasAccepted: accepted !== undefined });
@@ -110,7 +118,11 @@ export class ReadBarrier<T> {
     this.finishIfStuck(effects, now);
   }
 
-  /** Requests a round if a block stays undecided, or a peer may answer no polls. Each new block cancels that request. */
+  /**
+   * Requests a round if an overdue poll may not pass without one: an accepted block is still undecided, or a silent
+   * peer may run a release that ignores polls. Each new block clears the proposer's requests, so this is called again
+   * after each.
+   */
   finishIfStuck(effects: PaxosEffects<T>, now: Time): void {
     const { chain, linked, proposer } = this.#context;
     if (!this.#poll?.isOverdue || this.hasPassed) return;
@@ -124,7 +136,10 @@ export class ReadBarrier<T> {
     effects.toAll(silent, { ...this.#context.status(), poll: number });
   }
 
-  /** Keeps the first position of a server. Waiting for later ones could last for as long as the chain grows. */
+  /**
+   * Records only the first position that a server reports in this poll. Later ones may be ever higher while the chain
+   * grows, so the poll might never pass.
+   */
   #record(server: NodeId, position: Position): void {
     if (!this.#positionOf(server)) this.#poll?.positions.set(server, position);
   }
@@ -133,7 +148,10 @@ export class ReadBarrier<T> {
     return this.#context.options.members.flatMap((server) => this.#positionOf(server) ?? []);
   }
 
-  /** A position below a server's replacement is that of the former disk, which has no part in later blocks. */
+  /**
+   * The position that a server has reported. One below the height at which that server was replaced is ignored: it
+   * comes from the former disk, which does not vote on later blocks.
+   */
   #positionOf(server: NodeId): Position | undefined {
     const position = this.#poll?.positions.get(server);
     const admitted = this.#context.membership.get(server)?.height ?? 0;

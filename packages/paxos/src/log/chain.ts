@@ -12,8 +12,9 @@ export interface MissingBlocks {
 }
 
 /**
- * The committed chain of one server: its end in memory, its blocks in storage. Blocks are never dropped; those that a
- * snapshot let it skip are missing for a while, and filled in from above, each proved by the one that follows it.
+ * The committed chain of one server. Its head is kept in memory, and its blocks in storage, from which they are never
+ * deleted. A snapshot leaves a gap of skipped blocks. The gap is filled from the top down, so that each block can be
+ * checked against the hash that its successor names.
  */
 export class Chain<T> {
   readonly #codec: ValueCodec<T>;
@@ -61,29 +62,31 @@ export class Chain<T> {
     return this.#time;
   }
 
-  /** The highest sequence of `owner` that a block holds; 0 if none. */
+  /** The sequence number of the last committed entry of the server `owner`; 0 if there is none. */
   committedSequence(owner: NodeId): number {
     return this.#sequences.get(owner) ?? 0;
   }
 
-  /** The highest sequence of every owner. */
+  /** The sequence number of each server's last committed entry. */
   get sequences(): readonly (readonly [NodeId, number])[] {
     return [...this.#sequences];
   }
 
-  /** How many entries all its blocks hold together. */
+  /** The total number of entries in the chain. */
   get entries(): number {
     let entries = 0;
     for (const sequence of this.#sequences.values()) entries += sequence;
     return entries;
   }
 
-  /** Blocks that a snapshot let it skip and that are not filled in yet. */
+  /** The blocks that this server has skipped with a snapshot, and has not filled in yet. */
   get missing(): MissingBlocks | undefined {
     return this.#missing;
   }
 
-  /** Whether `block` can stand next: the right height, on this very chain, with the hash it claims. */
+  /**
+   * Whether `block` can be appended: it has the next height, names this chain's last hash, and matches its own hash.
+   */
   fits(block: Block<T>): boolean {
     return block.height === this.#height + 1 && block.previous === this.#hash && hasItsHash(block, this.#codec);
   }
@@ -99,7 +102,7 @@ export class Chain<T> {
     this.#moveTo(block, this.#advance(block), effects);
   }
 
-  /** Goes on from where another server stands; the blocks up to there are missing from now on. */
+  /** Moves the head to that of a peer's snapshot, and records the skipped blocks as missing. */
   skipTo(head: Pick<Snapshot, 'height' | 'hash' | 'time' | 'sequences'>, effects: PaxosEffects<T>): void {
     const from = this.#missing?.from ?? this.#height + 1;
     for (const [owner, sequence] of this.#sequences) {
@@ -114,8 +117,8 @@ export class Chain<T> {
   }
 
   /**
-   * Fills in missing blocks, given from the highest downwards. Each must have the hash that the one above it names;
-   * what does not is passed over with all that follows it. Returns how many were filled in.
+   * Stores missing blocks, given from the highest downwards, and returns how many it stored. It stops at the first
+   * block that does not have the hash which the block above it names.
    */
   fill(blocks: readonly Block<T>[], effects: PaxosEffects<T>): number {
     let missing = this.#missing;
@@ -143,7 +146,10 @@ export class Chain<T> {
     return this.#page(limits, (i) => (first + i <= last && i < count ? this.#block(first + i) : undefined));
   }
 
-  /** Blocks from a height downwards. It includes blocks that may not be the chosen ones, which `fill` checks. */
+  /**
+   * Returns a page of blocks from a height downwards. In place of a missing block it may hold one that this server has
+   * only accepted, so the recipient must check the hashes, as `fill` does.
+   */
   pageDown(from: number, limits: PageLimits): readonly Block<T>[] {
     return this.#page(limits, (i) => {
       const block = this.#reader.get(paxosKeys.block(from - i)) ?? this.#reader.get(paxosKeys.overtaken(from - i));
@@ -151,7 +157,10 @@ export class Chain<T> {
     });
   }
 
-  /** The blocks that `at` finds at 0, 1, 2 …, as many as one message may carry, at least one if there is one. */
+  /**
+   * Collects `at(0)`, `at(1)` and so on, until one is undefined or the page is full. The first block is included
+   * whatever its size.
+   */
   #page({ pageEntries, messageBytes }: PageLimits, at: (i: number) => Block<T> | undefined): Block<T>[] {
     const blocks: Block<T>[] = [];
     let entries = 0;
@@ -192,7 +201,10 @@ export class Chain<T> {
     effects.put(paxosKeys.missing, missing && { kind: 'missing', ...missing });
   }
 
-  /** The lowest block that was missing stands on our own chain, or the snapshot was of another one. */
+  /**
+   * Asserts that the lowest missing block links to the block below the gap. If it does not, the snapshot came from a
+   * different chain.
+   */
   #mustContinue(block: Block<T>): void {
     const own = block.height === 1 ? this.#genesis : this.#block(block.height - 1).hash;
     invariant(
@@ -201,7 +213,10 @@ export class Chain<T> {
     );
   }
 
-  /** The owners a block moves on; each of its entries must be the next of its owner. */
+  /**
+   * Returns the last sequence number of each server that has entries in the block. Asserts that each server's entries
+   * continue its committed ones without a gap.
+   */
   #advance(block: Block<T>): Map<NodeId, number> {
     const moved = new Map<NodeId, number>();
     for (const { owner, sequence } of block.entries) {

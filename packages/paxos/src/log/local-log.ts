@@ -4,8 +4,9 @@ import type { Limits, PaxosEffects } from '../options.js';
 import { StoredLog } from './stored-log.js';
 
 /**
- * What this server has executed and no block holds yet, in order of sequence: blocks hold the entries of an owner without
- * gaps, and so does what is left. In memory rest the values alone, as the application holds them too.
+ * The entries that this server has appended, and that no committed block holds yet, oldest first. Blocks take a
+ * server's entries in order, so the remaining sequence numbers are consecutive. Only the values are therefore kept in
+ * memory, and an `Entry` is built on demand.
  */
 export class LocalLog<T> {
   readonly owner: NodeId;
@@ -19,7 +20,10 @@ export class LocalLog<T> {
     this.#codec = codec;
   }
 
-  /** What is left of the run that began with the sequence `first`. Runs arrive in order. */
+  /**
+   * Restores the entries of one stored record. `first` is the sequence number in its key; the oldest entries may have
+   * been removed since. Records must be passed in order.
+   */
   recover(first: number, entries: readonly Entry<T>[]): void {
     this.#stored.recover(first);
     for (const { sequence, value } of entries) {
@@ -30,7 +34,7 @@ export class LocalLog<T> {
     }
   }
 
-  /** Sequences are never used twice: what is committed counts even when the log is empty. */
+  /** Marks the sequence numbers up to a committed one as used, so that they are not reused even if the log is empty. */
   recoverCommitted(sequence: number): void {
     this.#last = Math.max(this.#last, sequence);
   }
@@ -48,7 +52,7 @@ export class LocalLog<T> {
     return this.after(0);
   }
 
-  /** The entries after one sequence. */
+  /** The entries whose sequence numbers are greater than `sequence`. */
   *after(sequence: number): Iterable<Entry<T>> {
     for (let next = Math.max(this.#first, sequence + 1); next <= this.#last; next++) yield this.#entry(next);
   }
@@ -57,7 +61,7 @@ export class LocalLog<T> {
     return sequence >= this.#first && sequence <= this.#last;
   }
 
-  /** The value under a sequence; undefined if the log does not hold that. */
+  /** The value of the entry with this sequence number; undefined if the log does not hold that entry. */
   value(sequence: number): T | undefined {
     return this.#values.at(sequence - this.#first);
   }
@@ -85,14 +89,17 @@ export class LocalLog<T> {
     return { log, more: log.length < this.length };
   }
 
-  /** A block holds entries of a disk that this one replaced: their numbers are used. */
+  /**
+   * Marks the sequence numbers of this server's committed entries as used, without removing anything. A replacement
+   * disk calls this for the entries of the former disk, which were never in its log.
+   */
   passOver(committed: readonly Entry<T>[]): void {
     for (const { owner, sequence } of committed) if (owner === this.owner) this.recoverCommitted(sequence);
   }
 
   /**
-   * Removes exactly the entries that the chain holds up to a sequence, and returns them; later ones stay. Throws
-   * `SynodError` `disk_cut` if the log ends before.
+   * Removes and returns the entries up to `sequence`, which a snapshot has shown to be committed. Throws `SynodError`
+   * `disk_cut` if the log has never reached that number.
    */
   removeUpTo(sequence: number, effects: PaxosEffects<T>): readonly Entry<T>[] {
     if (sequence > this.#last) {
@@ -108,8 +115,8 @@ export class LocalLog<T> {
   }
 
   /**
-   * Removes exactly the own entries that a committed block holds; later ones stay. Throws `SynodError` `disk_cut` if the
-   * log does not hold one.
+   * Removes this server's entries of a committed block from the log. Throws `SynodError` `disk_cut` if the log lacks
+   * one of them.
    */
   remove(committed: readonly Entry<T>[], effects: PaxosEffects<T>): void {
     const { length } = this;

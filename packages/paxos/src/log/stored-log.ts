@@ -3,11 +3,11 @@ import type { Entry } from '../block.js';
 import type { PaxosEffects } from '../options.js';
 import { paxosKeys, type EntryRecord } from '../encoding/records.js';
 
-/** A run ends with so many entries, or bytes of values. */
+/** A run (the entries that share one stored record) is full at this many entries, or at `mostBytes` bytes of values. */
 const mostEntries = 64;
 const mostBytes = 16 * 1024;
 
-/** The run that the next entry may join. */
+/** The newest run of entries, whose record the next entry may still share. */
 interface OpenRun<T> {
   readonly key: string;
   readonly at: Time;
@@ -17,20 +17,23 @@ interface OpenRun<T> {
 }
 
 /**
- * The local log on disk. What is appended at one moment, and so in one turn of the loop, is one record: a store pays for each key.
- * Every step persists the run as far as it goes, so none rests on a later one; of a group the loop writes the last.
+ * The local log on disk. Each key has a cost in the store, so entries that are appended at the same time, in one turn
+ * of the kernel's loop, share one record, called a *run*.
+ *
+ * Each append puts the whole run so far, so no step depends on a later one to be durable. When the loop stores several
+ * steps together, it writes only the last version of the record.
  */
 export class StoredLog<T> {
-  /** The sequence that each run began with, which names it. */
+  /** The sequence number with which each stored run began, oldest first. The run's key is made from it. */
   readonly #firsts = new Fifo<number>();
   #open: OpenRun<T> | undefined;
 
-  /** A run began with this sequence. They come in order. */
+  /** Notes a stored run of entries by the sequence number in its key. Runs must be passed in order. */
   recover(first: number): void {
     this.#firsts.push(first);
   }
 
-  /** `bytes`: about what its value takes. */
+  /** Stores an entry, in the record of the open run if possible. `bytes` is the approximate size of its value. */
   append(entry: Entry<T>, bytes: number, effects: PaxosEffects<T>, now: Time): void {
     const { sequence } = entry;
     let run = this.#open;
@@ -43,7 +46,10 @@ export class StoredLog<T> {
     effects.put(run.key, run.record);
   }
 
-  /** Removes exactly the entries below `first`. `rest`: all others; what stays of a run is written again under the key it had. */
+  /**
+   * Deletes the entries whose sequence numbers are below `first`. `rest` holds the entries that remain. A record that
+   * loses only some of its entries is rewritten under the same key.
+   */
   removeBelow(first: number, rest: Iterable<Entry<T>>, effects: PaxosEffects<T>): void {
     this.#open = undefined;
     const firsts = this.#firsts;

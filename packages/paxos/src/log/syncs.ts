@@ -10,7 +10,7 @@ import type { RoundEnd } from '../options.js';
 export class Syncs {
   #askers: readonly { readonly id: OperationId; readonly asked: number }[] = [];
 
-  /** `asked`: the number of this asking. */
+  /** Adds a waiting caller. `asked` is its request number, from `Consensus.nextRequestNumber`. */
   ask(id: OperationId, asked: number): void {
     this.#askers = [...this.#askers, { id, asked }];
   }

@@ -60,21 +60,25 @@ export class DiskRegistration<T> {
   /** Ends recovery. Throws `SynodError` `replaced` if the stored chain has replaced this disk. */
   recovered(hasBlocks = true): void {
     if (this.replaced) throw this.replaced;
-    // A replacement without any blocks is treated as an empty disk, so the options decide its role.
+    // A disk that was waiting to replace another, but has no blocks yet, counts as empty again if it restarts without
+    // the option `replacement`.
     if (this.#state === 'replacement' && !this.#isReplacement && !hasBlocks) this.#state = undefined;
   }
 
-  /** 16 hexadecimal digits. */
+  /** The random identity of this disk, as 16 hexadecimal digits. */
   get identity(): string {
     return this.#identity;
   }
 
-  /** May vote and execute. */
+  /** Whether this disk may vote and append entries: it has been admitted, and has not been replaced. */
   get ready(): boolean {
     return this.#state === 'established' && !this.#successor;
   }
 
-  /** A replacement that no block has named yet: it follows the chain, in which its own entries are another disk's. */
+  /**
+   * Whether this disk is a replacement that no block has named yet. Meanwhile it fetches the chain, in which the
+   * entries under its server's name are those of a former disk.
+   */
   get waits(): boolean {
     return this.#state === 'replacement' || (this.#isReplacement && this.#state !== 'established');
   }
@@ -135,8 +139,8 @@ export class DiskRegistration<T> {
    */
   hears(from: NodeId, { type }: PaxosMessage<T>): boolean {
     if (this.replaced) {
-      // Its own message arrives only once the replacement is durable, so the server can stop now and will not start
-      // again.
+      // A server's message to itself arrives only after its earlier writes are durable. So the replacement is on disk
+      // by now: the server can stop, and will refuse to restart.
       if (from === this.#self) throw this.replaced;
       return false;
     }
@@ -160,7 +164,7 @@ export class DiskRegistration<T> {
     if (own?.disk === this.#identity && this.#state !== 'established') this.#save('established', effects);
   }
 
-  /** Makes itself known to those of `peers` that have not confirmed it in this incarnation. */
+  /** Sends this disk's identity to those of `peers` that have not confirmed it since this process started. */
   introduce(peers: Iterable<NodeId>, effects: PaxosEffects<T>): void {
     if (this.waits) return;
     const strangers = [...peers].filter((peer) => this.#others.includes(peer) && !this.#acquainted.has(peer));
@@ -176,7 +180,9 @@ export class DiskRegistration<T> {
   introduced(from: NodeId, message: Introduce, effects: PaxosEffects<T>): void {
     const member = this.#membership.get(from);
     let identity = member?.disk ?? this.#known.get(from);
-    // A disk that did not found the cluster may have met an empty one first. That must not stop the real one.
+    // The first disk that is recorded for a peer normally stays on record. But a new or replacement disk may have met
+    // the wrong one first: S1 starts on an empty directory by mistake, S2 records that, and S1 returns on its admitted
+    // disk. S2 must then correct its record, or its answer would stop S1.
     const isLate = this.#state === 'new' || this.since > 0;
     const isOverruled = !member && message.established && isLate && identity !== message.identity;
     if (identity === undefined || isOverruled) {
@@ -199,7 +205,9 @@ export class DiskRegistration<T> {
   ): void {
     if (identity !== this.#identity) {
       if (height < this.since) return; // the peer does not know of the replacement yet
-      // An empty disk records an admitted one as soon as that asks, so this is its late answer to an empty stand-in.
+      // Ignore an outdated answer from a peer with an empty disk. Such a peer corrects its record as soon as an
+      // admitted disk introduces itself, so this answer was meant for an empty disk that ran under this server's name
+      // before.
       if (this.wasAdmitted && height === 0 && unproven.includes(from)) return;
       if (this.#state === 'established' && height > 0) throw this.#replacedBy(`disk ${identity}`, height);
       throw new SynodError(

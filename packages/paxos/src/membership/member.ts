@@ -2,9 +2,9 @@
 export interface Member {
   /** The height of the block that replaced the server. */
   readonly height: number;
-  /** The identity of its disk. */
+  /** The identity of the server's new disk. */
   readonly disk: string;
-  /** `host:port`. */
+  /** The server's new address, as `host:port`. */
   readonly address: string;
   /** Sequence number of the former disk's last entry that is in a block; 0 if none. Its later entries are lost. */
   readonly sequence: number;

@@ -25,7 +25,7 @@ export class Membership<T> {
     this.#replaced.set(server, member);
   }
 
-  /** What the chain says about a server; undefined while it is the one that the configuration names. */
+  /** The disk and address from a server's latest replacement; undefined if it was never replaced. */
   get(server: NodeId): Member | undefined {
     return this.#replaced.get(server);
   }
@@ -35,7 +35,7 @@ export class Membership<T> {
     return this.#replaced;
   }
 
-  /** What the next fresh block must carry. */
+  /** The oldest pending replacement, which this server puts into the next new block that it proposes. */
   get wanted(): Change | undefined {
     return this.#wanted[0];
   }
@@ -82,7 +82,10 @@ export class Membership<T> {
     this.#wanted = [];
   }
 
-  /** A block with a change is committed. `sequence`: the last of that server's entries up to it. */
+  /**
+   * Records the replacement in a committed block. `sequence` is the number of the replaced server's last entry up to
+   * and including that block.
+   */
   apply({ height }: Block<T>, { server, disk, address }: Change, sequence: number, effects: PaxosEffects<T>): Member {
     const member: Member = { height, disk, address, sequence };
     this.#set(server, member, effects);
@@ -99,7 +102,8 @@ export class Membership<T> {
   #set(server: NodeId, member: Member, effects: PaxosEffects<T>): void {
     invariant(member.height > (this.#replaced.get(server)?.height ?? 0), 'a server never returns to an earlier disk');
     this.#replaced.set(server, member);
-    // Any other pending change of this server has lost. Its caller gets an error, and decides again.
+    // Drop all pending replacements of this server. A caller that wanted a different one gets an error from
+    // `Replacing`.
     this.#wanted = this.#wanted.filter((wanted) => wanted.server !== server);
     effects.put(paxosKeys.member(server), { kind: 'member', ...member });
   }

@@ -4,7 +4,7 @@ import type { Consensus } from '../consensus.js';
 import type { Member } from './member.js';
 import type { PaxosEffects, RoundEnd } from '../options.js';
 
-/** What a machine around `Consensus` answers to a change that it is asked for. */
+/** The result of a request to replace a server. */
 export type ReplaceResult =
   /**
    * The server is replaced by the block at this height. Blocks hold the former disk's entries up to `sequence`; its
@@ -19,13 +19,16 @@ interface Answer {
 }
 
 /**
- * The callers that wait for a block to hold their change. For the machine that an application builds around
- * `Consensus`.
+ * Tracks the callers that wait for their replacement of a server to be committed. An application's machine uses it
+ * beside `Consensus`.
  */
 export class Replacing {
   #askers: readonly { readonly id: OperationId; readonly change: Change; readonly before: number | undefined }[] = [];
 
-  /** The answer, if there is one at once. */
+  /**
+   * Requests a replacement. Returns the result at once if the change is refused or already committed. Otherwise it
+   * returns undefined, and `settled` gives the result later.
+   */
   ask<T>(
     id: OperationId,
     change: Change,
@@ -41,7 +44,10 @@ export class Replacing {
     return undefined;
   }
 
-  /** A round ended: answers those whose change a block holds by now, and those whom another change of that server beat. */
+  /**
+   * Called when a round ends. Returns the answers for the callers whose change is committed, or has lost to another
+   * change of the same server. All callers fail if there is no quorum, or if this disk was replaced.
+   */
   settled<T>(end: RoundEnd, { membership }: Consensus<T>): Answer[] {
     if (end.kind === 'no-quorum') return this.#fail(noMajority());
     if (end.kind === 'replaced') return this.#fail(end.error);
@@ -65,7 +71,7 @@ export class Replacing {
   }
 }
 
-/** The block may be chosen yet. */
+/** This error is not definite, because a later round may still choose a block that was proposed with the change. */
 function noMajority(): SynodError {
   const message = 'no majority answered in time; the replacement may still happen: retry to find out';
   return new SynodError('no_quorum', message, { definite: false });

@@ -14,29 +14,35 @@ export class Attempt<T> {
   readonly ballot: Ballot;
   readonly height: number;
   /**
-   * Servers whose logs the block must gather. Undefined means the reachable ones, also after it gave up on a required
-   * one.
+   * The servers whose logs the block must include. If undefined, the attempt gathers from those that are reachable. It
+   * is also reset to undefined when the attempt goes on without one of the required servers.
    */
   gather: readonly NodeId[] | undefined;
   /** The highest known request number of each server when the attempt began. */
   readonly asked: ReadonlyMap<NodeId, number>;
-  /** It only finishes a block that was accepted before, and proposes no fresh one. */
+  /** Whether the attempt serves only to commit a block that was accepted earlier. It then proposes no new block. */
   readonly onlyFinishes: boolean;
   readonly promises = new Map<NodeId, PromiseMessage<T>>();
   /** The servers that have answered the current phase. */
   heard: Quorum;
-  /** Set in phase 1 when a quorum has promised: when that was, and how long to wait for the rest that is in reach. */
+  /**
+   * `quorumAt` is when the attempt, having a quorum of promises, began its limited wait for the other reachable
+   * servers. `gatheredAt` is the deadline of that wait.
+   */
   quorumAt: Time | undefined;
   gatheredAt: Time | undefined;
-  /** When the running phase is sent again. */
+  /** When the Prepare or Accept is next resent to the servers that have not answered. */
   resendAt: Time;
   #resends = 0;
   readonly #resendMs: number;
   /** How long the message of the running phase may take to cross a link. */
   #transferMs = 0;
-  /** Set in phase 2. */
+  /** The block that phase 2 proposes. Undefined in phase 1. */
   proposal: Proposal<T> | undefined;
-  /** Whether a vote has reported a request that arrived after the promise of its server. */
+  /**
+   * Whether an Accepted has reported that its sender got a new request after its promise, so that another round is
+   * needed.
+   */
   grown = false;
 
   constructor(fields: {
@@ -69,20 +75,24 @@ export class Attempt<T> {
   }
 
   /**
-   * Whether the logs of further promises could still enter its block. They cannot if it only finishes a block, or once a
-   * promise carries an accepted one: the value rule then forbids a fresh block, whatever the other servers answer.
+   * Whether the logs in further promises could still enter the block. They cannot if the attempt only finishes an
+   * earlier block, or once a promise carries an accepted block, because Paxos then requires an accepted block to be
+   * proposed unchanged.
    */
   get needsLogs(): boolean {
     if (this.onlyFinishes) return false;
     return [...this.promises.values()].every((promise) => promise.accepted === undefined);
   }
 
-  /** Some log held more than it could send. */
+  /** Whether some server's local log was too long to fit into its promise. */
   get more(): boolean {
     return [...this.promises.values()].some((promise) => promise.more);
   }
 
-  /** What it covers, for the requests that were made before it began. */
+  /**
+   * The logs that this attempt has gathered, and the requests that were made before it began. Peers use this to see
+   * whether it has served them.
+   */
   get coverage(): RoundCoverage {
     const { gathered, more, asked } = this;
     return { gathered, more, asked: [...asked] };
@@ -98,7 +108,7 @@ export class Attempt<T> {
     return Math.min(this.resendAt, this.gatheredAt ?? Number.POSITIVE_INFINITY);
   }
 
-  /** A phase has begun: it is sent for the first time. */
+  /** Restarts the resend timer when the request of a phase is sent for the first time. */
   sent(now: Time): void {
     this.#resends = 0;
     this.resendAt = now + this.#transferMs + this.#resendMs;
@@ -142,8 +152,9 @@ export class Attempt<T> {
   }
 
   /**
-   * P2c, the value rule: the accepted block of the highest ballot among the promises, unchanged. Only if there is
-   * none, the gathered logs, and the change that is wanted. Undefined if there is nothing to propose.
+   * Chooses the value by rule P2c of *Paxos Made Simple*. If any promise carries an accepted block, the one with the
+   * highest ballot must be proposed unchanged, because it may already be chosen. Otherwise the value consists of the
+   * gathered logs and `change`. Returns undefined if there is nothing to propose.
    */
   valueToPropose(committedSequence: (owner: NodeId) => number, change?: Change): ValueToPropose<T> | undefined {
     let highest: { readonly ballot: Ballot; readonly block: Block<T> } | undefined;
@@ -169,13 +180,13 @@ export class Attempt<T> {
   }
 }
 
-/** What a block is made of, beside the promises. */
+/** The inputs, other than the promises, from which an attempt builds its block. */
 interface ProposalContext<T> {
   readonly chain: Pick<Chain<T>, 'hash' | 'time' | 'committedSequence'>;
   readonly codec: ValueCodec<T>;
   readonly change: Change | undefined;
   readonly members: readonly NodeId[];
-  /** Whether the block may be the first with a time. */
+  /** Whether the block may carry a timestamp even though no earlier block has one. */
   readonly mayDate?: boolean;
   reconcile?(this: void, entries: readonly Entry<T>[]): readonly Entry<T>[];
 }
@@ -188,7 +199,10 @@ export type ValueToPropose<T> =
       readonly change?: Change;
     };
 
-/** What phase 2 asks to accept. `fresh`: made of gathered logs, not taken over from an earlier ballot. */
+/**
+ * The block that phase 2 proposes. `fresh` is true if it was built from the gathered logs, and false if it was taken
+ * over from an earlier ballot.
+ */
 export interface Proposal<T> {
   readonly block: Block<T>;
   readonly fresh: boolean;

@@ -9,12 +9,18 @@ import { paxosKeys } from '../encoding/records.js';
  */
 const roundsAhead = 100;
 
-/** The ballots of one server: each is above all that it has issued, in this incarnation or before, and all that it has seen. */
+/**
+ * Issues the ballots of one server. Each is higher than all that the server has seen, and than all that it has issued,
+ * even before a restart. A reused ballot could propose two different blocks for one height.
+ */
 export class Ballots<T> {
   readonly #self: NodeId;
   /** The highest round this server made a ballot with; never used again. */
   #issued = 0;
-  /** Up to this round it may make ballots: that is durable before a ballot is sent, and a restart goes on above it. */
+  /**
+   * The highest round that is reserved on disk. A ballot is sent only once its round is reserved, and a restart
+   * continues above this number.
+   */
   #reserved = 0;
   #highestSeen: Ballot = noBallot;
 

@@ -1,10 +1,10 @@
 interface Readings {
-  /** The times in the promises. */
+  /** The time of day that each promise has reported. */
   readonly clocks: readonly number[];
   readonly quorum: number;
   /** The time of the block before, if it has one. */
   readonly previous: number | undefined;
-  /** Whether the block may be the first with a time. */
+  /** Whether the block may carry a timestamp even though no earlier block has one. */
   readonly mayDate: boolean;
 }
 

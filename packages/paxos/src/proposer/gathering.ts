@@ -30,7 +30,7 @@ export class Gathering {
     return [this.#self, ...this.#linked];
   }
 
-  /** Connected, and likely to answer soon. */
+  /** The connected servers, without those that were recently too late for a round. */
   responsive(now: Time): readonly NodeId[] {
     return this.connected.filter((node) => !this.#responsiveness.isLate(node, now));
   }
@@ -43,23 +43,31 @@ export class Gathering {
       this.limit(attempt, now);
       return false;
     }
-    // A peer that needed extra time is not waited for again at once, or it would delay every round.
+    // Record how long the last promise took after the quorum. If that was long, the next rounds do not wait for its
+    // sender, which would otherwise delay each of them.
     if (attempt.quorumAt !== undefined)
       this.#responsiveness.waitedFor(attempt.gathered.at(-1)!, now - attempt.quorumAt, now);
     return true;
   }
 
-  /** Sets a deadline for the remaining promises, unless the attempt must wait for named servers. */
+  /**
+   * Sets a deadline for the remaining promises once a quorum has promised, unless the attempt must wait for the servers
+   * in its `gather`.
+   */
   limit(attempt: Attempt<unknown>, now: Time): void {
     if (attempt.gatheredAt !== undefined || !attempt.heard.reached || this.#requests.isPatient(attempt)) return;
     const { gatherMs, noQuorumMs } = this.#timing;
     const timeoutMs = this.#responsiveness.timeoutMs(attempt.missing(this.responsive(now)));
     attempt.quorumAt = now;
-    // Well before the no-quorum timeout, which must not end a round that has a quorum.
+    // The extra time for slow peers is capped at half the no-quorum timeout, which must not end a round that has a
+    // quorum.
     attempt.gatheredAt = now + Math.max(gatherMs, Math.min(timeoutMs, noQuorumMs / 2));
   }
 
-  /** Notes which peers a beaten attempt was still waiting for, because that wait may have cost it the round. */
+  /**
+   * Called when an attempt has lost to a rival. Notes the peers for which it was still waiting although it had a
+   * quorum, because that wait may have caused the loss.
+   */
   beaten(attempt: Attempt<unknown>, now: Time): void {
     if (attempt.phase !== 'prepare' || !attempt.heard.reached) return;
     for (const peer of attempt.missing(this.responsive(now))) this.#responsiveness.keptWaiting(peer, now);

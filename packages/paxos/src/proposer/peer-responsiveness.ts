@@ -2,9 +2,15 @@ import { quorumSize, type NodeId, type Time } from '@synod/kernel';
 import { sameBallot, type Ballot } from '../ballot.js';
 import type { PaxosMessage } from '../messages.js';
 
-/** A late peer is waited for again after this many times its last delay, or else the in-time limit. */
+/**
+ * Rounds wait for a late peer again after this many times its last delay, or this many times `inTimeMs` if no delay was
+ * measured.
+ */
 const forgivenAfter = 20;
-/** Caps a measured delay at this many times the in-time limit, because this server itself may have been paused. */
+/**
+ * Caps a measured delay at this many times `inTimeMs`, because the cause may have been a pause of this server and not
+ * the peer.
+ */
 const mostPatience = 10;
 
 /**
@@ -22,7 +28,7 @@ export class PeerResponsiveness {
   readonly #lateMs = new Map<NodeId, Time>();
   /** When a round last went on without each peer. */
   readonly #missedAt = new Map<NodeId, Time>();
-  /** Cached when an answer arrives, because it is read far more often. */
+  /** The result of `quorum()`. It is computed when an answer arrives, because it is read far more often. */
   #quorum: Time;
 
   /** `inTimeMs`: an answer that takes longer is late. */
@@ -33,7 +39,7 @@ export class PeerResponsiveness {
     this.#quorum = this.#othersNeeded === 0 ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY;
   }
 
-  /** All were asked to promise a ballot. */
+  /** Notes that a Prepare with this ballot was sent to `nodes`, in order to time their answers. */
   asked(nodes: readonly NodeId[], ballot: Ballot, now: Time): void {
     for (const node of nodes) {
       const question = this.#questions.get(node);
@@ -63,17 +69,26 @@ export class PeerResponsiveness {
     this.#lateMs.delete(node);
   }
 
-  /** A round went on without this server. It is not late if its link has come up since it was asked. */
+  /**
+   * Marks `node` as late, because a round went on without its promise. It is excused if its link has come up since the
+   * request, which may then have been lost.
+   */
   missed(node: NodeId, now: Time): void {
     if (this.#questions.has(node)) this.#missedAt.set(node, now);
   }
 
-  /** A round that had its quorum waited so long for this server, and then had its answer. */
+  /**
+   * Notes that a round with a quorum waited a further `waitedMs` for the promise of `node`. A long wait marks that peer
+   * as late.
+   */
   waitedFor(node: NodeId, waitedMs: Time, now: Time): void {
     if (node !== this.#self && waitedMs >= Math.max(this.#inTimeMs, 1)) this.#missedAt.set(node, now);
   }
 
-  /** A round was beaten while it waited for this server. That counts, too, if it has been silent for as long as a round waits. */
+  /**
+   * Notes that a round lost to a rival while it waited for `node`. That marks the peer as late if it has answered
+   * nothing since a request that is at least `inTimeMs` old.
+   */
   keptWaiting(node: NodeId, now: Time): void {
     const question = this.#questions.get(node);
     if (question && now - question.at >= this.#inTimeMs && this.last(node) < question.at) this.#missedAt.set(node, now);
@@ -93,12 +108,15 @@ export class PeerResponsiveness {
     return Math.max(0, ...nodes.map((node) => 2 * (this.#lateMs.get(node) ?? 0)));
   }
 
-  /** When `node` last answered; -Infinity if never in this incarnation. */
+  /** When `node` last answered; -Infinity if it has not since this process started. */
   last(node: NodeId): Time {
     return this.#at.get(node) ?? Number.NEGATIVE_INFINITY;
   }
 
-  /** Since when a quorum, self included, has answered; -Infinity if none has. A server alone is its own quorum. */
+  /**
+   * The latest time since which a quorum, counting this server, has answered. It is -Infinity if no quorum has answered
+   * yet, and Infinity in a cluster of one server.
+   */
   quorum(): Time {
     return this.#quorum;
   }

@@ -4,14 +4,15 @@ import type { Commit } from '../messages.js';
 import type { Timing } from '../options.js';
 
 /**
- * How long a proposer stands back for others: for the outcome of somebody else's ballot, for the next leader, and after a lost duel
- * (*Paxos Made Simple*, section 2.4: two proposers could beat each other's ballots for ever).
+ * Decides how long a proposer waits before its next attempt: for the outcome of a rival's ballot, for the server that
+ * was named to lead next, or after a lost *duel*, in which a higher ballot beat its own. Without these waits, two
+ * proposers could beat each other's ballots for ever (*Paxos Made Simple*, section 2.4).
  */
 export class ProposerBackoff {
   readonly #self: NodeId;
   readonly #timing: Timing;
   readonly #random: Random;
-  /** A ballot of somebody else for the open height, or for one that opens soon, whose outcome is given time. */
+  /** The other server's round, or turn to lead, for which this proposer waits, and the deadline of that wait. */
   #foreign: { readonly ballot: Ballot; readonly height: number; readonly until: Time } | undefined;
   #lostDuels = 0;
 
@@ -21,7 +22,10 @@ export class ProposerBackoff {
     this.#random = random;
   }
 
-  /** The end of a backoff that begins at `from`. The more duels were lost in a row, the later it may be. */
+  /**
+   * Returns a random end for a backoff that begins at `from`. The range doubles with each consecutive loss to a rival,
+   * up to `backoffMaxMs`.
+   */
   randomTimeAfter(from: Time): Time {
     return from + this.#random() * this.#longestMs;
   }
@@ -38,7 +42,10 @@ export class ProposerBackoff {
     return Math.min(this.#timing.backoffMs * 2 ** this.#lostDuels, this.#timing.backoffMaxMs);
   }
 
-  /** It waits for a rival that leads or is to lead next, but not beyond `latest`, and a backoff follows. Undefined if there is no wait. */
+  /**
+   * When this proposer may start, if a rival leads or is to lead next: at the rival's deadline or at `latest`,
+   * whichever comes first, plus a random backoff. Undefined if there is no need to wait.
+   */
   endOfWaitForRival(now: Time, latest: Time): Time | undefined {
     const until = Math.min(this.#foreign?.until ?? now, latest);
     return now < until ? this.randomTimeAfter(until) : undefined;
@@ -51,14 +58,20 @@ export class ProposerBackoff {
     this.#foreign = { ballot, height, until: now + this.#timing.roundTimeoutMs };
   }
 
-  /** A rival whose link is down cannot report the end of its round. Returns whether that was waited for. */
+  /**
+   * Stops waiting for a rival whose link is down, because it cannot report the end of its round. Returns whether this
+   * proposer was waiting for it.
+   */
   unlinked(server: NodeId): boolean {
     if (this.#foreign?.ballot.server !== server) return false;
     this.#foreign = undefined;
     return true;
   }
 
-  /** The round of `ballot` ended without a block. Returns whether that was waited for. */
+  /**
+   * Stops waiting for the round of `ballot`, which ended without a block. Returns whether this proposer was waiting for
+   * it.
+   */
   withdrawn(ballot: Ballot): boolean {
     if (!this.#foreign || !sameBallot(this.#foreign.ballot, ballot)) return false;
     this.#foreign = undefined;

@@ -39,6 +39,7 @@ export const successors: Readonly<Record<Name, readonly Name[]>> = {
   preparing: [...fromAnyState, 'accepting'],
   accepting: [...fromAnyState, 'chosen'],
   chosen: [...fromAnyState, 'preparingNext'],
-  // `preparing` once the chosen block is appended, and `chosen` again if the new ballot is too low.
+  // The proposer goes on to `preparing` once the chosen block is appended, and back to `chosen` if its new ballot is
+  // refused as too low.
   preparingNext: [...fromAnyState, 'preparing', 'chosen'],
 };

@@ -44,7 +44,7 @@ export interface ProposerContext<T> {
   readonly membership: Pick<Membership<T>, 'wanted'>;
   /** Whether this server may vote. Until then it leads no rounds either. */
   ready(): boolean;
-  /** Whether this server may propose the first block with a time. */
+  /** Whether this server may put a timestamp into a block even though no earlier block has one. */
   mayDate(): boolean;
   /** See `Application.reconcile`. */
   reconcile?(this: void, entries: readonly Entry<T>[]): readonly Entry<T>[];
@@ -91,7 +91,8 @@ export class Proposer<T> {
    */
   requestRound(gather: readonly NodeId[] | undefined, effects: PaxosEffects<T>, now: Time): void {
     this.#requests.add(gather, now);
-    // The attempt may be waiting without a deadline for named servers, which this request may not need.
+    // The running attempt may be waiting without a deadline for the servers in an earlier request's `gather`. The new
+    // request may not need those servers, so the wait may need a deadline now.
     if (this.#attempt?.phase === 'prepare') this.#gathering.limit(this.#attempt, now);
     this.startIfIdle(effects, now);
   }
@@ -207,7 +208,8 @@ export class Proposer<T> {
     effects.toAll(members, { type: 'commit', ballot, height, hash: proposal.block.hash, next, survey: coverage });
     this.#enter({ name: 'chosen', chosen: attempt });
     if (next !== self) return;
-    // Whether local requests still need named servers is known only after the block is appended.
+    // Do not prepare the next round early if a local request needs the logs of specific servers. Whether it still needs
+    // them is known only after the block is appended.
     if (this.#requests.gather) return;
     this.#requests.add(undefined, now);
     const nextAttempt = this.#sendPrepare(height + 1, effects, now);
@@ -228,7 +230,10 @@ export class Proposer<T> {
     return { block, end: { kind: 'fresh', ...coverage } };
   }
 
-  /** The learner cannot append the chosen block from this server's own Commit. The next attempt will get it from a peer. */
+  /**
+   * Backs off without appending the chosen block, because that block replaces this server's own disk. The server must
+   * get it from a peer that has committed it (see `Learner.learn`).
+   */
   abandonChosen(now: Time): void {
     this.#backoff.lost();
     this.#enter({ name: 'backingOff', until: this.#backoff.randomTimeAfter(now) });
@@ -244,7 +249,8 @@ export class Proposer<T> {
     this.#requests.ended({ kind: 'other' }, now);
     this.#backoff.advanced(height, now, message);
     if (attempt && attempt.height > height) {
-      // It was begun ahead of this block, and goes on even if only the requests of other servers wait.
+      // The attempt for the next height was started before this block was appended. Add a request to keep it running,
+      // because it may serve only the requests of other servers.
       this.#requests.add(undefined, now);
       return this.#enter({ name: 'preparing', attempt });
     }
@@ -253,8 +259,9 @@ export class Proposer<T> {
   }
 
   /**
-   * This server may lead, but no longer needs to. If it led the last round it leads another for the other servers;
-   * otherwise it withdraws, so that they do not wait for it.
+   * Handles a Commit that names this server to lead next, when it has no request of its own left. If this server has
+   * named itself, it leads another round for the requests of its peers. Otherwise it sends Withdraw, so that they do
+   * not wait for it.
    */
   takeTurn(commit: Commit, effects: PaxosEffects<T>, now: Time): void {
     const { self } = this.#context;
@@ -265,7 +272,10 @@ export class Proposer<T> {
 
   // Rounds that end without a block.
 
-  /** No gathered log holds an entry. That covers the requests as well as a block would: no money is on its way. */
+  /**
+   * Ends a round in which no gathered log held an entry. That answers the requests as well as a block would, because it
+   * shows that these servers have nothing left to commit.
+   */
   #endWithEmptyLogs(attempt: Attempt<T>, effects: PaxosEffects<T>, now: Time): void {
     const { self } = this.#context;
     const coverage = this.shared.recordOwnCoverage(attempt);
@@ -277,7 +287,10 @@ export class Proposer<T> {
     if (next === self) this.requestRound(undefined, effects, now);
   }
 
-  /** The logs may hold entries, so this is no empty round, and requests that have come meanwhile need another one. */
+  /**
+   * Ends an attempt that was only to commit an accepted block, and found none. It has ignored the local logs, so it
+   * must not report them as empty, and requests for logs that have arrived meanwhile need another attempt.
+   */
   #endWithNothingToFinish(attempt: Attempt<T>, effects: PaxosEffects<T>, now: Time): void {
     this.#sendWithdraw(attempt, undefined, effects);
     this.#enter({ name: 'idle' });
@@ -285,14 +298,20 @@ export class Proposer<T> {
     else this.#requests.ended({ kind: 'other' }, now);
   }
 
-  /** Too few servers answer. A block that was proposed may still be chosen, because a later round can take it over. */
+  /**
+   * Fails the pending requests, because the servers that they need do not answer or are too few. A block that was
+   * proposed may still be chosen, because a later round can take it over.
+   */
   #giveUp(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void {
     if (this.#attempt) this.#sendWithdraw(this.#attempt, undefined, effects);
     this.#enter({ name: 'idle' });
     this.#endRequests(end, effects, now);
   }
 
-  /** The application may request its next round from within this call, so the state must be up to date before it. */
+  /**
+   * Reports the end of a round to the application. The application may request its next round from within this call, so
+   * the caller must update the proposer's state first.
+   */
   #endRequests(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void {
     invariant(!this.#attempt, 'requests are answered only when no attempt runs for them');
     this.#requests.ended(end, now);
@@ -343,7 +362,8 @@ export class Proposer<T> {
     const wasAwaited = this.#backoff.withdrawn(ballot);
     if (this.#attempt || !this.#requests.exists) return;
     if (wasAwaited) {
-      // Others have waited for that round too, and must not all start at once.
+      // Back off at random, because other servers have waited for the withdrawn round too, and must not all start at
+      // once.
       const until = this.#backoff.randomTimeAfter(now);
       if (this.#state.name !== 'chosen') this.#enter({ name: 'backingOff', until });
     }
@@ -369,7 +389,7 @@ export class Proposer<T> {
     const isCutOff = this.#gathering.connected.length < quorumSize(this.#context.members.length);
     if (isCutOff) return this.#roundTimeout.forget();
     const wasAwaited = this.#backoff.unlinked(peer);
-    // That time has passed, so the server is woken at once.
+    // End the backoff: a deadline of 0 lies in the past, so the server is woken at once.
     if (wasAwaited && this.#state.name === 'backingOff') this.#enter({ name: 'backingOff', until: 0 });
   }
 

@@ -27,7 +27,7 @@ export class RequestWatermarks {
     return ++this.#last;
   }
 
-  /** The number to send to peers: the last request, or 0 if rounds have covered all. */
+  /** The request number to report to peers: that of the last local request, or 0 if rounds have served all of them. */
   get open(): number {
     return this.#last > this.#covered ? this.#last : 0;
   }
@@ -53,7 +53,10 @@ export class RequestWatermarks {
     this.#covered = Math.max(this.#covered, asked);
   }
 
-  /** The highest local request that another server's round covered; undefined if none of this incarnation. */
+  /**
+   * The highest local request number that another server's round has covered. Undefined if the round names no number
+   * that this process has issued.
+   */
   in({ asked }: RoundCoverage): number | undefined {
     const number = asked.find(([server]) => server === this.#self)?.[1] ?? 0;
     return number > this.#before && number <= this.#last ? number : undefined;

@@ -13,8 +13,9 @@ export interface Failure {
 }
 
 /**
- * The pending requests: some need the logs of `gather`, and if `any` is set, some are served by any round. With
- * `onlyFinish`, none needs a log.
+ * A summary of the pending requests. `gather` lists the servers whose logs some request needs, which this file calls
+ * the *named* servers. `any` is true if some request names no servers. `onlyFinish` is set if no request needs logs,
+ * and the round is only to commit a block that was accepted earlier.
  */
 interface Want {
   readonly gather: readonly NodeId[] | undefined;
@@ -23,8 +24,9 @@ interface Want {
 }
 
 /**
- * The requests that wait for a round of this server, and their timeouts. Timeouts depend on answers, not attempts, so a
- * minority times out equally fast whether it is silent, duels for ever, or has one-way links.
+ * The requests that wait for a round of this server, and their timeouts. A timeout runs from the last answers of the
+ * peers, and not from the start of an attempt. So a server without a majority fails equally fast whether its peers are
+ * silent, keep beating its ballots, or have one-way links.
  */
 export class RoundRequests {
   readonly #responsiveness: PeerResponsiveness;
@@ -32,15 +34,18 @@ export class RoundRequests {
   #want: Want | undefined;
   /** When the current requests began to wait, or when phase 2 began, which shows that a quorum had answered. */
   #since: Time = 0;
-  /** The same for servers that must answer; undefined while none must. */
+  /** When the wait for the servers in `gather` began, or when a round last gathered all their logs. */
   #namedSince: Time | undefined;
   /** When the last round ended. A request that is added again in the same step keeps its original timeout. */
   #endedAt: Time | undefined;
-  /** The same, for servers that must answer. */
+  /**
+   * When a round last ended while a request had a `gather` list. If such a request is added again in the same step, its
+   * timeout keeps running.
+   */
   #namedEndedAt: Time | undefined;
   /** Whether a request has arrived since this server's last promise. */
   #isNew = false;
-  /** The last round went on without a server that must answer. */
+  /** Whether the last round went on without the promise of a server in `gather`. */
   #passedOver = false;
 
   constructor(responsiveness: PeerResponsiveness, timing: Timing) {
@@ -67,13 +72,16 @@ export class RoundRequests {
     this.#isNew = false;
   }
 
-  /** Another server's round has gathered from these, and from this server. */
+  /**
+   * Restarts the no-quorum timeout, because another server's round has gathered this server's log and those in
+   * `gathered`. The timeout for the servers in `gather` restarts too if all of them were included.
+   */
   heard(gathered: readonly NodeId[], now: Time): void {
     this.#since = now;
     if (this.gather?.every((node) => gathered.includes(node))) this.#namedSince = now;
   }
 
-  /** Servers whose logs somebody needs. */
+  /** The servers whose logs a pending request needs; undefined if no request names any. */
   get gather(): readonly NodeId[] | undefined {
     return this.#want?.gather;
   }
@@ -92,7 +100,10 @@ export class RoundRequests {
     this.#want = { gather: gather ?? this.#want?.gather, any: !gather || this.#want?.any === true };
   }
 
-  /** Adds a request to finish an undecided block, which any other request includes. */
+  /**
+   * Requests a round that only commits an accepted but undecided block. Any round does that, so a pending request makes
+   * this unnecessary.
+   */
   addFinish(now: Time): void {
     if (this.#want) return;
     if (now !== this.#endedAt) this.#since = now;
@@ -111,7 +122,8 @@ export class RoundRequests {
   gathered(attempt: Attempt<unknown>, now: Time): void {
     this.#since = now;
     if (!attempt.gather) return;
-    // A block that is proposed again passes nobody over: the round after it gathers the logs of the named servers.
+    // An attempt that proposes an earlier block again uses no logs, so no server in `gather` counts as left out. The
+    // following round gathers their logs.
     if (!attempt.needsLogs) return;
     this.#passedOver = attempt.missing(attempt.gather).length > 0;
     if (this.#passedOver) attempt.gather = undefined;
@@ -125,8 +137,8 @@ export class RoundRequests {
   }
 
   /**
-   * Whether an attempt waits for named servers without a deadline. It does if all requests name servers, or if a named
-   * server is alive but was too late for the last round.
+   * Whether an attempt waits for the servers in its `gather` without the usual gathering deadline. It does if all
+   * pending requests name servers, or if the last round left such a server out and a missing one is known to answer.
    */
   isPatient(attempt: Attempt<unknown>): boolean {
     if (!attempt.gather) return false;
@@ -147,7 +159,10 @@ export class RoundRequests {
     return this.#want?.any && !isQuorumIn && noQuorum.at < silent.at ? noQuorum : silent;
   }
 
-  /** A request that names servers waits for each of them, so that a slow machine cannot change what is decided. */
+  /**
+   * The timeout for servers whose logs a request needs. Each may be silent for `silentMs`, and then the request fails.
+   * Going on without a slow server would let its speed change the request's result.
+   */
   #silent(awaited: readonly NodeId[]): Failure {
     return {
       at: Math.min(...awaited.map((node) => this.#silentAt(node))),

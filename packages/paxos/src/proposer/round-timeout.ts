@@ -15,7 +15,10 @@ interface Question {
 
 /** Bounds the remembered requests, because some are never answered. */
 const mostQuestions = 32;
-/** The time that a block of half a million transfers takes to reach four servers at 50 Mbit/s. */
+/**
+ * The cap on the measured delay by which timeouts grow. A block of half a million transfers takes this long to reach
+ * four servers at 50 Mbit/s.
+ */
 const mostLateMs = 20_000;
 
 /**
@@ -39,7 +42,7 @@ export class RoundTimeout {
     this.#members = members;
   }
 
-  /** All are asked for this answer. */
+  /** Starts to time a Prepare or Accept that was sent to all servers. `answer` is the type of the expected reply. */
   asked(answer: Answer, ballot: Ballot, now: Time): void {
     if (this.#questions.length === mostQuestions) this.#questions.shift();
     this.#questions.push({ answer, ballot, at: now, heard: new Quorum(this.#members) });
@@ -71,7 +74,7 @@ export class RoundTimeout {
       resendMs: resendMs + lateMs,
       gatherMs: gatherMs + lateMs,
       turnMs: turnMs + lateMs,
-      // A round has two phases.
+      // These timeouts span both phases of a round, so they get the extra time twice.
       roundTimeoutMs: roundTimeoutMs + 2 * lateMs,
       noQuorumMs: noQuorumMs + 2 * lateMs,
     });

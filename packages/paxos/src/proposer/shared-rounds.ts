@@ -28,7 +28,7 @@ import type { Membership } from '../membership/membership.js';
 import type { Accepted, PromiseMessage, RoundCoverage } from '../messages.js';
 import type { LocalCoverage, Timing } from '../options.js';
 
-/** What sharing needs of the proposer it is part of. */
+/** The parts of the proposer that `SharedRounds` uses. */
 interface SharingContext {
   readonly self: NodeId;
   readonly members: readonly NodeId[];
@@ -72,7 +72,7 @@ export class SharedRounds {
     return { wants: requests.needLogs && (this.#mustLead || membership.wanted !== undefined), asked: this.#open };
   }
 
-  /** The fields that it adds to an Accepted. */
+  /** The fields that this server adds to an Accepted. */
   accepting(): Pick<Accepted, 'asked' | 'more'> {
     return { asked: this.#open, more: this.#context.requests.isNew };
   }
@@ -98,12 +98,16 @@ export class SharedRounds {
     return coverage;
   }
 
-  /** The same for another server's round. Undefined if it has covered no local request. */
+  /**
+   * Records which local requests another server's round has covered, and returns that. Undefined if it has covered
+   * none.
+   */
   recordPeerCoverage(reported: RoundCoverage | undefined, now: Time): LocalCoverage | undefined {
     const { self, requests } = this.#context;
     if (!reported) return undefined;
     const { gathered, more } = reported;
-    // That round has reached a majority and this server, so the requests here must not time out for want of one.
+    // A peer's round that gathered this server's log shows that a majority works, so restart the no-quorum timeout of
+    // the local requests.
     if (gathered.includes(self)) requests.heard(gathered, now);
     const asked = this.#watermarks.in(reported);
     if (asked === undefined || !requests.needLogs) return undefined;
@@ -134,7 +138,8 @@ export class SharedRounds {
     const at = members.indexOf(self);
     const circle = [...members.slice(at + 1), ...members.slice(0, at)];
     const leads = circle.find((member) => this.#mustLeadToo.has(member));
-    // Its next promise renews the claim, so a server that has become unreachable is not named to lead again and again.
+    // Forget that server's wish to lead. It repeats the wish in its next promise if need be, so one that has become
+    // unreachable is not named again and again.
     if (leads !== undefined) this.#mustLeadToo.delete(leads);
     // A block with a change may replace the leader, so this server does not continue by itself after one.
     if (leads !== undefined || attempt.proposal?.block.change) return leads;
