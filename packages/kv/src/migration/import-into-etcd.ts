@@ -30,21 +30,27 @@ import type { KeyValue } from '../protocol/protocol.js';
 export const unfinishedKey = 'synod/unfinished-import';
 const marker = keysOf(unfinishedKey);
 const allKeys = keysOf('', true);
-/** By default, etcd takes 128 operations in a transaction. */
+/** The most keys to copy in one transaction. By default, etcd allows 128 operations in a transaction. */
 const stepKeys = 100;
 const callsAtOnce = 256;
-/** etcd makes some thousand writes a second, so these gaps between the revisions take minutes, and about an hour. */
+/**
+ * How far etcd's revision may be behind the source's. Each missing revision takes a write, and etcd makes a few
+ * thousand a second. From `worthAdvice` (minutes) the user is shown a faster way, and above `largest` (about an hour)
+ * the import is refused.
+ */
 const gaps = { worthAdvice: 500_000, largest: 10_000_000 };
-/** The dummy writes must not fill etcd's quota. */
+/**
+ * etcd is compacted after this many of the dummy writes that raise its revision, so that they do not fill its quota.
+ */
 const compactEvery = 100_000;
 
-/** One run. It only reads the source, and holds its keys in memory. */
+/** One run of an import into etcd. The run never writes to the source, and holds all of the source's keys in memory. */
 export class ImportIntoEtcd {
   readonly #source: Store;
   readonly #target: Store;
   readonly #listener: ImportListener;
   readonly #id = randomUUID();
-  /** The latest revision of the target that it has seen. */
+  /** The latest revision of the target that this run has seen. */
   #revision = 0;
 
   constructor(source: Store, target: Store, listener: ImportListener, timeoutMs?: number) {
@@ -53,7 +59,10 @@ export class ImportIntoEtcd {
     this.#listener = listener;
   }
 
-  /** Rejects with `SynodError`, which is not definite if the copy may be finished. */
+  /**
+   * Copies the store. Rejects with `SynodError`, whose `definite` is false if the copy may be complete despite the
+   * error.
+   */
   async run(): Promise<Imported> {
     const original = await scan(this.#source, rangeOf(allKeys), {});
     refuseUnfitSource(original);
@@ -146,7 +155,8 @@ export class ImportIntoEtcd {
       compactedAt = this.#revision;
       await this.#compact();
     }
-    // A watch that resumes at a revision of the source must fail, and not miss changes silently.
+    // Compact at a revision above the source's. A watch that resumes at a revision of the source then fails, instead of
+    // silently missing changes.
     await this.#write([]);
     await this.#compact();
   }
@@ -164,7 +174,8 @@ export class ImportIntoEtcd {
       if (grantedTTL <= 0n) return;
       // The remaining time is rounded up, so that no key ends early.
       const TTL = wholeSeconds < grantedTTL ? wholeSeconds + 1n : grantedTTL;
-      // An earlier run may have granted it, and it has been running out since then, as in the source.
+      // An earlier run of the import may have granted this lease. That copy can stay, because its TTL has been running
+      // since then, as the original's has.
       await this.#target.call('leaseGrant', { ID, TTL }, { isIdempotent: true }).catch(ignoring('exists'));
       copied++;
     };
@@ -197,7 +208,7 @@ export class ImportIntoEtcd {
     }
   }
 
-  /** etcd has refused these keys as too large together. Its limit may just be lower than the size of a step. */
+  /** Writes keys separately after etcd has refused their transaction as too large. Each key may still fit by itself. */
   async #putOneByOne(kvs: readonly KeyValue[], cause: unknown): Promise<void> {
     if (kvs.length === 1) {
       const problem = `the value of ${JSON.stringify(kvs[0]!.key.toString())} is too large`;
@@ -224,7 +235,10 @@ export class ImportIntoEtcd {
     return originals.length - unmatched.size;
   }
 
-  /** It may be repeated, because a copy puts the same values, and fails once the marker has gone. */
+  /**
+   * Writes the keys and the marker in one transaction. Retrying is safe, because a duplicate of the request puts the
+   * same values, and has no effect once the marker is gone.
+   */
   #write(puts: readonly Operation[]): Promise<void> {
     return this.#whileMarked([...puts, { put: unfinishedKey, value: this.#id }], true);
   }
@@ -241,7 +255,10 @@ export class ImportIntoEtcd {
   }
 }
 
-/** What becomes of the copy is up to the other run, so this one gives no advice. */
+/**
+ * Another run of the import has taken over the target. That run may finish the copy, so this error gets no advice to
+ * retry.
+ */
 class Replaced extends SynodError {
   constructor() {
     super('refused', 'another import has replaced this one');
@@ -258,7 +275,10 @@ function refuseUnfitSource({ kvs }: Listing): void {
   }
 }
 
-/** The keys of a step get one revision. That of a queued run is its place in the queue, so it has a step of its own. */
+/**
+ * Groups keys into transactions ("steps"), oldest key first. All keys of a transaction get the same revision. Queued
+ * runs of jobs are ordered by their revisions, so each of them gets a transaction of its own.
+ */
 function inStepsByCreation(kvs: readonly KeyValue[]): KeyValue[][] {
   const steps: KeyValue[][] = [];
   let roomBytes = 0;
@@ -283,7 +303,7 @@ async function withoutExpired(store: Store, kvs: readonly KeyValue[]): Promise<K
   return left;
 }
 
-/** The name of etcd's own error, in one that `explaining` has wrapped. */
+/** Returns the name of etcd's error, such as `tooLarge`, from an error that `explaining` has wrapped. */
 function refusalIn(error: unknown): EtcdError['refusal'] | undefined {
   const { cause } = error as Error;
   return cause instanceof EtcdError ? cause.refusal : undefined;

@@ -9,7 +9,7 @@ import { scan } from '../protocol/scans.js';
 import type { Backend, KeyValue } from '../protocol/protocol.js';
 import { overheadBytes } from '../store/revisions.js';
 
-/** The keys of one request take about this much. */
+/** The approximate size of the keys and values that an import sends to the target in one request. */
 export const stepBytes: number = 512 << 10;
 
 export interface Imported {
@@ -25,11 +25,14 @@ export type OnProgress = (what: Stage, done: number, total: number) => void;
 
 export interface ImportListener {
   readonly progress: OnProgress;
-  /** The import goes on, but takes longer than the user may expect. */
+  /** Gets a notice for the user when the import continues, but will take longer than expected. */
   readonly advice: (text: string) => void;
 }
 
-/** Leaves out what the error says about the outcome of its one call. */
+/**
+ * Returns an error's message without the part that says whether the call took effect, which concerns only that one
+ * call.
+ */
 export function reasonOf(error: Error): string {
   return fieldsOf(error).problem ?? withoutOutcome(error);
 }
@@ -55,7 +58,9 @@ export interface Expiries {
   readonly revision: number;
   /** The leases that have ended and taken keys with them. */
   readonly leases: ReadonlySet<bigint>;
-  /** Set if the source has changed in any other way too. */
+  /**
+   * The error with which the import must fail, if the source has changed in any other way than by the end of leases.
+   */
   readonly refusal: SynodError | undefined;
 }
 

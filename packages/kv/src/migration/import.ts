@@ -1,5 +1,6 @@
-// Copies a store into an empty one, for `synod kv import`. Synod's part is in store/import-steps.ts, and a target without
-// that gets ordinary writes (import-into-etcd.ts).
+// Copies a store into an empty one, for `synod kv import`. A Synod target has a call for imports, which
+// store/import-steps.ts implements. A target without that call, such as etcd, gets ordinary writes
+// (import-into-etcd.ts).
 import { SynodError } from '@synod/kernel';
 import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { RemoteBackend } from '../client/remote/remote-backend.js';
@@ -14,7 +15,10 @@ import { newLeaseId, pb, type Backend, type Method, type Request, type Response 
 import type { AttachOptions } from '../shared/attach.js';
 import { checksumOf, toChange } from '../store/import-steps.js';
 
-/** etcd limits a page by keys and not by bytes, so each limit follows from the size of the previous page. */
+/**
+ * The size of the pages in which the source is read. etcd limits a page by its number of keys and not by bytes, so the
+ * limit for each page is estimated from the size of the previous one.
+ */
 const page = { firstKeys: 16, mostKeys: 8_192, bytes: 8 << 20, leases: 128 };
 /** A cluster that has just started takes some seconds to learn that all its members support imports. */
 const levelWait = { attempts: 32, pauseMs: 250 };
@@ -30,7 +34,10 @@ export type OpenSource = Pick<Backend, 'call' | 'close'>;
 /** The target lacks Synod's call for imports, and nothing was written. */
 class TakesNoImports extends SynodError {}
 
-/** Rejects with `SynodError`, which is not definite if it is unknown whether the store serves. */
+/**
+ * Copies all keys and leases of `from` into the empty store `to`, and closes both. Rejects with `SynodError`, whose
+ * `definite` is false if it is unknown whether the target serves requests afterwards.
+ */
 export async function importStore(
   from: RemoteOptions | OpenSource,
   to: RemoteOptions | AttachOptions,
@@ -47,7 +54,10 @@ export async function importStore(
   }
 }
 
-/** Makes attempts until one is complete, or fails for a reason that will not pass. */
+/**
+ * Runs the import. Starts it again, a limited number of times, if the target's feature level does not allow imports
+ * yet, or if the source has compacted the revision that was being read.
+ */
 export async function importInto(
   target: Store,
   source: Store,
@@ -104,7 +114,8 @@ export class Importer {
   async run(): Promise<Imported> {
     const total = Number((await this.#range({ countOnly: true })).count);
     const readAt = Number(this.#first!.revision);
-    // This also keeps a store from being imported into itself.
+    // A store at revision 1 has never been written to. The target must be such a store, so this check also keeps a
+    // store from being imported into itself.
     if (readAt <= 1) throw new SynodError('refused', 'the source has never held a key: there is nothing to import');
     await this.#send({});
     await this.#copyLeases();
@@ -159,7 +170,8 @@ export class Importer {
     const source: Store = { call: (method, request) => this.#read(method, request) };
     const expiries = await expiriesSince(source, readAt, this.#leasesByKey);
     if (expiries.refusal) throw this.#failure(expiries.refusal.message);
-    // A member of etcd that is behind lists too few leases. Their keys would be lost, although they have not expired.
+    // A lagging member of etcd may omit leases from its list. The keys of those leases were skipped although they have
+    // not expired, so the import must fail.
     for (const lease of this.#leasesByKey.values()) {
       const isAccountedFor = this.#copiedLeases.has(lease) || expiries.leases.has(lease);
       if (!isAccountedFor) throw this.#failure(`the source has not listed its lease ${lease}`);
@@ -218,7 +230,8 @@ export class Importer {
         throw request.step === 0 ? new TakesNoImports(cause.code, reason, { cause }) : this.#failure(reason, cause);
       }
       const reason = `cannot write to the store: ${reasonOf(cause)}`;
-      // A repeat of the last step can be refused although an earlier attempt has opened the store.
+      // Decide whether the target's state is unknown. The last step, which has `totals`, may have completed the import
+      // even though a retry of it was refused. The first step may have started the import if its error is not definite.
       const isUnknown = request.totals ? refusal !== 'badCopy' : request.step === 0 && !cause.definite;
       if (!isUnknown) throw this.#failure(reason, cause);
       const advice = request.totals ? 'If the store serves, the import is complete' : 'Run the import again';
@@ -233,7 +246,7 @@ export class Importer {
   }
 }
 
-/** A key that is larger than a step gets one of its own. */
+/** Splits keys into groups of at most `stepBytes`, one for each request. A larger key gets a group of its own. */
 function inSteps(kvs: readonly pb.KeyValue[]): pb.KeyValue[][] {
   const steps: pb.KeyValue[][] = [];
   let room = 0;

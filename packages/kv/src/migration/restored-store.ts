@@ -1,23 +1,25 @@
-// The state of a store in a backup, for a restore that changes it.
+// Rebuilds the state of a key-value store from a backup, so that a restore can drop old addresses and raise the
+// revision.
 import { SynodError } from '@synod/kernel';
 import { replayInto, replica, versionIn, type Snapshot } from '@synod/replica/internal/backup';
 import type { Image } from '@synod/server/internal/backup';
 import { commandCodec, format } from '../store/commands.js';
 import { KvMachine } from '../store/kv-machine.js';
 
-/** Revisions are numbers here, and must have room to grow. */
+/** The highest revision after a restore. Revisions are JavaScript numbers, so they need room to grow below 2 ** 53. */
 const maxRevision = 2 ** 52;
 
 export interface RestoredStore extends Snapshot {
   readonly revision: number;
 }
 
-/** Whether these are the stores of a key-value store, and not of another application. */
+/** Whether a backup's images hold the data of a key-value store, and not that of another application. */
 export async function isKeyValueStore(images: readonly Image[]): Promise<boolean> {
   if (images[0]!.format !== replica.format) return false;
   const version = await versionIn(images);
   if (version !== undefined) return version === format;
-  // A store of 0.2.0 does not name its application.
+  // Release 0.2.0 did not record which application wrote the data, so test whether the log replays as a key-value
+  // store.
   return replayInto(images, new KvMachine(), commandCodec).then(
     () => true,
     () => false,

@@ -11,13 +11,14 @@ import { isRead, type Backend, type Method, type pb, type Request, type Response
 import { commandCodec } from '../store/commands.js';
 import { KvMachine } from '../store/kv-machine.js';
 
-/** A client of {@link backendOfCopy}. */
+/** Returns a read-only client of a copy of a store's files. See {@link backendOfCopy}. */
 export async function clientOfCopy(images: readonly Image[], isAbandoned: boolean): Promise<FullKv> {
   return new KvClient(await backendOfCopy(images, isAbandoned), undefined);
 }
 
 /**
- * Its reads give the state at the end of the log, and it refuses all else. No lease ends in it.
+ * Replays a copy of a store's files, and returns a backend that reads keys and leases from the resulting state. The
+ * backend refuses all other requests, and its leases never expire.
  *
  * @param isAbandoned - No process runs the store. Its locks are then left out, because their holders are gone.
  */

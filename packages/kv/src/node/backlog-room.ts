@@ -29,21 +29,25 @@ export function backlogRoomFor<M extends LoggedMethod>(
   if (share === 0) return 0;
   const { store } = machine.state;
   const waitingRuns = Math.max(0, Revisions.indexOf(store).count(openRuns, store.revision) - 1);
-  // The room grows with the backlog, so a store that something else has filled gives next to none.
+  // The allowance grows with the number of queued runs, so a store that is full of other data gets almost none.
   const roomBytes = Math.min(waitingRuns * overheadBytes, mostBacklogRoom(quotaBytes));
   return Math.floor(share * roomBytes);
 }
 
-/** A lock gets only half of the room. The rest is for its holder, so that a task which has run can be recorded. */
+/**
+ * Returns the fraction of the room beyond the quota that a request may use. Joining the queue of a job's lock may use
+ * only half. The rest is kept for the lock's holder, so that it can record a task that has run.
+ */
 function shareOf(type: LoggedMethod, request: object): number {
-  // A grant does not say what it is for. The keys of other leases are still refused, and their clients then revoke them.
+  // A grant does not say whether it is for a job, so every grant may use the room. Other clients still cannot put keys
+  // under their leases, and then revoke them.
   if (type === 'leaseGrant') return 1;
   if (type === 'lockJoin') return (request as Request<'lockJoin'>).name.startsWith(jobPrefixes.lock) ? 1 / 2 : 0;
   if (type !== 'txn') return 0;
   const { compare, success } = request as pb.TxnRequest;
   const isUnderJobLock = compare.some(({ key }) => startsWith(key, jobPrefixes.lock));
   const puts = success.flatMap(({ request: step }) => (step?.$case === 'requestPut' ? [step.value.key] : []));
-  // A task can write keys of its own under the same guard.
+  // Only the records of jobs get extra room. A task may write keys of its own under the job's lock, and those get none.
   const isRecord = puts.length > 0 && puts.every((key) => startsWith(key, runPrefix));
   if (!isUnderJobLock || !isRecord) return 0;
   const joinsQueue = puts.some((key) => startsWith(key, jobPrefixes.lock));

@@ -1,4 +1,4 @@
-// How far a server compacts by itself.
+// Decides when a server compacts the history automatically, and up to which revision.
 import type { KvMachine } from '../store/kv-machine.js';
 import { Revisions } from '../store/revisions.js';
 import { mostBacklogRoom } from './backlog-room.js';
@@ -27,7 +27,8 @@ export function dueCompaction(machine: KvMachine, quota: Sizes, keepRevisions: n
   if (!isTooLong && !isHistoryTooLarge(machine, quota)) return undefined;
   const allowedBytes = allowedHistoryBytes(machine, quota);
   let kept = Math.min(stored, keepRevisions);
-  // One halving frees little if the large values are among the last ones.
+  // Halve the number of kept revisions until their history fits. That takes several rounds if the large values are
+  // recent.
   while (kept > 0 && Revisions.historyBytesAfter(store, store.revision - kept) > allowedBytes) {
     kept = Math.floor(kept / 2);
   }
@@ -37,10 +38,12 @@ export function dueCompaction(machine: KvMachine, quota: Sizes, keepRevisions: n
 function allowedHistoryBytes(machine: KvMachine, quota: Sizes): number {
   const currentBytes = currentBytesOf(machine);
   const roomBytes = quota.bytes - currentBytes;
-  // No compaction gives this server room. It would only take the history away from the servers with a larger quota.
+  // The current keys and leases alone exceed this server's quota, so no compaction can give it room. Compacting would
+  // only take the history away from the servers with a larger quota.
   if (roomBytes + mostBacklogRoom(quota.bytes) <= 0) return Infinity;
   const usualBytes = (quota.preferredBytes - currentBytes) / 2;
-  // The keys alone may exceed the preferred size. Without some history, each write would then cancel the watches that lag.
+  // Allow some history even if the current keys alone exceed the preferred size. Otherwise each write would cause a
+  // compaction, which cancels the watches that lag.
   const leastBytes = roomBytes / 8;
   return Math.max(usualBytes, leastBytes, 0);
 }

@@ -6,7 +6,7 @@ import type { Lease } from '../store/lease.js';
 
 export class DeadlineQueue {
   readonly #deadlineOf: (lease: Lease) => number;
-  /** The children of the place `n` are at `2n + 1` and `2n + 2`, and neither precedes it. */
+  /** The binary heap. The children of index `n` are at `2n + 1` and `2n + 2`, and neither sorts before its parent. */
   readonly #leases: Lease[] = [];
   /** The deadline under which each lease is filed. An array of numbers takes less memory than a field of each lease. */
   readonly #deadlines: number[] = [];
@@ -88,7 +88,10 @@ export class DeadlineQueue {
     return this.#precedes(left, this.#leases[right]!, this.#deadlines[right]!) ? left : right;
   }
 
-  /** Whether the lease at a place may come before another. After a restart many deadlines are equal, and the log decides. */
+  /**
+   * Whether the lease at the heap index `place` may come before `other`. Equal deadlines, which are common after a
+   * restart, are ordered by the log index of the last renewal.
+   */
   #precedes(place: number, other: Lease, otherDeadline: number): boolean {
     const deadline = this.#deadlines[place]!;
     if (deadline !== otherDeadline) return deadline < otherDeadline;

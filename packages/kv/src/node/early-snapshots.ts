@@ -5,18 +5,23 @@
 import type { Clock } from '@synod/kernel';
 import type { ReplicaStatus } from '@synod/replica';
 
-/** A shorter log adds little to a start. */
+/**
+ * The log counts as long once the commands since the last snapshot reach both bounds. A shorter log replays quickly.
+ */
 const longLog = { leastCommands: 10_000, commandsPerMiB: 250 };
-/** The time between two snapshots. It grows with the store, so that they take about a hundredth of it. */
+/** The minimum time between snapshots. It grows with the store's size, so that snapshots take about 1 % of the time. */
 const rest = { leastMs: 60_000, msPerMiB: 2_000 };
 
 /** Takes a snapshot when the log is long and the last snapshot is old. */
 export class EarlySnapshots {
   readonly #clock: Clock;
   readonly #takeSnapshot: () => Promise<unknown>;
-  /** The last command in the newest snapshot. */
+  /** The log index of the last command that the newest snapshot includes. */
   #snapshotIndex = 0;
-  /** The time of the start, or of the last snapshot or attempt. */
+  /**
+   * When the wait for the next snapshot began: at the server's start, at the last snapshot, or at the last attempt at
+   * one.
+   */
   #restsSince: number;
 
   constructor(clock: Clock, takeSnapshot: () => Promise<unknown>) {
@@ -36,7 +41,7 @@ export class EarlySnapshots {
     const hasRested = now - this.#restsSince >= Math.max(rest.leastMs, storeMiB * rest.msPerMiB);
     if (!isLogLong || !hasRested) return;
     this.#restsSince = now;
-    // The replica logs a failure, and the snapshot is due again after the next rest.
+    // The error can be ignored: the replica logs it, and the snapshot is tried again after the minimum interval.
     this.#takeSnapshot().catch(() => {});
   }
 }

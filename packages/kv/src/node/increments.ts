@@ -1,9 +1,10 @@
-// A server's side of `increment`. It computes from its applied state, without asking the leader, and logs ordinary
-// transactions, whose condition catches an outdated state. So every release can apply its log.
+// The server's side of `increment`. The server computes the new value from its applied state, without asking the
+// leader, and logs an ordinary transaction whose condition fails if that state was outdated. The log thus needs no
+// special command, and every release can apply it.
 //
-// The leader learns of each write first. On a busy key it would win every race, and the clients of the other servers would
-// starve. But all servers see each conflict in the log. So a first attempt gives way while the key has conflicts, and only
-// those who have lost try at once.
+// The leader learns of each write first. On a busy key it would win every race, and the clients of the other servers
+// would starve. But all servers see each failed condition in the log. So a first attempt waits while its key has recent
+// conflicts, and only a server that has just lost a race retries at once.
 import type { Random } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import { Cleanups } from '../protocol/cleanups.js';
@@ -20,14 +21,22 @@ import { keyOfSharedWrite } from '../updates/shared-write.js';
 import { Updates } from '../updates/updates.js';
 
 const givingWay = {
-  /** A key is calm once it has had no conflict for as long as so many writes take, or for `maxCalmMs`. */
+  /**
+   * A key is "calm" once it has had no conflict for the duration of `calmWrites` writes, or at most for `maxCalmMs`.
+   */
   calmWrites: 2,
   maxCalmMs: 200,
-  /** Clients that race with `update` may never let it become calm. */
+  /**
+   * The most times that an increment waits for conflicts to cease. Clients that race with `update` may never stop
+   * causing them.
+   */
   maxPauses: 4,
 };
 
-/** A transaction has the key twice, and must fit into the log. */
+/**
+ * The longest key that can be incremented. The transaction contains the key twice, and must fit into one command of the
+ * log.
+ */
 const maxKeyBytes = maxWriteBytes / 2 - 1_024;
 
 interface Server {
@@ -35,7 +44,7 @@ interface Server {
   readonly machine: KvMachine;
   readonly clock: KvClock;
   readonly random: Random | undefined;
-  /** Logs a transaction without the checks that a client's needs. */
+  /** Submits a transaction directly to the log, skipping the validation that a client's request goes through. */
   readonly submit: (request: pb.TxnRequest, limits: CallOptions) => Promise<pb.TxnResponse>;
 }
 
@@ -45,7 +54,7 @@ export class Increments {
   readonly #clock: KvClock;
   readonly #cleanups: Cleanups;
   readonly #updates: Updates;
-  /** When each key with a recent conflict becomes calm, in the order of those conflicts. */
+  /** For each key with a recent conflict, the time until which new increments wait. The oldest conflict comes first. */
   readonly #calmAt = new Map<string, number>();
   #lastWriteMs = 0;
 
@@ -69,7 +78,10 @@ export class Increments {
     return this.#updates.run(key, { change: (current) => incremented(current, by), ttl, signal, timeoutMs });
   }
 
-  /** The server has applied a transaction whose condition did not hold. */
+  /**
+   * Called for each applied transaction whose condition failed. If it looks like an update, new increments of its key
+   * wait briefly.
+   */
   noteConflict(request: pb.TxnRequest): void {
     const key = keyOfSharedWrite(request)?.toString('latin1');
     if (key === undefined) return;
@@ -82,7 +94,7 @@ export class Increments {
     }
   }
 
-  /** The server has ended. */
+  /** Stops the background clean-up of leases. Called when the server has ended. */
   stop(): void {
     this.#cleanups.stop();
   }

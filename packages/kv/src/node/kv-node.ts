@@ -25,23 +25,31 @@ import { writeWarning } from './write-warning.js';
 import { WatchIndex } from './watch-index.js';
 import { WatchStream } from './watch-stream.js';
 
-/** The version in `Status`. Kubernetes asks a watch for its progress only from 3.4.31 or 3.5.13 on. */
+/**
+ * The etcd version that `Status` reports. Kubernetes requests the progress of watches only from etcd 3.4.31 or 3.5.13
+ * on.
+ */
 export const etcdVersion = '3.5.13';
-/** A read gives other requests a turn after about so many keys. A write of more keys counts as a stall. */
+/**
+ * A range read yields to the event loop after about this many keys. A write cannot yield, so if it changes more keys,
+ * the time that it takes is not counted against leases.
+ */
 const sliceKeys = 2_048;
 
 type Result = ReturnType<KvMachine['apply']>;
-/** `beforeRead` delays a range or a read-only transaction once the state is current. */
+/**
+ * The options of a call. A range or a read-only transaction awaits `beforeRead` after any `sync`, and before it reads.
+ */
 type NodeOptions<M extends Method> = BackendOptions<M> & { readonly beforeRead?: () => Promise<void> };
 type Handlers = { readonly [M in Method]: (request: Request<M>, options: NodeOptions<M>) => Promise<Response<M>> };
 
 export interface KvNodeOptions extends UpkeepOptions, QuotaOptions, Pick<ReplicaOptions<never, never>, 'onDivergence'> {
   readonly cluster: string;
-  /** A store in memory has none. */
+  /** The server's data directory. Undefined for a store in memory. */
   readonly dataDirectory?: string;
   /** Draws the ids of leases. Default: the system's random numbers. */
   readonly random?: Random;
-  /** Times leases and upkeep. Default: the process's own clock. */
+  /** The clock for the deadlines of leases and for periodic maintenance. Default: the process's own clock. */
   readonly clock?: KvClock;
 }
 
@@ -56,13 +64,19 @@ export class KvNode implements Omit<Backend, 'close'> {
   readonly quota: Quota;
   /** How far this server's heap can grow: to its limit, or until the container is full. */
   readonly heapBytes: number;
-  /** What the clients of all its watch streams have not taken yet. */
+  /**
+   * The size of the responses that all watch streams of this server have sent, and that their clients have not read
+   * yet.
+   */
   readonly unreadEvents = { bytes: 0 };
   /** Where clients reach this server. It is recorded in the store, so that every server can list it. */
   clientUrl: string | undefined;
-  /** Why it refuses all calls but `status`, if a majority has contradicted its state. */
+  /**
+   * Set if a majority has a different state than this server. The server then refuses all calls but `status` with this
+   * message.
+   */
   whyDiverged: string | undefined;
-  /** Called when it begins to refuse for that reason. */
+  /** Listeners that are called when the server begins to refuse calls because its state has diverged. */
   readonly onDiverged = new Set<() => void>();
   /** Called after each block of commands, and when a snapshot or an import has replaced the store. */
   readonly onChanged = new Set<() => void>();
@@ -72,7 +86,10 @@ export class KvNode implements Omit<Backend, 'close'> {
   readonly #increments: Increments;
   readonly #ids: Pick<pb.ResponseHeader, 'clusterId' | 'memberId'>;
   #replica!: Replica<Command, Result>;
-  /** The store was dropped to make room for a snapshot, which is not whole yet. Nothing may be read meanwhile. */
+  /**
+   * True while the old state has been discarded to free memory for a snapshot that is still being loaded. Reads must
+   * wait.
+   */
   #isDropped = false;
 
   constructor(options: KvNodeOptions) {
@@ -168,19 +185,29 @@ export class KvNode implements Omit<Backend, 'close'> {
     if (begins) this.onDiverged.forEach((listener) => listener());
   }
 
-  /** The replica refuses by itself, but stale reads and watches do not ask it. */
+  /**
+   * Throws if this server's state has diverged. The replica has the same check, but stale reads and watches bypass the
+   * replica.
+   */
   #refuseIfDiverged(): void {
     if (this.whyDiverged !== undefined) throw nothingDone('diverged', this.whyDiverged);
   }
 
-  /** The size of a snapshot's store is known only once it is read. It may be full, and larger quotas may have filled it. */
+  /**
+   * Whether the heap can hold the current store and that of an incoming snapshot together. The snapshot's size is
+   * unknown until it is read, so assume a full quota, or the current size if servers with larger quotas have filled the
+   * store further.
+   */
   get #hasRoomForSecondStore(): boolean {
     const { bytes } = this.machine;
     const expectedBytes = Math.max(bytes, this.quota.bytes);
     return bytes + expectedBytes <= this.quota.capacityBytes;
   }
 
-  /** Frees the keys and the leases. The revisions, the level and the addresses stay, because answers other than reads give them. */
+  /**
+   * Frees the keys and leases to make room for a snapshot. The revision numbers, the feature level and the client
+   * addresses are kept, because responses such as the status and the member list still need them.
+   */
   #dropStore(): void {
     const { store: dropped, clientUrls, level = 1 } = this.machine.state;
     const store = new Revisions();
@@ -207,7 +234,8 @@ export class KvNode implements Omit<Backend, 'close'> {
     if (method !== 'status') this.#refuseIfDiverged();
     validateSize(method, request, this.quotaBytes);
     this.#upkeep.expireAfterStall(this.#replica);
-    // A write follows these expiries in the log, but a read would overtake them.
+    // After a stall of this process, expiries of leases may be on their way through the log. A write is ordered behind
+    // them, but a read must wait, or it would see the keys of expired leases.
     const { expiring } = this.#upkeep;
     const mustWait = expiring && isRead(method, request) && !isLocal(method, request);
     const limited = mustWait ? { ...options, ...(await waitWithin(this.clock, expiring, options)) } : options;
@@ -229,7 +257,8 @@ export class KvNode implements Omit<Backend, 'close'> {
         wake();
       },
     });
-    // The watches of all jobs of a client have one signal, and Node warns of more than ten listeners.
+    // Use `follow` instead of an abort listener: the watches of all jobs of a client share one signal, and Node warns
+    // when a signal has more than ten listeners.
     const unfollow = follow({ abort: onEnd }, signal);
     this.onDiverged.add(onEnd);
     try {
@@ -237,7 +266,8 @@ export class KvNode implements Omit<Backend, 'close'> {
       while (!signal.aborted) {
         this.#refuseIfDiverged();
         if (queue.length === 0) await new Promise<void>((resolve) => (wake = resolve));
-        // One at a time, so that a reader who stops keeps only the responses that count as unread.
+        // Dequeue one response at a time, so that a paused consumer keeps in memory only the responses that still count
+        // as unread.
         while (queue.length > 0 && this.whyDiverged === undefined) {
           const [{ canceled, cancelReason, compactRevision, events }, taken] = queue.shift()!;
           if (canceled) throw compactRevision ? new EtcdError('compacted') : new SynodError('refused', cancelReason);
@@ -273,7 +303,10 @@ export class KvNode implements Omit<Backend, 'close'> {
     };
   }
 
-  /** The state of a server that joins or replaces another is too old even for a stale read. */
+  /**
+   * Whether this server is still catching up after joining or replacing a member. Its state is then too old even for a
+   * stale read.
+   */
   get isJoining(): boolean {
     return this.#replica?.hasCaughtUp === false;
   }
@@ -287,7 +320,7 @@ export class KvNode implements Omit<Backend, 'close'> {
     return { clusterId, memberId, revision: BigInt(revision), raftTerm: this.#term };
   }
 
-  /** `scheme`: that of the links between the servers. */
+  /** Lists the members in etcd's format. `scheme` is the URL scheme of their peer addresses, `http` or `https`. */
   members(scheme: string): pb.Member[] {
     return this.#replica.status().members.map(({ id, address, role }) => {
       const url = this.machine.state.clientUrls.get(id);
@@ -337,7 +370,8 @@ export class KvNode implements Omit<Backend, 'close'> {
         if (!isTtlLease(ID) || !this.endsTtlLeases()) return undefined;
         return this.#replica.submit({ type: 'bind', id: ID }, limitsOf(options));
       };
-      // A server that is behind may learn only with the grant that the command is enabled.
+      // Submit `bind` together with the grant if possible. Otherwise try again after the grant: a lagging server may
+      // learn only by then that the feature level allows `bind`.
       const [response] = await Promise.all([granted, bind() ?? granted.then(bind)]);
       return response;
     },
@@ -402,7 +436,10 @@ export class KvNode implements Omit<Backend, 'close'> {
     },
   };
 
-  /** A large delete takes one turn, because it is atomic. Nobody can renew a lease meanwhile, so that time does not count. */
+  /**
+   * Applies a command and measures how long that takes. A write of many keys blocks the event loop, because it is
+   * atomic. No lease can be renewed meanwhile, so that time is not counted against the leases.
+   */
   #applyTimed(command: Command, position: FullPosition): Result {
     const { store } = this.machine.state;
     const [start, changes] = [this.clock.now(), store.log.length];
@@ -424,7 +461,9 @@ export class KvNode implements Omit<Backend, 'close'> {
     }
   }
 
-  /** For reads, once the state is current. The state machine refuses writes. */
+  /**
+   * Refuses a read while an import is unfinished. Call it after any `sync`. Writes are refused by the state machine.
+   */
   #refuseDuringImport(): void {
     if (this.isImporting) throw new EtcdError('importing');
   }
@@ -438,7 +477,8 @@ export class KvNode implements Omit<Backend, 'close'> {
   }
 
   #submit<M extends LoggedMethod>(type: M, request: Request<M>, options: CallOptions): Promise<Response<M>> {
-    // A client's own compaction would fail behind a later one.
+    // Do not compact automatically ahead of a client's compaction, which would fail if its revision were already
+    // compacted.
     if (type !== 'compact') this.#upkeep.makeRoom(this.#replica);
     const quotaBytes = this.quotaBytes + backlogRoomFor(this.machine, this.quotaBytes, type, request);
     const command = { type, request, quotaBytes } as Command;
@@ -462,7 +502,10 @@ function accepted<T extends object>(result: T | Refusal): T {
   return result;
 }
 
-/** The replica must not see a client's other options. It would take a stray `id` for a retry, and skip the write. */
+/**
+ * Picks the options to pass to the replica. A stray `id` among a client's options could make the replica take the write
+ * for a retry, and skip it.
+ */
 function limitsOf({ signal, timeoutMs }: CallOptions): CallOptions {
   return { signal, timeoutMs };
 }

@@ -2,31 +2,42 @@ import type { Clock } from '@synod/kernel';
 import type { Lease } from '../store/state.js';
 import { LeaseIndex } from './lease-index.js';
 
-/** The leader logs the age of the leases after a share of the shortest TTL, within these bounds. */
+/**
+ * How often the leader logs the time that has passed for the leases: after a fraction of the shortest TTL or of its
+ * time as leader, whichever is less, but within `leastMs` and `mostMs`.
+ */
 const ageing = { leastMs: 1_000, mostMs: 60_000, shareOfTtl: 1 / 5, shareOfLead: 1 / 8 };
-/** A TTL of so many seconds or more does not make the leader log the age sooner. */
+/** The TTL, in seconds, from which the interval between `age` commands is limited by `mostMs` and not by the TTL. */
 const longTtl = Math.ceil(ageing.mostMs / 1000 / ageing.shareOfTtl);
 
 /** The longest time after a stall that the holders of leases get to renew them. */
 const reprieveMs = 2_000;
 
 /**
- * When the leases run out, by this server's monotonic clock. A TTL counts from the moment at which this server applied
- * the renewal. That is after the holder sent it, so no server's deadline is earlier than the holder's own. A server that
- * has restarted or lagged goes on from the age that the log holds, which is a lower bound too.
+ * Tracks when the leases expire, by this server's monotonic clock. A lease must never expire here while its holder
+ * still believes that it is valid.
+ *
+ * A TTL counts from the moment at which this server applied the renewal. That is after the holder sent it, so no
+ * server's deadline is earlier than the holder's own. A server that has restarted or lagged continues from the lease's
+ * age as recorded in the log, which never exceeds the real age.
  */
 export class LeaseClock {
   readonly #clock: Clock;
   readonly #leases: () => Iterable<Lease>;
-  /** The later deadlines that stalls have given. */
+  /** The extended deadlines that `reprieve` has given to leases after this process was blocked. */
   readonly #reprievedUntil = new WeakMap<Lease, number>();
-  /** The time that does not count, and since when it has been growing. */
+  /**
+   * The total time that does not count against leases. `#pausedAt` is the start of the current pause, if there is one.
+   */
   #pausedMs = 0;
   #pausedAt: number | undefined;
   #restoredAt: number;
-  /** When this server learned the leases' ages. */
+  /** When this server last learned the ages of the leases, from the log or from a snapshot. */
   #agedAt: number;
-  /** Only a leader needs the index. It is built at its first use, and then follows the grants and the ends of leases. */
+  /**
+   * The leases ordered by deadline. Only a leader needs this index, so it is built at its first use, and then kept up
+   * to date.
+   */
   #index: LeaseIndex | undefined;
 
   constructor(clock: Clock, leases: () => Iterable<Lease>) {
@@ -48,8 +59,8 @@ export class LeaseClock {
   }
 
   /**
-   * This server was stalled for the last `ms` milliseconds. Until a moment from now, they do not count for the leases that
-   * other processes renew. A lease that lasts beyond that moment gains nothing.
+   * Gives other processes time to renew their leases after this server was blocked for `ms` milliseconds. Extends each
+   * such lease by `ms`, but to at most `reprieveMs` from now. A lease that lasts longer anyway is unchanged.
    */
   reprieve(ms: number, isRenewedElsewhere: (lease: Lease) => boolean): void {
     const latest = this.#now + reprieveMs;
@@ -58,7 +69,7 @@ export class LeaseClock {
     });
   }
 
-  /** The lease has been granted or renewed. */
+  /** Restarts the TTL of a lease that has just been granted or renewed. */
   renewed(lease: Lease): void {
     lease.renewedAt = this.#now;
     this.#index?.add(lease);
@@ -68,22 +79,28 @@ export class LeaseClock {
     this.#index?.remove(lease);
   }
 
-  /** The log has added `ms` milliseconds to the ages of the leases. */
+  /** Called when a command of the log has added `ms` milliseconds to the ages of the leases. */
   aged(ms: number): void {
     const now = this.#now;
-    // Deadlines become earlier only if the log reports more time than this server has counted. Its own reports never do.
+    // If the log reports more time than this server has counted, deadlines may move earlier. The index cannot handle
+    // that, so it must be rebuilt. This server's own reports never cause it.
     if (ms > now - this.#agedAt) this.dropIndex();
     this.#agedAt = now;
   }
 
-  /** A snapshot or a replay has brought the leases. */
+  /**
+   * Called when the leases have been loaded from a snapshot, an import or a replay. Their remaining time counts from
+   * now.
+   */
   restored(): void {
     this.#restoredAt = this.#now;
     this.#agedAt = this.#restoredAt;
     this.dropIndex();
   }
 
-  /** Lets go of all leases until their order is next needed. */
+  /**
+   * Discards the index of deadlines, and with it the references to the leases. The index is rebuilt at its next use.
+   */
   dropIndex(): void {
     this.#index = undefined;
   }
@@ -92,7 +109,11 @@ export class LeaseClock {
     return Math.max(0, this.#deadlineOf(lease) - this.#now);
   }
 
-  /** The time to log as the leases' further age, or 0 if that is not due. A new leader may be restarted soon. */
+  /**
+   * Returns the milliseconds to report in an `age` command, or 0 if none is due. `leadMs` is how long this server has
+   * led. A new leader reports more often, because a restart loses the unreported time, and restarts may come in quick
+   * succession.
+   */
   dueAgeMs(leadMs: number): number {
     const ms = Math.floor(this.#now - this.#agedAt);
     const { shortestTtl } = this.#ensureIndex();

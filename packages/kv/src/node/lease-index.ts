@@ -5,12 +5,15 @@ import { DeadlineQueue } from './deadline-queue.js';
 /** Finds the leases that end next, and the shortest TTL, without visiting the other leases. No deadline may become earlier. */
 export class LeaseIndex {
   readonly #deadlineOf: (lease: Lease) => number;
-  /** Nobody renews the lease of a key with a `ttl`. Those have their own queue, so that a reprieve need not visit them. */
+  /**
+   * The leases of keys that were written with a `ttl`. Nobody renews these, so they are kept apart from the leases that
+   * `forEachRenewable` has to visit.
+   */
   readonly #ofTtlKeys: DeadlineQueue;
   readonly #renewable: DeadlineQueue;
   readonly #countByTtl: Uint32Array;
 
-  /** `longTtl`: the seconds from which a TTL does not matter for `shortestTtl`. */
+  /** `longTtl` is the cap on `shortestTtl`, in seconds. Leases with that TTL or a longer one need not be counted. */
   constructor(deadlineOf: (lease: Lease) => number, longTtl: number) {
     this.#deadlineOf = deadlineOf;
     this.#ofTtlKeys = new DeadlineQueue(deadlineOf);
@@ -18,7 +21,7 @@ export class LeaseIndex {
     this.#countByTtl = new Uint32Array(longTtl);
   }
 
-  /** In seconds, and at most `longTtl`. */
+  /** The shortest TTL of any lease, in seconds, capped at `longTtl`. */
   get shortestTtl(): number {
     const ttl = this.#countByTtl.findIndex((count) => count > 0);
     return ttl < 0 ? this.#countByTtl.length : ttl;
@@ -46,7 +49,10 @@ export class LeaseIndex {
     return due.slice(0, limit);
   }
 
-  /** Visits the leases that have a holder and are due by a time, and some that were postponed beyond it. */
+  /**
+   * Visits all renewable leases that expire by `time`. May also visit some whose deadline has since moved beyond
+   * `time`.
+   */
   forEachRenewable(time: number, visit: (lease: Lease) => void): void {
     this.#renewable.forEachFiledBy(time, visit);
   }

@@ -1,25 +1,26 @@
 import type { Clock } from '@synod/kernel';
 import type { Command } from '../store/commands.js';
 
-/** How often a leader asks again while a member is down or runs an earlier release. */
+/** How often the leader repeats its poll for feature levels while a member is down or runs an earlier release. */
 const askEveryMs = 5_000;
 
 type Advertise = Extract<Command, { type: 'advertise' }>;
 
 /**
- * Finds the level of commands that all members know. The leader asks through the log, and only answers to the last
- * question count, because a server may have gone back to an earlier release since it answered another.
+ * Finds the highest feature level that all members support, so that no command is logged that a member cannot apply.
+ * The leader logs a question, and each member logs its answer. Only answers to the latest question count, because a
+ * server may have been downgraded since it answered an earlier one.
  */
 export class LevelPoll {
   readonly #clock: Clock;
   readonly #level: number;
-  /** The index of the last question, and the servers' answers to it. */
+  /** The log index of the latest question, or 0 if there is none. `#levels` holds each server's answer to it. */
   #question = 0;
   readonly #levels = new Map<string, number>();
   /** The last question of this process: when it was submitted, and its index once it is applied. */
   #asked: { readonly at: number; index?: number } | undefined;
 
-  /** `level`: the highest that this server knows. */
+  /** `level` is the highest feature level that this server supports. */
   constructor(clock: Clock, level: number) {
     this.#clock = clock;
     this.#level = level;
@@ -34,7 +35,11 @@ export class LevelPoll {
     this.#levels.set(server, poll.level);
   }
 
-  /** What this server must submit. `own`: its plain `advertise`. `members`: given only if it leads. */
+  /**
+   * Returns the command that this server should submit now, if any: an answer, or as leader a question or an `enable`.
+   * `own` is its `advertise` command without a poll, and `enabled` is the active level. Pass `members` only on the
+   * leader.
+   */
   due(own: Advertise, enabled: number, members: readonly string[] | undefined): Command | undefined {
     if (enabled >= this.#level) return undefined;
     const say = (question: number): Command => ({ ...own, poll: { question, level: this.#level } });

@@ -8,11 +8,13 @@ import { inMiB, largerHeap, whyLowered, type Quota } from './quota.js';
 const nearlyFull = 0.75;
 /** A warning whose cause remains, or returns, is repeated after this time. */
 const repeatMs = 60 * 60_000;
-/** What a process takes outside its heap: the runtime, LevelDB's buffers, and the blocks and snapshots in flight. */
+/**
+ * The memory that a process needs outside its heap: the runtime, LevelDB's buffers, and blocks and snapshots in flight.
+ */
 const outsideHeapBytes = 160 * MiB;
 /** V8 lets a heap grow to about so many times the store's size before it collects, unless it comes near its limit. */
 const heapGrowth = 5;
-/** A server cannot do with a smaller heap. */
+/** The smallest heap with which a server can run. A warning never recommends less. */
 const leastHeapBytes = 96 * MiB;
 
 export type MemoryWarningKind = 'heap-too-small' | 'quota-near' | 'container-too-small';
@@ -20,7 +22,7 @@ export type MemoryWarningKind = 'heap-too-small' | 'quota-near' | 'container-too
 /** The size of a store, as the quota counts it. */
 export interface StoreSize {
   readonly bytes: number;
-  /** What is left of it after the compactions that this server may make. */
+  /** The part of `bytes` that this server's automatic compactions cannot free. */
   readonly lastingBytes: number;
 }
 
@@ -37,7 +39,9 @@ export class MemoryWarnings {
     this.#warn = warn;
   }
 
-  /** Warns of options that do not suit the heap. They hold all the same. */
+  /**
+   * Warns if `quotaBytes` or `keepRevisions` does not suit the size of the heap. The options stay in effect regardless.
+   */
   checkOptions(keepRevisions: number): void {
     const { bytes, capacityBytes, isLowered } = this.#quota;
     if (bytes > capacityBytes) {
@@ -51,7 +55,10 @@ export class MemoryWarnings {
     }
   }
 
-  /** It is cheap enough to be called for each write. */
+  /**
+   * Warns if the store is getting too large for the heap, the quota or the container. Cheap enough to call for each
+   * write.
+   */
   checkSize({ bytes, lastingBytes }: StoreSize): void {
     if (lastingBytes > this.#quota.capacityBytes) {
       this.#warnIfDue('heap-too-small', () => this.#heapTooSmall(lastingBytes));
@@ -61,7 +68,10 @@ export class MemoryWarnings {
     if (this.#mayOutgrowContainer(bytes)) this.#warnIfDue('container-too-small', () => this.#containerTooSmall(bytes));
   }
 
-  /** The kernel kills such a process before V8 sees a reason to collect its garbage. */
+  /**
+   * Whether the process may exceed its container's memory, and so be killed, before V8 sees a reason to collect
+   * garbage.
+   */
   #mayOutgrowContainer(storeBytes: number): boolean {
     const { heapBytes, memoryBytes } = this.#quota;
     const grownHeapBytes = Math.min(heapGrowth * storeBytes, heapBytes);

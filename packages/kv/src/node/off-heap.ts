@@ -1,15 +1,23 @@
 import type { Change, Revisions } from '../store/revisions.js';
 
-/** Node keeps a string of this length outside the heap if it is made from a buffer. V8 does not copy a slice of it. */
+/**
+ * The minimum length of a slab, a long string that holds many values. Node keeps a string of this length outside the
+ * heap if it is made from a buffer, and V8 does not copy a slice of it.
+ */
 const slabBytes = 1 << 20;
-/** A slice takes 32 bytes of the heap itself, so a shorter value stays where it is. */
+/**
+ * The shortest value that is worth moving off the heap. The string slice that replaces it takes 32 bytes of the heap
+ * itself.
+ */
 const leastBytes = 64;
 
 /**
- * Moves values out of the heap while a store is larger than is safe there. No quota prevents that if the writes were taken
- * before this heap was known, or by an earlier release, and a server must apply them all the same.
+ * Moves values out of V8's heap while the store is too large to be safe there. This server's quota cannot prevent such
+ * a size, because the server must also apply the writes that were accepted with a larger heap, or by an earlier
+ * release.
  *
- * Values are copied into a slab, and each is replaced by an equal slice of it. A slab is freed with its last value.
+ * Values are copied into a slab, a long string outside the heap, and each is replaced by an equal slice of the slab. A
+ * slab is freed with its last value.
  */
 export class OffHeap {
   readonly #safeBytes: number;
@@ -22,13 +30,19 @@ export class OffHeap {
     this.#safeBytes = safeBytes;
   }
 
-  /** Moves the values in the log from a place on. It is only for loading a store, because a value that stays keeps its slab. */
+  /**
+   * Moves the values in `store.log` from the index `from` on off the heap. Use this only while loading a store: a value
+   * that is never overwritten keeps its whole slab in memory.
+   */
   moveWritten(store: Revisions, from: number): void {
     if (store.bytes <= this.#safeBytes) return;
     for (const change of store.log.slice(from)) this.#move(change);
   }
 
-  /** Moves the values that the changes from a place on have replaced. Compactions drop them in this order, slab by slab. */
+  /**
+   * Moves off the heap the old values that were replaced by the changes in `store.log` from the index `from` on.
+   * Compactions drop old values in the same order, so they free whole slabs.
+   */
   moveReplaced(store: Revisions, from: number): void {
     if (store.bytes <= this.#safeBytes) return;
     for (const { key, mod } of store.log.slice(from)) {

@@ -10,7 +10,7 @@ export interface QuotaOptions {
   readonly quotaBytes?: number | undefined;
   /** The limit of this server's heap. Default: none. */
   readonly heapBytes?: number | undefined;
-  /** The memory of its container, or else of its machine. Default: no limit. */
+  /** The memory limit of this server's container, or else the memory of its machine. Default: no limit. */
   readonly memoryBytes?: number | undefined;
 }
 
@@ -19,7 +19,7 @@ export interface Quota {
   readonly bytes: number;
   /** The server compacts so that the store stays within this size, as far as the current keys allow that. */
   readonly preferredBytes: number;
-  /** Whether a small heap has lowered the default. */
+  /** Whether the quota is below the usual default because the heap is too small for that. */
   readonly isLowered: boolean;
   readonly heapBytes: number;
   readonly memoryBytes: number;
@@ -31,7 +31,8 @@ export const largerHeap = "a larger heap (Node's --max-old-space-size)";
 
 export function quotaOf({ quotaBytes, heapBytes = Infinity, memoryBytes = Infinity }: QuotaOptions): Quota {
   const capacityBytes = largestStoreBytes(heapBytes);
-  // A small container shortens the history, but is no reason to refuse a write: nobody knows what else runs in it.
+  // A small container makes the server keep less history. It does not lower the quota, because the server cannot know
+  // what else uses the container's memory.
   const comfortableBytes = comfortableStoreBytes(Math.min(heapBytes, memoryBytes));
   return {
     bytes: quotaBytes ?? Math.min(defaults.quotaBytes, capacityBytes),
@@ -43,7 +44,7 @@ export function quotaOf({ quotaBytes, heapBytes = Infinity, memoryBytes = Infini
   };
 }
 
-/** Why a lowered quota is what it is. */
+/** Explains, for use in a message, that a small heap has lowered the server's quota. */
 export function whyLowered({ bytes, heapBytes }: Quota, server: string): string {
   return `the quota is ${inMiB(bytes)}, because the heap of the server ${server} is limited to ${inMiB(heapBytes)}`;
 }

@@ -7,7 +7,7 @@ import { countBefore } from '../store/index-node.js';
 
 interface SpanNode<T> extends Span {
   readonly item: T;
-  /** Spans with the same start are in the order in which they were added. */
+  /** The number of the node in the order of insertion. It breaks ties between spans with the same start. */
   readonly serial: number;
   readonly priority: number;
   /** The highest `to` of this node and all below it. */
@@ -57,13 +57,19 @@ export class SpanTree<T extends { readonly span: Span }> {
   }
 }
 
-/** Scrambles the bits of a number as MurmurHash3 does, so that a simulation needs no source of randomness here. */
+/**
+ * Derives a pseudo-random priority by mixing bits as MurmurHash3 does. Real randomness would make simulations
+ * unrepeatable.
+ */
 function priorityOf(serial: number): number {
   const mixed = Math.imul(serial ^ (serial >>> 16), 0x85_eb_ca_6b);
   return Math.imul(mixed ^ (mixed >>> 13), 0xc2_b2_ae_35);
 }
 
-/** No span of the branch includes a key before `lowestKey`, which is undefined if they all start after the last key. */
+/**
+ * Visits the items of a subtree whose spans include any of `sortedKeys`. `lowestKey` is the first of those keys that a
+ * span of the subtree could include, or undefined if all its spans start after the last key.
+ */
 function search<T>(
   branch: Branch<T>,
   sortedKeys: readonly string[],

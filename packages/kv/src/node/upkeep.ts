@@ -17,11 +17,16 @@ export type WarningKind = MemoryWarningKind | 'level-enabled';
 export interface UpkeepOptions {
   readonly id: string;
   readonly keepRevisions: number;
-  /** A single-node store on a disk. No peer compares digests with it, or answers while it starts. */
+  /**
+   * Whether this is a single-node store on a disk. Such a store has no peer to compare digests with, or to serve while
+   * it starts.
+   */
   readonly isAlone?: boolean;
   /** Gets the warnings that the user must not miss. They are also logged. */
   readonly onWarning?: ((kind: WarningKind, message: string) => void) | undefined;
-  /** The highest level of commands that this server admits to. A simulation lowers it to play an earlier release. */
+  /**
+   * The highest feature level that this server claims to support. A simulation lowers it to imitate an earlier release.
+   */
   readonly level?: number;
 }
 
@@ -32,26 +37,34 @@ interface Server {
   readonly quota: Quota;
 }
 
-/** The commands that a server submits by itself: its address, the level, the leases' ages and ends, and compactions. */
+/**
+ * A server's periodic maintenance. Submits the commands that no client asks for: those that publish the server's
+ * address, raise the feature level, age and expire leases, and compact the history.
+ */
 export class Upkeep {
   readonly leaseClock: LeaseClock;
   readonly #server: Server;
   readonly #options: UpkeepOptions;
   readonly #poll: LevelPoll;
   #leadsSince: number | undefined;
-  /** The level at the start, or the one that was last logged. */
+  /**
+   * The feature level at the server's start, or the last one that `#logLevel` has seen. It serves to report each rise
+   * once.
+   */
   #level = 1;
   #isBusy = false;
   #isCompacting = false;
-  /** Whether the store had commands at the start. */
+  /** Whether the log already had commands when this server started, which means that the store is not new. */
   #hadCommands = false;
   /** Whether this server was a voter when the timer last ran. */
   #isVoter = false;
-  /** Both are undefined while the log is replayed at the start. */
+  /** `start` sets this field and `#memoryWarnings`, so both are undefined while the log is replayed before that. */
   #replica: Replica<Command, unknown> | undefined;
   #memoryWarnings: MemoryWarnings | undefined;
   #earlySnapshots: EarlySnapshots | undefined;
-  /** When the timer last ran, or a request stood in for it. */
+  /**
+   * When the process was last known not to be blocked: at the last run of the timer, or when a request noticed a stall.
+   */
   #awakeAt = Infinity;
   #expiring: Promise<void> | undefined;
 
@@ -63,7 +76,7 @@ export class Upkeep {
     server.machine.onLeaseEnded = (lease) => this.leaseClock.ended(lease);
   }
 
-  /** Runs until the replica ends. */
+  /** Starts the periodic maintenance, which runs until the replica ends. */
   start(replica: Replica<Command, unknown>): void {
     this.#replica = replica;
     this.leaseClock.restored();
@@ -81,10 +94,11 @@ export class Upkeep {
     void replica.ended.then(stop);
   }
 
-  /** The state machine has applied a command. */
+  /** Updates the lease clock and the poll for feature levels after the state machine has applied a command. */
   applied(command: Command, index: number): void {
     const { leases, agedAt } = this.#server.machine.state;
-    // The leases of a replay need no times of their own, because they all count from its end.
+    // During the replay at startup, renewals are not timed, because the remaining time of all leases counts from the
+    // replay's end.
     const renewed = this.#replica ? leaseRenewedBy(command) : undefined;
     if (renewed !== undefined) {
       const lease = leases.get(renewed);
@@ -94,11 +108,14 @@ export class Upkeep {
     } else if (agedAt === index) {
       this.leaseClock.aged(command.type === 'age' ? command.ms : 0);
     }
-    // A short program may end before the timer runs.
+    // Report a new feature level at once, because a short-lived program may exit before the timer runs.
     if (command.type === 'enable' && this.#replica) this.#logLevel(this.#replica, this.#replica.status());
   }
 
-  /** Call it before each write, because a fast writer fills a small quota between two runs of the timer. */
+  /**
+   * Starts a compaction if the history is too large. Call it before each write, because a fast writer can fill a small
+   * quota between two runs of the timer.
+   */
   makeRoom(replica: Replica<Command, unknown>): void {
     this.#checkSize();
     if (isHistoryTooLarge(this.#server.machine, this.#server.quota)) this.#compact(replica);
@@ -106,7 +123,7 @@ export class Upkeep {
 
   /**
    * Ends the leases that ran out while this process was blocked. Call it before each request: the code that blocked the
-   * process goes on before any timer does, and its guard would still hold.
+   * process continues before any timer fires, and could otherwise still write under a lock whose lease has run out.
    */
   expireAfterStall(replica: Replica<Command, unknown>): void {
     const now = this.#server.clock.now();
@@ -116,7 +133,8 @@ export class Upkeep {
     this.#awakeAt = now;
     const { leader, hasMajority, members } = replica.status();
     if (leader !== this.#options.id || !hasMajority) return;
-    // Other processes had no other server at which to renew. Their renewals may still wait in the sockets of this one.
+    // In a single-node store, other processes had no other server at which to renew, and their renewals may still wait
+    // in this server's sockets. So their leases get a short extension.
     if (members.length === 1) this.leaseClock.reprieve(stalledMs, (lease) => !ownLeases.has(lease.id));
     this.#submitExpiries(replica, this.#expiries());
   }
@@ -126,7 +144,10 @@ export class Upkeep {
     return this.#expiring;
   }
 
-  /** One that fails is due again when the timer runs. */
+  /**
+   * Submits expiries, and exposes them as `expiring`. If one fails, its lease stays overdue, so the timer submits it
+   * again.
+   */
   #submitExpiries(replica: Replica<Command, unknown>, expiries: readonly Command[]): void {
     if (expiries.length === 0) return;
     const submitted = expiries.map((command) => replica.submit(command, { timeoutMs }));
@@ -136,7 +157,10 @@ export class Upkeep {
     this.#expiring = expiring;
   }
 
-  /** A command that fails is due again at the next call. */
+  /**
+   * Submits all maintenance commands that are due. Failures are ignored, because the next call finds the same work due
+   * again.
+   */
   #submitDue(replica: Replica<Command, unknown>): void {
     this.expireAfterStall(replica);
     this.#awakeAt = this.#server.clock.now();
@@ -165,12 +189,18 @@ export class Upkeep {
     void Promise.allSettled(submitted).then(() => (this.#isBusy = false));
   }
 
-  /** A server that wrongly believes that it leads does no harm: an expiry names the renewal that it has waited for. */
+  /**
+   * Returns `expire` commands for the overdue leases. Each names the lease's last known renewal, and has no effect
+   * after a newer one. So a deposed leader cannot end a lease that has been renewed.
+   */
   #expiries(): Command[] {
     return this.leaseClock.overdue(expiriesAtOnce).map(({ id, renewal }) => ({ type: 'expire', id, renewal }));
   }
 
-  /** Forgets the addresses of former members. One that has joined again meanwhile advertises its address again. */
+  /**
+   * Returns the commands that delete the client addresses of former members. A server that has rejoined publishes its
+   * own again.
+   */
   #withdrawals(members: readonly { readonly id: string }[]): Command[] {
     const advertised = [...this.#server.machine.state.clientUrls.keys()];
     const former = advertised.filter((server) => !members.some(({ id }) => id === server));
@@ -192,7 +222,8 @@ export class Upkeep {
       const message = `all members know feature level ${level}, so none can go back to a release without it`;
       replica.log('info', 'level-enabled', message);
     } else if (this.#hadCommands) {
-      // A cluster keeps its level while one old member runs. A single node gives its operator no such chance.
+      // Warn, because a single-node store raises its level as soon as it is upgraded. A cluster, in contrast, can be
+      // rolled back for as long as one member runs the old release.
       const problem = `the store has raised its feature level to ${level}, so it cannot go back to a release without that level`;
       const advice = 'To roll this upgrade back, restore a backup from before it; see "Upgrading" in the manual';
       this.#warn(replica, 'level-enabled', `${problem}. ${advice}`);
@@ -220,14 +251,18 @@ export class Upkeep {
     this.#memoryWarnings?.checkSize({ bytes: machine.bytes, lastingBytes });
   }
 
-  /** Submits a compaction if one is due. Any voter makes room under its own quota, and the leader also counts revisions. */
+  /**
+   * Submits a compaction if one is due. Every voter compacts to stay within its own quota, but only the leader compacts
+   * to enforce `keepRevisions`.
+   */
   #compact(replica: Replica<Command, unknown>): void {
     const { keepRevisions } = this.#options;
     if (this.#isCompacting || keepRevisions === Infinity) return;
     const status = replica.status();
     // A learner has no say in how much history the cluster keeps.
     if (!isVoter(status)) return;
-    // The only member takes its first writes before it has elected itself.
+    // The only member of a cluster counts as the leader, because it accepts its first writes before it has elected
+    // itself.
     const leads = status.members.length === 1 || status.leader === status.id;
     const { machine, quota } = this.#server;
     const revision = dueCompaction(machine, quota, leads ? keepRevisions : Infinity);

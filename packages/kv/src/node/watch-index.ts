@@ -5,11 +5,17 @@ import { SpanTree } from './span-tree.js';
 
 export interface Subscriber {
   readonly span: Span;
-  /** Its keys may have changed, first at this revision. It must only take note. */
+  /**
+   * Called when keys in `span` may have changed, from `revision` on. The subscriber only records that, and acts in
+   * `flush`.
+   */
   changed(revision: number): void;
-  /** The history before this revision is gone, so its client must not resume from there. */
+  /**
+   * Called when the history before `revision` has been compacted, so that a client cannot resume a watch from before
+   * it.
+   */
   readonly compacted?: ((revision: number) => void) | undefined;
-  /** Called after a round of `changed`. */
+  /** Called once all subscribers have had their `changed` calls, so that they can act on the changes. */
   readonly flush: () => void;
 }
 
@@ -18,7 +24,10 @@ export class WatchIndex {
   store: Revisions;
   /** The subscribers have been notified of all changes up to this revision. */
   revision: number;
-  /** `store` only stands in for one that was dropped, and has none of its changes. Watchers wait for `replace`. */
+  /**
+   * True while `store` is an empty placeholder, because the real store was dropped to load a snapshot. Watchers wait
+   * for `replace`.
+   */
   isSuspended = false;
   readonly #ofKey = new Map<string, Set<Subscriber>>();
   readonly #ofRange = new SpanTree<Subscriber>();
@@ -78,14 +87,20 @@ export class WatchIndex {
     for (const flush of touched) flush();
   };
 
-  /** Lets go of the store. `standIn` is an empty one at the same revision. */
+  /**
+   * Releases the store so that its memory can be freed. Until `replace`, the index uses `standIn`, an empty store at
+   * the same revision.
+   */
   suspend(standIn: Revisions): void {
     this.notify();
     this.store = standIn;
     this.isSuspended = true;
   }
 
-  /** Continues with a store that a snapshot has brought. Its log may begin after the last revision of the old one. */
+  /**
+   * Switches to a store from a snapshot or an import. Its history may lack revisions that came after the old store's
+   * last one, so every subscriber is told to check for changes.
+   */
   replace(store: Revisions): void {
     this.notify();
     const first = this.revision + 1;

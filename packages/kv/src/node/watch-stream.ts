@@ -6,25 +6,36 @@ import type { Subscriber, WatchIndex } from './watch-index.js';
 const { NOPUT, NODELETE } = pb.WatchCreateRequest_FilterType;
 
 const limits = {
-  /** A response ends at the first end of a revision after this size. A fragment ends at once. */
+  /**
+   * Once a response has this size, it ends with the current revision. If the watcher allows fragments, it is split at
+   * this size.
+   */
   responseBytes: 512 << 10,
-  /** No events are sent while the client has not taken this much. */
+  /** A stream sends no further events while its client has at least this many bytes unread. */
   unreadBytes: 1 << 20,
   /** The event loop gets a turn after a stream has looked at so many changes. */
   scannedChanges: 100_000,
   /** The most that a stream may leave unread while other streams have too much unread. */
   pressedBytes: 2 << 10,
-  /** The share of the heap that all streams of a server may leave unread. An event takes up to four times what it counts. */
+  /**
+   * The fraction of the heap that the unread responses of all streams may fill. An event's real size is up to four
+   * times its counted size.
+   */
   unreadShare: 1 / 32,
-  /** The size of a response beyond that share. */
+  /** The smaller target size of a response while the unread responses of all streams exceed `unreadShare`. */
   pressedResponseBytes: 8 << 10,
-  /** Only one large revision gives more events at once. They are then made as they are read. */
+  /**
+   * The most event objects that are built at once. If one large revision has more, each is built only when it is read.
+   */
   eagerEvents: 4_096,
-  /** The memory of all watchers of a port. Those with long keys get only a part, so that they cannot keep others out. */
+  /**
+   * The memory limit for all watchers of a port. A watcher with long keys is already refused at `longWatcherBytes`, so
+   * that such watchers cannot keep the others out.
+   */
   watcherBytes: 80 << 20,
   longWatcherBytes: 32 << 20,
   longKeyBytes: 1 << 10,
-  /** In a heap below this size, both bounds for watchers shrink in proportion. */
+  /** If the heap is smaller than this, `watcherBytes` and `longWatcherBytes` shrink in proportion. */
   fullHeapBytes: 640 << 20,
 };
 /** The bytes that are counted for a watcher in addition to its keys. */
@@ -35,15 +46,24 @@ const noResponse = pb.WatchResponse.create();
 
 /** The client's end of a stream. */
 export interface WatchSink {
-  /** Calls `taken` once the response no longer takes memory here. */
+  /** Sends a response to the client, and calls `taken` once the response has left this server's memory. */
   send(response: pb.WatchResponse, taken: () => void, bytes: number): void;
   /** Whether events of this size may be sent now. If not, it calls `retry` when they may. Default: always. */
   admits?(bytes: number, retry: () => void): boolean;
-  /** May return one object to several watchers. By default each gets its own. */
+  /**
+   * Converts a change to an event, and may return the same object to several watchers. By default each watcher gets a
+   * new one.
+   */
   readonly toEvent?: typeof toEvent;
-  /** Whether other streams have too much unread. */
+  /**
+   * Whether unread responses, including those of other streams, have used up the memory for them. The stream then
+   * buffers less.
+   */
   isPressed?(): boolean;
-  /** The memory of the watchers of all streams that share this object. Without it, there is no limit. */
+  /**
+   * Counts the memory of the watchers of all streams that share this object. If it is omitted, watchers are not
+   * limited.
+   */
   readonly watchers?: { bytes: number };
 }
 
@@ -52,30 +72,33 @@ export interface WatchSource {
   readonly index: WatchIndex;
   readonly clock: Clock;
   readonly heapBytes: number;
-  /** What the clients of all its streams have not taken yet. */
+  /** The size of the responses that all streams of the server have sent, and that their clients have not read yet. */
   readonly unreadEvents: { bytes: number };
   header(revision: number): pb.ResponseHeader;
 }
 
 interface Watcher extends Subscriber {
   readonly id: bigint;
-  /** Its options, without the keys. */
+  /** The options from the request that created the watcher. */
   readonly request: Pick<pb.WatchCreateRequest, 'prevKv' | 'fragment' | 'filters'>;
   readonly bytes: number;
-  /** It needs no revision before this one. */
+  /** The first revision whose events the watcher may still need. */
   next: number;
-  /** Whether it has had no events since the last periodic progress report. */
+  /** Whether the watcher has had no events since the last periodic progress report. */
   isIdle: boolean;
-  /** The revision of its last progress report, or the one before its start. */
+  /** The revision in the watcher's last progress report. Initially the revision before its start. */
   reported: number;
-  /** Its history was compacted. As in etcd, its id stays taken until the client cancels it. */
+  /**
+   * Whether a compaction has dropped events that the watcher needed. As in etcd, its id stays taken until the client
+   * cancels it.
+   */
   isCompacted: boolean;
 }
 
 /** The changes of one response. */
 interface Part {
   readonly changes: Change[];
-  /** What each has replaced. It is empty unless the watcher has asked for that. */
+  /** For each of `changes`, the previous version of its key. Empty unless the watcher has set `prevKv`. */
   readonly previous: (Change | undefined)[];
   bytes: number;
 }
@@ -90,16 +113,21 @@ export class WatchStream {
   readonly #watchers = new Map<bigint, Watcher>();
   /** The watchers that may have events to send, in the order of their turns. */
   readonly #behind = new Set<Watcher>();
-  /** The watchers that were to start after the next revision. `isAhead` forgets those that the store has reached. */
+  /**
+   * The watchers whose start revision was beyond the store's next one. `isAhead` removes them once the store has caught
+   * up.
+   */
   readonly #ahead = new Set<Watcher>();
   /** The watchers that have asked for progress reports. */
   readonly #wantingProgress = new Set<Watcher>();
   #nextId = 0n;
   #unreadBytes = 0;
   #progressRequests = 0;
-  /** Whether the sink will call back when there is room. */
+  /** Whether sending is paused because the sink had no room. The sink calls `#retry` when it has room again. */
   #isWaiting = false;
-  /** Whether something is to be sent once the client has read more. */
+  /**
+   * Whether sending has stopped because the client had too much unread, and must resume when the client has read more.
+   */
   #wasFull = false;
   /** A closed stream no longer counts in the server's `unreadEvents`. */
   #isClosed = false;
@@ -180,7 +208,7 @@ export class WatchStream {
     this.#flush();
   }
 
-  /** Answers a request to create a watcher with the reason why it cannot be. */
+  /** Rejects a request to create a watcher, and tells the client the reason. */
   refuse(cancelReason: string): void {
     this.#send(this.#source.index.store.revision, { watchId: -1n, created: true, canceled: true, cancelReason });
   }
@@ -193,7 +221,10 @@ export class WatchStream {
     this.#flush();
   }
 
-  /** Sends `count` responses with the id -1 as soon as all watchers have caught up, unless one is ahead then. */
+  /**
+   * Answers `count` progress requests with the current revision, under the watch id -1, once all watchers have caught
+   * up. The requests are dropped if a watcher then starts beyond the next revision (`isAhead`).
+   */
   requestProgress(count = 1): void {
     this.#source.index.notify();
     this.#progressRequests += count;
@@ -229,8 +260,8 @@ export class WatchStream {
       if (scanned >= limits.scannedChanges) return this.#source.clock.soon(this.#flush);
       scanned += this.#sendEvents(watcher);
     }
-    // A client resumes all watchers of the stream after the reported revision, so one that is ahead would get events
-    // from before its start. As in etcd, such requests get no response.
+    // Drop progress requests while a watcher starts at a future revision, as etcd does. A client resumes all watchers
+    // of the stream after the reported revision, so that watcher would get events from before its start.
     if (this.#progressRequests > 0 && this.isAhead) this.#progressRequests = 0;
     for (; this.#progressRequests > 0 && !this.isFull; this.#progressRequests--) {
       this.#send(this.#source.index.revision, { watchId: -1n });

@@ -1,12 +1,13 @@
-// Why a store refuses writes although its server is ready. It stays ready, so that deletes and imports still reach it.
+// Builds the warning for a store that refuses writes because it is full or being imported. Its server still reports
+// itself as ready, so that the deletes or import steps that solve the problem can reach it.
 import type { KvMachine } from '../store/kv-machine.js';
 
-/** Roughly what the lease and the key of a lock take. */
+/** The approximate size of a lock's lease and key. A store with less room than this counts as full. */
 const lockBytes = 512;
 /** Below this share of the quota, a refusal shows that one write was too large, and not that the store is full. */
 const nearlyFullShare = 0.8;
 
-/** See `KvNode`. */
+/** The properties of `KvNode` from which the warning is derived. */
 interface Store {
   readonly machine: KvMachine;
   readonly quotaBytes: number;
@@ -24,7 +25,10 @@ export function writeWarning(store: Store): string | undefined {
   return `the store is full (${size}), and refuses the puts, leases and locks that do not fit: ${advice}`;
 }
 
-/** It judges by this server's present quota, because a refusal in the log may date from a smaller one. */
+/**
+ * Whether the store has no room for a lock, or is nearly full and still has none for the last refused write. This uses
+ * the server's current quota, because the refusal may have happened under a smaller one.
+ */
 function isFull({ machine, quotaBytes }: Store): boolean {
   const roomBytes = quotaBytes - machine.bytes;
   if (roomBytes < lockBytes) return true;

@@ -1,10 +1,14 @@
-// What a server answers when it cannot serve. Go's client resumes a stream after `UNAVAILABLE`, except for `no leader`.
+// Chooses the error of a server that cannot serve. The choice matters, because etcd's Go client resumes a stream after
+// any `UNAVAILABLE` status except `no leader`.
 import { SynodError } from '@synod/kernel';
 import { catchingUp, EtcdError, refusalOf, statusOf, stopped } from '../protocol/errors.js';
 import type { KvNode } from '../node/kv-node.js';
 import type { Port } from './serve-request.js';
 
-/** Why clients must not see the node's state, if so. */
+/**
+ * Returns the error for clients if the node's state must not be read: it has diverged, is catching up, or is being
+ * imported.
+ */
 export function whyClosed(node: KvNode): Error | undefined {
   if (node.whyDiverged) return new EtcdError('diverged');
   if (node.isJoining) return catchingUp;
@@ -20,6 +24,7 @@ export function endStatus({ node, hadMajority }: Port, error: unknown): ReturnTy
   const { replica } = node;
   const { id, members } = replica.status();
   if (replica.isStopping || !members.some((member) => member.id === id)) return statusOf(stopped);
-  // An instance that joins afresh had its majority on an earlier disk.
+  // `hadMajority` may date from before this instance rejoined the cluster with an empty disk. It then reports that it
+  // is catching up.
   return node.isJoining ? statusOf(catchingUp) : end;
 }

@@ -10,13 +10,18 @@ import { EncodedTxn } from './sizes.js';
 import { smallBytes, tinyBytes, type Account } from './turns.js';
 import { memoryOf } from './unary-call.js';
 
-/** The open calls of all streams of a port, as many as it takes of etcd's own. */
+/**
+ * The limit on open calls in all batch streams of a port. It equals the port's highest limit on ordinary gRPC calls.
+ */
 const maxCalls = 65_536;
-/** A response is sent at this size, so that a slow link keeps delivering answers. */
+/** Buffered answers are sent as soon as they reach this size, so that a client on a slow link keeps receiving some. */
 const responseBytes = 32 << 10;
 /** The first byte of a `BatchRequest` that has a call. */
 const callsTag = 0x0a;
-/** Beside transactions. A renewal is left out, because it must not wait and its order does not matter. */
+/**
+ * The methods that must take effect in the order of their arrival, in addition to transactions that write. Lease
+ * renewals are left out, because they must not wait, and their order does not matter.
+ */
 const writes: readonly Method[] = [
   'put',
   'deleteRange',
@@ -33,8 +38,9 @@ type Call = pb.BatchRequest['calls'][number];
 type Answer = pb.BatchResponse['answers'][number];
 
 /**
- * Serves one batched stream. Its writes take effect in their order, so one that is large waits here for its memory. A read
- * that is large, or would have to wait, is sent back to etcd's method.
+ * Serves one stream of the batch service, whose messages each carry many calls. Writes must take effect in order, so a
+ * large write waits here until memory is free. A read that is large, or would have to wait, is refused with
+ * `notInBatch`, which tells the client to repeat it as an ordinary gRPC call.
  */
 export class BatchCalls {
   readonly #port: Port;
@@ -44,7 +50,10 @@ export class BatchCalls {
   readonly #writer: Caller;
   #answers: Answer[] = [];
   #answerBytes = 0;
-  /** The calls that have no answer yet, and those whose answer the client has not read. */
+  /**
+   * `#running` counts the calls whose answer has not been sent, and `#unread` those whose answer the client has not
+   * read.
+   */
   #running = 0;
   #unread = 0;
   #state: 'open' | 'ending' | 'ended' = 'open';
@@ -66,7 +75,7 @@ export class BatchCalls {
     });
   }
 
-  /** Begins no more calls, and ends the stream once the others are answered. */
+  /** Stops accepting calls, and ends the stream once all running calls are answered. */
   close(): void {
     if (this.#state === 'open') this.#state = 'ending';
     this.#flush();
@@ -110,7 +119,7 @@ export class BatchCalls {
     }
   }
 
-  /** Throws at once if the call cannot begin. */
+  /** Runs one call of a batch and queues its answer. Throws synchronously if the call cannot begin. */
   #serve({ id, method: methodNumber, request: bytes }: Call): Promise<unknown> {
     const port = this.#port;
     const method = batchedMethods[methodNumber];
@@ -146,7 +155,8 @@ export class BatchCalls {
 
   #write(answers: Answer[], bytes: number): void {
     const count = Math.max(answers.length, 1);
-    // Only the result of a write can be larger than the small answers of one message.
+    // Small answers add up to at most `responseBytes + smallBytes`. A bigger message must contain the large result of a
+    // write, so it counts against the memory for large responses.
     const release = this.#account.hold(bytes, bytes > responseBytes + smallBytes ? 'large' : 'small');
     this.#addUnread(count);
     this.#call.write({ answers, lockCalls: this.#port.node.hasLockCalls(), increment: true }, () => {
@@ -168,10 +178,11 @@ export class BatchCalls {
   }
 }
 
-/** Undefined if the message is no batch within the limits. */
+/** Decodes the calls of a batch. Returns undefined if the message is malformed or exceeds `batchLimits`. */
 function callsIn(message: Buffer): Call[] | undefined {
   try {
-    // A large message is looked at before it is decoded, because it could hold a million empty calls.
+    // An oversized batch may hold only one call. Check that before decoding, because it could hold a million empty
+    // calls.
     if (message.length > batchLimits.bytes && !isOneCall(message)) return undefined;
     const { calls } = pb.BatchService.batch.requestDeserialize(message);
     return calls.length > batchLimits.calls ? undefined : calls;

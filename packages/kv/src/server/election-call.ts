@@ -16,13 +16,16 @@ import { weightOf } from '../store/validate.js';
 import { serveRequest, type Port } from './serve-request.js';
 import { memoryOf, type Call } from './unary-call.js';
 
-/** The memory that a waiting call counts beside its request. */
+/** The bytes that are counted for a waiting call in addition to its request. */
 export const callBytes = 4 << 10;
 
 type Operation = NonNullable<pb.RequestOp['request']>;
 type Field = 'createRevision' | 'modRevision';
 
-/** One call. Its requests to the store have the caller's rights and the port's bounds. */
+/**
+ * One call of the Lock or Election service. Its requests through `ask` obey the caller's access rights and the port's
+ * memory limits.
+ */
 export class ElectionCall {
   readonly call: Call;
   readonly #port: Port;
@@ -67,7 +70,7 @@ export class ElectionCall {
     });
   }
 
-  /** Sends the leader's key, and again whenever it has a new value or another one leads. */
+  /** Sends the key of the election's leader to the client, and again whenever its value or the leader changes. */
   async observe(name: Buffer, write: (kv: KeyValue, taken: () => void) => void): Promise<never> {
     const { signal } = this.#controller;
     const send = (kv: KeyValue) => this.#sleep(() => write(kv, this.#wake));
@@ -95,7 +98,10 @@ export class ElectionCall {
 
   #release = (): void => {};
 
-  /** Counts a message as unread, in place of the one before it. */
+  /**
+   * Counts `message` against the port's memory for unread responses, and releases the previous one. Undefined only
+   * releases.
+   */
   hold(message: unknown): void {
     const bytes = weightOf(message);
     this.#release();

@@ -9,13 +9,15 @@ import { callBytes, deletion, ElectionCall, guarded, oldest } from './election-c
 import type { Port } from './serve-request.js';
 import { lacksLeader, type Call } from './unary-call.js';
 
-/** The memory of all waiting calls of a port. */
+/** The memory limit for all calls of a port that wait for a lock or an election. Further ones are refused. */
 const maxWaitingBytes = 64 << 20;
 
-/** Contenders and observers wait for as long as their clients like. */
+/**
+ * A `contender` (Lock, Campaign) or an `observer` (Observe) may stay open indefinitely. All other calls are `brief`.
+ */
 type Kind = 'contender' | 'observer' | 'brief';
 
-/** Serves both services on one port. */
+/** Serves etcd's Lock and Election services on one client port. */
 export class Elections {
   readonly #port: Port;
   readonly #open = new Map<ElectionCall, Kind>();
@@ -25,7 +27,8 @@ export class Elections {
   constructor(port: Port) {
     this.#port = port;
     port.node.replica.on('majority', () => {
-      // A contender goes on waiting, as in etcd, because its key cannot be withdrawn without a majority.
+      // The loss of the majority ends only observers. A call of Lock or Campaign keeps waiting, as in etcd, because its
+      // key cannot be deleted without a majority.
       for (const [each, kind] of this.#open) {
         if (kind === 'observer' && lacksLeader(port, each.call)) each.end(new EtcdError('noLeader'));
       }
@@ -50,7 +53,8 @@ export class Elections {
     proclaim: this.#unary(async (call, { leader, value }) => {
       const { key, rev, lease } = given(leader);
       const put = { $case: 'requestPut', value: pb.PutRequest.create({ key, value, lease }) } as const;
-      // The revision 0 would match a key that does not exist.
+      // Replace a revision of 0 by -1, which never matches. A create revision of 0 would match a key that does not
+      // exist.
       const response = await call.ask('txn', guarded(key, 'createRevision', rev || -1n, put));
       if (!response.succeeded) throw new StatusError(status.UNKNOWN, 'election: not leader');
       return { header: response.header };
@@ -95,7 +99,7 @@ export class Elections {
     const refusal = this.#isClosed && kind !== 'brief' ? stopped : whyClosed(this.#port.node);
     if (refusal) throw refusal;
     if (lacksLeader(this.#port, call)) throw new EtcdError('noLeader');
-    // A waiter holds several copies of its name.
+    // The request counts eight times, because a waiting call keeps several copies of the lock's or election's name.
     const bytes = kind === 'brief' ? 0 : callBytes + 8 * weightOf(call.request);
     if (this.#waitingBytes + bytes > maxWaitingBytes) {
       this.#port.turns.backlog.onOverload('too many calls wait for locks and elections, so further ones are refused');

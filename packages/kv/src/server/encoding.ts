@@ -16,7 +16,10 @@ const watch = { ...pb.WatchService.watch, responseSerialize: encoderOf(pb.WatchR
 const encoded = Symbol('encoded');
 type Encoded<T> = T & { [encoded]?: Buffer };
 
-/** Encodes a long range over several turns of the event loop. Resolves to the memory that it takes. */
+/**
+ * Encodes a large range response over several turns of the event loop, and caches the bytes on it. Resolves to its
+ * approximate size in memory.
+ */
 export async function encodeAhead(response: Encoded<pb.RangeResponse>, clock: Clock): Promise<number> {
   const parts = [range.responseSerialize({ ...response, kvs: [] })];
   let bytes = 0;
@@ -55,7 +58,8 @@ function encodeEvents(response: pb.WatchResponse): Buffer {
       parts.push(event[encoded]);
     }
   } else {
-    // A buffer for each event of a large revision would take more of the heap than the store's keys do.
+    // Encode many events in slices, without caching. A buffer for each would take more of the heap than the store's
+    // keys do.
     for (let at = 0; at < events.length; at += keysPerSlice) {
       parts.push(watch.responseSerialize({ ...noResponse, events: events.slice(at, at + keysPerSlice) }));
     }
@@ -63,7 +67,10 @@ function encodeEvents(response: pb.WatchResponse): Buffer {
   return Buffer.concat(parts);
 }
 
-/** The services whose encodings differ from the generated ones. Transactions and batches are decoded at their turn. */
+/**
+ * The gRPC service definitions whose codecs differ from the generated ones. Transactions and batches reach their
+ * handlers undecoded, so that their size can be checked before decoding takes memory.
+ */
 export const definitions = {
   kv: {
     ...pb.KVService,

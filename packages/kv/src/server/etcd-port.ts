@@ -4,9 +4,15 @@ import { etcdVersion, type KvNode } from '../node/kv-node.js';
 import { whyClosed } from './availability.js';
 import { EtcdServices } from './etcd-services.js';
 
-/** etcd's clients keep a stream open for each watch, and expect the server to take them all. */
+/**
+ * The port's limits are high, because etcd's clients may keep a stream open for each watch, and expect all to be
+ * accepted.
+ */
 const limits = { maxConcurrentStreams: 65_536, maxCalls: 65_536, maxSessionMemoryMiB: 512 };
-/** An open call takes about 13 KiB of the heap, so all of them take less than half of it. */
+/**
+ * The port allows one open call per this many bytes of heap. A call takes about 13 KiB, so calls fill less than half of
+ * the heap.
+ */
 const heapBytesPerCall = 32 << 10;
 /** How long a stop waits for the calls of clients. */
 const graceMs = 1_000;
@@ -20,7 +26,10 @@ export interface EtcdPort {
   close(): Promise<void>;
 }
 
-/** Serves etcd's protocol from a node. `scheme`: that of the links between the servers. Rejects with `SynodError` `config`. */
+/**
+ * Serves etcd's protocol from a node. `scheme` is the URL scheme of the peer addresses in the member list. Rejects with
+ * `SynodError` `config`.
+ */
 export async function openEtcdPort(node: KvNode, scheme: string, place: Place): Promise<EtcdPort> {
   const { replica } = node;
   const { id } = replica;

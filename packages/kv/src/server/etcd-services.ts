@@ -17,13 +17,16 @@ import { snapshotCall } from './snapshot-call.js';
 import { Turns, type Account } from './turns.js';
 import { lacksLeader, unary } from './unary-call.js';
 
-/** How often an idle watcher that asked for it gets the revision. */
+/** How often an idle watcher with `progressNotify` is sent the current revision. */
 const progressMs = 5_000;
 /** A stream is not read while so many of its requests wait for their response. */
 const maxWaiting = 1_024;
-/** The memory of a renewal until its response is read. */
+/** The bytes that are counted for a lease renewal until the client has read its response. */
 const renewalBytes = 2 << 10;
-/** The flow-control window of the services that take values. Half of it is always free, which holds the largest request. */
+/**
+ * The HTTP/2 flow-control window of the services that receive values. At least half of the window is always free, which
+ * is enough for the largest request.
+ */
 const windowBytes = 4 << 20;
 
 type Duplex = ServerDuplexStream<unknown, unknown>;
@@ -41,7 +44,7 @@ export class EtcdServices {
   readonly #elections: Elections;
   #isClosed = false;
 
-  /** `scheme`: that of the links between the servers. */
+  /** `scheme` is the URL scheme of the peer addresses in the member list, `http` or `https`. */
   constructor(node: KvNode, scheme: string) {
     this.#node = node;
     const { hasMajority } = node.replica.status();
@@ -93,7 +96,10 @@ export class EtcdServices {
     ];
   }
 
-  /** What the calls hold. The host resets clients that do not read sooner while it is full. */
+  /**
+   * Counts the memory that open calls hold. While that is at its limit, the gRPC host is quicker to reset clients that
+   * do not read.
+   */
   get backlog(): Backlog {
     return this.#port.turns.backlog;
   }
@@ -150,7 +156,7 @@ export class EtcdServices {
       }
       stream.create(request);
     };
-    // The watchers go on after the client's last request.
+    // A client that has closed its sending side still gets events. So the stream ends here only if it has no watchers.
     call.on('end', () => {
       if (stream.isEmpty && this.#streams.delete(call)) call.end();
     });
@@ -162,7 +168,8 @@ export class EtcdServices {
       } else if (request?.$case === 'cancelRequest') {
         stream.cancel(request.value.watchId);
       } else if (request && stream.isAhead) {
-        // The watcher's start may be a revision that only this server has not reached yet.
+        // This is a progress request, and a watcher starts at a future revision. This server may merely be lagging, so
+        // it syncs before it answers.
         if (++unsynced === 1) void syncProgress();
       } else if (request) {
         stream.requestProgress();
@@ -198,7 +205,7 @@ export class EtcdServices {
     });
   };
 
-  /** Returns false if the call was refused. */
+  /** Registers a new stream. Fails it and returns false if the server cannot serve it now. */
   #open(call: Duplex, account: Account, stream?: WatchStream): boolean {
     this.#streams.set(call, stream);
     call.once('cancelled', () => {

@@ -1,7 +1,8 @@
 // One call of Lock or Campaign. A contender has the key `NAME/LEASE`, and the oldest key under `NAME/` wins.
 //
-// A key that outlives its call would win a lock that nobody knows of. So from the moment that the key may exist, the
-// call outlasts every outage. If it must end all the same, it first withdraws the key, or says that it could not.
+// A key left behind by a failed call would win the lock without its client knowing, and block all others. So from the
+// moment that the key may exist, the call keeps waiting through outages. If it must end all the same, it first deletes
+// ("withdraws") the key, or tells the client that it could not.
 import { status } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { rightsOf } from '@synod/rpc/server';
@@ -14,13 +15,19 @@ import { deletion, equal, guarded, oldest, type ElectionCall } from './election-
 import { demandKeys } from './rights.js';
 import { callOptions, type Port } from './serve-request.js';
 
-/** The TTL of a contender that brings no lease. */
+/** The TTL, in seconds, of the lease that is granted for a caller that names none. */
 const defaultTtl = 60n;
 /** The pause before a request is repeated. */
 const retryMs = 250;
-/** How long a failure waits for the withdrawal of the key. It must fit into the time that a stop gives to calls. */
+/**
+ * How long a failing call waits for the deletion of its key. This must be less than the grace period of a stopping
+ * server.
+ */
 const withdrawalMs = 700;
-/** A write that timed out could still take effect later, when nobody is left to undo it. */
+/**
+ * Writes of the contender's key have no timeout. One that timed out could take effect later, with no call left to undo
+ * it.
+ */
 const untilDecided = { timeoutMs: Infinity };
 
 const mayBeQueued = new StatusError(
@@ -35,10 +42,10 @@ export interface LockCallRequest {
   readonly value?: Buffer;
 }
 
-/** What the responses of Lock and Campaign are made of. */
+/** The result of winning a lock or an election, from which the responses of Lock and Campaign are built. */
 export type Victory = pb.LeaderKey & Pick<pb.PutResponse, 'header'>;
 
-/** The key as this call has written it. */
+/** The contender's place in the lock's queue: the revisions of its key just after this call has put it. */
 interface Place {
   readonly createRevision: bigint;
   readonly modRevision: bigint;
@@ -48,11 +55,11 @@ interface Place {
   readonly isLate: boolean;
 }
 
-/** Joins the queue of a name, and resolves once it is the first. */
+/** Joins the queue of the lock or election `request.name`, and resolves once the caller's key is the oldest in it. */
 export async function contend(port: Port, call: ElectionCall, request: LockCallRequest): Promise<Victory> {
   const { name, value = noBytes } = request;
   const { node } = port;
-  // Whatever can refuse the call is asked before the key is written.
+  // Check access rights and the majority before writing the key, so that a refusal leaves no key to clean up.
   const rights = rightsOf(call.call);
   demandKeys(rights, 'write', oldest(name));
   demandKeys(rights, 'read', oldest(name));
@@ -92,7 +99,8 @@ class LockCall {
         (place) => this.#withdraw(place).catch(() => false),
         () => !this.#hasDoubtfulPut,
       );
-      // Nobody waits for a cancelled call, but its memory counts until it is over.
+      // A cancelled call has no client to answer, so it waits for the key's deletion without a time limit. That keeps
+      // its memory counted until the work is over.
       const isGone = await (this.#call.call.cancelled ? withdrawal : this.#inTime(withdrawal));
       throw isGone ? error : mayBeQueued;
     }
@@ -110,10 +118,11 @@ class LockCall {
           isLate: this.#call.signal.aborted,
         };
       } catch (error) {
-        // The key ends with its lease, whatever became of an earlier put.
+        // If the lease is gone, so is any key that an earlier put with an unknown outcome has written.
         if (hasCode(error, 'unknown_lease')) this.#hasDoubtfulPut = false;
         if (!(error instanceof SynodError) || error.definite) throw error;
-        // The result is lost if the put arrives here in a snapshot. A second put keeps the place of the first.
+        // The put's outcome is unknown, for example because this server has received its effect in a snapshot. Retrying
+        // is safe: a second put keeps the key's create revision, and so its place in the queue.
         this.#hasDoubtfulPut = true;
         await this.#pause();
       }
@@ -131,7 +140,10 @@ class LockCall {
     }
   }
 
-  /** Reads the key directly ahead, for as long as it takes to reach a majority. */
+  /**
+   * Reads the key directly ahead of this contender's in the queue. Retries through outages and overload until the call
+   * ends.
+   */
   async #readAhead(place: Place): Promise<pb.RangeResponse> {
     for (;;) {
       this.#call.signal.throwIfAborted();
@@ -145,12 +157,15 @@ class LockCall {
   }
 
   /**
-   * Deletes the key, and resolves to whether it is gone. Another call with this lease must not lose the lock: a later
-   * one has written the key again, and an earlier one cannot have won while a key is ahead.
+   * Deletes the contender's key if that is safe, and resolves to whether the key is gone. Calls with the same lease
+   * share the key, and none of the others may lose a lock that it holds. A later call has rewritten the key, so the
+   * delete requires an unchanged mod revision. An earlier call may have won, so a key that it has created is deleted
+   * only while another key is ahead in the queue.
    */
   async #withdraw(place: Place): Promise<boolean> {
     const key = this.#key;
-    // A late put may have landed on the key of a repeated call, which still waits at another server.
+    // Say that the client gave up this call at S1 and repeated it at S2, and that the put of S1 was applied after that
+    // of S2. The call at S2 still needs the key, so it must not be deleted.
     if (place.isAdopted && place.isLate) return this.#isGone(place);
     while ((await this.#storedKey())?.mod === Number(place.modRevision)) {
       const withdrawal = guarded(key, 'modRevision', place.modRevision, deletion(key));
@@ -185,7 +200,10 @@ class LockCall {
     return { ...oldest(this.#name), sortOrder, maxCreateRevision: createRevision - 1n, keysOnly: true };
   }
 
-  /** Resolves to false if the withdrawal takes too long. It then goes on by itself. */
+  /**
+   * Waits up to `withdrawalMs` for the key's deletion. After that, resolves to false while the deletion continues in
+   * the background.
+   */
   #inTime(withdrawal: Promise<boolean>): Promise<boolean> {
     return new Promise((resolve) => {
       const cancelTimer = after(this.#node.clock, withdrawalMs, () => resolve(false));
@@ -193,7 +211,7 @@ class LockCall {
     });
   }
 
-  /** Throws if the call has ended meanwhile. */
+  /** Sleeps before a retry. Throws if the call has ended meanwhile. */
   async #pause(): Promise<void> {
     await sleep(this.#node.clock, retryMs, { background: true });
     this.#call.signal.throwIfAborted();

@@ -1,4 +1,5 @@
-// Checks the options of an embedded store, and derives those of its replica. It loads no server.
+// Checks the options of an embedded store, and derives those of its replica. Importing this file does not load the
+// server's code.
 import { addressPattern } from '@synod/cluster/vocabulary';
 import { SynodError, unknownOptionCheck } from '@synod/kernel';
 import { jsonOf } from '@synod/kernel/internal/arguments';
@@ -16,7 +17,7 @@ const ownOptionNames = ['client', 'advertiseClient', 'clientCertificate', 'quota
 
 export type NodeOptions = Omit<EmbeddedOptions, 'timeoutMs'> & Partial<InstanceOptions & MemoryOptions>;
 
-/** Throws `SynodError` `config` for what can be found wrong without the data directory and the ports. */
+/** Validates the options without touching the data directory or any port. Throws `SynodError` `config`. */
 export function checkWithoutStart(options: NodeOptions): { readonly quorumTimeoutMs: number } {
   checkOwnOptions(options);
   const unused = (): never => {
@@ -53,7 +54,10 @@ export function isAlone(options: NodeOptions): boolean {
   return clusterOptionNames.every((name) => options[name] === undefined);
 }
 
-/** Beside the options of a cluster, `memory` may be a setting of the program itself. */
+/**
+ * Whether the options ask for a store in memory. `memory` is ignored if they also name a cluster and a data directory,
+ * because it may then be an unrelated setting of the calling program.
+ */
 export function isInMemory(options: NodeOptions): boolean {
   return Boolean(options.memory) && (isAlone(options) || options.dataDirectory === undefined);
 }
@@ -64,7 +68,8 @@ export function replicaOptionsOf(
   id: string,
 ): NodeOptions & { codec: typeof commandCodec; version: string } {
   const replicaOptions = { ...options, id, codec: commandCodec, version: format };
-  // The replica would warn of unknown options under its own name, and would not know the store's options for its advice.
+  // Warn of unknown options here, and remove them. The replica's own warning would name the wrong function, and could
+  // not suggest the store's options.
   warnOfUnknownOptions('openKv', options, knownOptions);
   const unknownNames = Object.keys(options).filter((name) => !Object.hasOwn(knownOptions, name));
   for (const name of [...ownOptionNames, ...unknownNames]) Reflect.deleteProperty(replicaOptions, name);

@@ -15,7 +15,7 @@ const leaderPollMs = 20;
 
 type Name = 'authenticate' | 'roleList' | 'defragment' | 'hashKv' | 'moveLeader' | 'memberRemove';
 
-/** `scheme`: that of the links between the servers. */
+/** Returns the gRPC handlers by method. `scheme` is the URL scheme of the peer addresses in the member list. */
 export function operatorCalls(port: Port, scheme: string): Record<Name, UntypedHandleCall> {
   const { node } = port;
   const { replica, clock } = node;
@@ -29,9 +29,9 @@ export function operatorCalls(port: Port, scheme: string): Record<Name, UntypedH
       );
     };
   return {
-    // On this text, clients go on without a token.
+    // etcd's clients recognise this exact message, and continue without an authentication token.
     authenticate: handler(() => Promise.reject(refusal('authentication is not enabled'))),
-    // Some clients test their connection with it.
+    // Some clients call `RoleList` to test their connection, so it succeeds with an empty list.
     roleList: handler(async () => ({ roles: [] })),
     defragment: handler(async () => ({})),
     hashKv: handler(({ revision }: { revision: bigint }) => hashOf(node, Number(revision))),
@@ -55,7 +55,8 @@ export function operatorCalls(port: Port, scheme: string): Record<Name, UntypedH
       await replica.removeServer(member.name, callOptions).catch((error: SynodError) => {
         if (hasCode(error, 'unknown_server')) throw notFound;
         const { definite, message } = error;
-        // A call with a timeout gets `no_quorum` only from a leader, which finds that too few voters would be left.
+        // Here `no_quorum` is a refusal and not an outage. A call with a timeout gets that code only from a leader that
+        // finds that the removal would leave too few voters.
         const isRefused = definite && (hasCode(error, 'no_quorum') || !isTransient(error));
         throw isRefused ? refusal(message) : error;
       });

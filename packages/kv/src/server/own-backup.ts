@@ -4,7 +4,7 @@ import type { CallOptions } from '@synod/replica';
 import { BackupEncoder } from '@synod/server/internal/backup';
 import type { KvNode } from '../node/kv-node.js';
 
-/** etcdctl keeps a file only if it consists of blocks of this size and a SHA-256. */
+/** etcdctl accepts a snapshot only if its length is a multiple of this size, plus a trailing SHA-256 checksum. */
 const blockBytes = 512;
 
 /** The bytes of a backup file. The last part is the checksum. */
@@ -19,7 +19,8 @@ export async function* backupOf({ replica }: KvNode): AsyncGenerator<Buffer> {
 
 /** Fills a file with a backup. `timeoutMs` limits the wait for a majority. */
 export async function writeOwnBackup(node: KvNode, file: string, options: CallOptions): Promise<void> {
-  // The store's own wait for a majority knows neither limit, and refuses a server that has only just started.
+  // Wait for a majority first. The wait in `backupPages` ignores the caller's timeout and signal, and fails on a server
+  // that has only just started.
   await node.replica.sync(options);
   await writeFile(file, backupOf(node), { signal: options.signal });
 }

@@ -5,10 +5,16 @@ import { after, realClock } from '../common/clock.js';
 import type { KvNode } from '../node/kv-node.js';
 import type { QuotaRefusal } from '../store/kv-machine.js';
 
-/** An episode ends unless it is noted again, so the store is looked at this often while one is open. */
+/**
+ * How often the store is checked while it is full or importing. An `Episode` logs the end of a problem unless `note`
+ * keeps being called.
+ */
 const checkEveryMs = 100;
 
-/** Logs a full store and an import, each once and with its end, until the node's replica ends. */
+/**
+ * Logs when the store becomes full or an import begins, and again when that is over. Runs until the node's replica
+ * ends.
+ */
 export function logRefusals(node: KvNode): void {
   const { replica, machine } = node;
   const report = replica.log.bind(replica);
@@ -17,7 +23,7 @@ export function logRefusals(node: KvNode): void {
   const full = new Episode({ kind: 'quota-reached', end: fullEnd, report, clock });
   const importEnd = { kind: 'import-finished', message: 'the import has ended, and the store serves requests' };
   const importing = new Episode({ kind: 'import-running', end: importEnd, report, clock });
-  // What the replay at the start has refused is past.
+  // Ignore the refusals from the replay of the log at startup, because those writes were made before this start.
   let seen = machine.lastQuotaRefusal;
   let cancelCheck: (() => void) | undefined;
   const checkLater = (): void => {
@@ -28,7 +34,8 @@ export function logRefusals(node: KvNode): void {
     const refusal = machine.lastQuotaRefusal;
     const isNew = refusal !== seen;
     seen = refusal;
-    // A store stays full while nobody tries to write, until it shrinks. A delete alone makes it grow.
+    // Even without new refusals, the store counts as full until it is smaller than at the last one. That takes a
+    // compaction, because a delete only adds to the history.
     const isStillFull = full.isOpen && refusal !== undefined && machine.bytes >= refusal.bytes;
     if (refusal && (isNew || isStillFull)) full.note(describe(refusal, node.heapAdvice), 'full');
     if (node.isImporting) importing.note('the store refuses requests until `synod kv import` has finished');
@@ -44,7 +51,10 @@ export function logRefusals(node: KvNode): void {
   });
 }
 
-/** The client port must send etcd's exact text, so only the log tells a remote client's operator of the heap. */
+/**
+ * Builds the log message for a write that exceeded the quota. It includes the advice about the heap, which remote
+ * clients never see, because they must get etcd's exact error text.
+ */
 function describe({ bytes, cost, quotaBytes }: QuotaRefusal, heapAdvice: string | undefined): string {
   const finding = `the store holds ${bytes} bytes, and has refused a write of ${cost} more for its quota of ${quotaBytes}`;
   const effect = `${finding}. Puts, leases and locks fail while they do not fit`;

@@ -35,17 +35,22 @@ const checks: { readonly [M in Method]?: (rights: Rights, request: Request<M>) =
   },
 };
 
-/** Returns the leases whose keys the caller must have the same right for. */
+/**
+ * Checks the caller's rights to the keys that a request names. Returns the ids of the leases that it involves, whose
+ * attached keys still have to be checked.
+ */
 export function demandRequest<M extends Method>(rights: Rights, method: M, request: Request<M>): readonly bigint[] {
   return checks[method]?.(rights, request) ?? [];
 }
 
-/** A range needs a rule for a prefix that covers all of it, whichever keys exist. */
+/**
+ * Requires a right to a key or a range. A range needs a rule for a prefix that covers all of it, whichever keys exist.
+ */
 export function demandKeys(rights: Rights, right: 'read' | 'write', { key, rangeEnd = noBytes }: Keys): void {
   if (rangeEnd.length === 0) return rights.demand(right, key.toString());
   let shared = 0;
   while (shared < key.length && key[shared] === rangeEnd[shared]) shared++;
-  // The keys with the prefix "ab" end at "ac".
+  // The range from "ab" to "ac" holds exactly the keys with the prefix "ab", although its two ends share only "a".
   const endsPrefix = rangeEnd.length === shared + 1 && rangeEnd[shared] === key[shared]! + 1;
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
   rights.demand(right, `${key.toString('utf8', 0, isOpen ? 0 : shared + Number(endsPrefix))}*`);

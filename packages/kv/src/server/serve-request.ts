@@ -1,4 +1,5 @@
-// What a request goes through, whether it has a call of its own or comes in a batch: bounds, rights, and then the node.
+// Serves one request, whether it came as a gRPC call or in a batch: applies the memory limits, checks the access
+// rights, and then passes the request to the node.
 import { status } from '@grpc/grpc-js';
 import { Unreadable, type Rights } from '@synod/rpc/server';
 import { wireOf } from '../protocol/wire.js';
@@ -13,7 +14,9 @@ import { smallBytes, tinyBytes, type Lane, type Turns } from './turns.js';
 
 /** How long a request waits for a majority, as in etcd. */
 export const callOptions = { timeoutMs: 7_000 };
-/** The part of the room for requests that is kept for small ones. */
+/**
+ * This much of the memory for waiting requests is reserved for small ones, so that large ones cannot crowd them out.
+ */
 const reservedBytes = 32 << 20;
 
 /** What the calls of one client port share. */
@@ -21,22 +24,28 @@ export interface Port {
   readonly node: KvNode;
   readonly turns: Turns;
   hasMajority: boolean;
-  /** Whether it has had one since its start. */
+  /** Whether the server has had a majority at any time since the port was opened. */
   hadMajority: boolean;
   /** The open calls of all batched streams. */
   batchedCalls: number;
 }
 
-/** How a request has arrived. */
+/** The sender of a request: its access rights, and how its requests are ordered and given memory. */
 export interface Caller {
   readonly rights: Rights;
   /** If given, the node gets the caller's requests in the order of their arrival. */
   readonly order?: WriteOrder;
-  /** Resolves once there is room for so many bytes, to the function that frees them. */
+  /**
+   * Waits until the bytes that `measure` returns are free, and reserves them. Resolves to the function that releases
+   * them.
+   */
   reserve(measure: () => number, lane?: Lane): Promise<() => void>;
 }
 
-/** The request waits for its turn before it takes much memory. */
+/**
+ * Runs a request and passes its result to `respond`. If the request or its response is large, it first waits for free
+ * memory.
+ */
 export async function serveRequest<M extends Method>(
   { node, turns }: Port,
   caller: Caller,
@@ -46,7 +55,10 @@ export async function serveRequest<M extends Method>(
 ): Promise<void> {
   const releases: (() => void)[] = [];
   let place: Place | undefined;
-  /** Comes before each wait. Most requests never wait, and need no place. */
+  /**
+   * Takes a place in the caller's order of writes, so that later ones cannot overtake this request. Call it before each
+   * wait. Most requests never wait, and need no place.
+   */
   const keepPlace = (): void => {
     place ??= caller.order?.take();
   };
@@ -67,13 +79,15 @@ export async function serveRequest<M extends Method>(
       keepPlace();
       await demandLeases(node, rights, method, leases);
     }
-    // The room for the response is reserved afterwards, or it could be held against an earlier write that needs it.
+    // Wait for the caller's earlier writes before reserving memory for the response. Otherwise this request could hold
+    // the memory that an earlier write needs, and each would wait for the other.
     if (place?.turn) await place.turn;
     const measure = (): number => responseBytes(node.machine.state, method, request);
     const beforeRead = async (): Promise<void> => {
       releases.push(await caller.reserve(measure));
     };
-    // A read is measured once the state is current, and a write before it is submitted.
+    // For a read, the node calls `beforeRead` after its sync, so that the response is estimated from the current state.
+    // Other requests reserve the memory for their response here, before they run.
     const waitsInNode = method === 'range' || (method === 'txn' && isRead(method, request));
     if (!waitsInNode && measure() > tinyBytes) {
       keepPlace();
@@ -96,7 +110,10 @@ export function decode<M extends Method>(method: M, bytes: Buffer): Request<M> {
   }
 }
 
-/** Counts a request until the returned function is called. It has arrived, so without room it can only be refused. */
+/**
+ * Counts a request's memory until the returned function is called. Throws `tooManyRequests` if there is no room: the
+ * request is already in memory, so making it wait would free nothing.
+ */
 function keep({ backlog }: Turns, bytes: number): () => void {
   if (bytes <= tinyBytes) return () => {};
   if (!backlog.hasRoomFor(bytes > smallBytes ? bytes + reservedBytes : bytes)) {

@@ -1,4 +1,4 @@
-// How much memory a request and its response will take, found before they take it.
+// Estimates the memory of a request before it is decoded, and that of its response before it is built.
 import { ByteReader } from '@synod/kernel';
 import { EtcdError } from '../protocol/errors.js';
 import { isLockCall } from '../protocol/lock-calls.js';
@@ -16,7 +16,10 @@ const scannedKeyBytes = 4;
 /** The memory of a decoded comparison or operation, beside its keys and value. */
 const operationBytes = 512;
 
-/** A transaction as it has arrived. Decoded, it can take a hundred times as much memory, so that waits for its turn. */
+/**
+ * A transaction that is not decoded yet. Decoding can multiply its size by a hundred, so it is put off until memory is
+ * free.
+ */
 export class EncodedTxn {
   readonly bytes: Buffer;
   #size: number | undefined;
@@ -26,13 +29,16 @@ export class EncodedTxn {
     this.bytes = bytes;
   }
 
-  /** Whether it may put or delete. Throws as `measure` does. */
+  /** Whether any branch of the transaction has a put or a delete. Throws as `measure` does. */
   get hasWrite(): boolean {
     this.measure();
     return this.#hasWrite;
   }
 
-  /** About its size when decoded. Throws `EtcdError` if it is too large or too deep, or has too many operations. */
+  /**
+   * Estimates the transaction's size when decoded. Throws `EtcdError` if it is too large or too deep, or has too many
+   * operations.
+   */
   measure(): number {
     if (this.#size !== undefined) return this.#size;
     let [operations, hasWrite] = [0, false];
@@ -68,7 +74,10 @@ export class EncodedTxn {
   }
 }
 
-/** Throws at a Protobuf field without a length, which no transaction has. */
+/**
+ * Visits the fields of a Protobuf message. Throws at a field that is not length-delimited, because a transaction has
+ * none.
+ */
 function forEachField(message: Uint8Array, visit: (field: number, content: Uint8Array) => void): void {
   for (const reader = new ByteReader(message); reader.hasMore;) {
     const tag = reader.number();
@@ -77,13 +86,16 @@ function forEachField(message: Uint8Array, visit: (field: number, content: Uint8
   }
 }
 
-/** About the most that the response would take in this state. Infinity if it would take long to find out. */
+/**
+ * Estimates an upper bound on the memory of a request's response. Returns Infinity if that would mean scanning too many
+ * keys.
+ */
 export function responseBytes(state: State, method: Method, request: object): number {
   if (isLockCall(method) || method === 'increment') return 0;
   if (method === 'put' && !(request as pb.PutRequest).prevKv) return 0;
   const { key, rangeEnd, revision, keysOnly, countOnly } = request as pb.RangeRequest;
   if (method !== 'range' || rangeEnd.length > 0 || revision > 0) return probe(state, method, request);
-  // The index remembers where the key is, so a read that follows at once does not search again.
+  // This look-up is almost free: the index caches the key's position, which the actual read then reuses.
   const change = state.store.get(key.toString('latin1'));
   return change && !countOnly ? returnedSizeOf(change, keysOnly) + scannedKeyBytes : 0;
 }
@@ -140,6 +152,7 @@ function probe({ store, leases }: State, method: Method, request: object): numbe
     for (const key of keys) bytes += key.length + overheadBytes;
   }
   if (store.scanned > scanLimit) return Infinity;
-  // A range may return what its transaction puts.
+  // Each range of a transaction may also return the keys that the transaction puts, so `putBytes` counts once per
+  // range.
   return bytes + ranges * putBytes + (maxProbedKeys - (scanLimit - store.scanned)) * scannedKeyBytes;
 }

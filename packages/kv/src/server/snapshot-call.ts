@@ -34,7 +34,10 @@ export function snapshotCall(port: Port): handleServerStreamingCall<object, pb.S
   };
 }
 
-/** etcd has no text for a damaged store or a disk without room, and the nearest one would blame the lack of a leader. */
+/**
+ * Returns the gRPC status of a failed backup. A full disk and a damaged store get their own, because etcd has no error
+ * for them, and the usual mapping would report a missing leader.
+ */
 function statusOfFailure(error: unknown): ReturnType<typeof statusOf> {
   const details = `etcdserver: ${(error as Error).message}`;
   if (hasCode(error, 'resource_exhausted')) return { code: status.RESOURCE_EXHAUSTED, details };
@@ -48,7 +51,10 @@ async function* unsizedMessages(node: KvNode): AsyncGenerator<pb.SnapshotRespons
   }
 }
 
-/** Each message says how much follows, so the backup is first written to disk. */
+/**
+ * Streams a backup with `remainingBytes` in its messages. That needs the total size, so the backup first goes to a
+ * temporary file.
+ */
 async function* sizedMessages(node: KvNode, signal: AbortSignal): AsyncGenerator<pb.SnapshotResponse> {
   const file = await TemporaryFile.create(node.dataDirectory!);
   try {
@@ -62,7 +68,10 @@ async function* sizedMessages(node: KvNode, signal: AbortSignal): AsyncGenerator
   }
 }
 
-/** Unlike etcd's, the count includes the checksum. A program that stops reading at 0 then has a file that can be restored. */
+/**
+ * Streams a backup file. Unlike in etcd, `remainingBytes` includes the trailing checksum, so a client that stops
+ * reading when it reaches 0 has a complete file.
+ */
 async function* messagesOf(file: TemporaryFile): AsyncGenerator<pb.SnapshotResponse> {
   while (file.unreadBytes > checksumBytes) {
     const blob = await file.read(Math.min(messageBytes, file.unreadBytes - checksumBytes));

@@ -81,22 +81,30 @@ export async function startNode(options: NodeOptions, socket?: string): Promise<
 }
 
 /**
- * A new single-node store has nobody to ask for its feature level. If it left that to its upkeep, a short program could end
- * before, and the next start would warn of an upgrade that never was. After a failure the upkeep enables it all the same.
+ * Enables the latest feature level at once in a new single-node store, which has no peers to ask. If this were left to
+ * `Upkeep`, a short-lived program could exit first, and its next start would wrongly warn of an upgrade. If the command
+ * fails, `Upkeep` enables the level later.
  */
 function enableLevelIfNew(replica: KvNode['replica']): void {
   if (replica.status().index > 0) return;
   replica.submit({ type: 'enable', level: knownLevel }).catch(() => {});
 }
 
-/** A server of 0.4.0 would skip the commands of locks, and then grant a lock that is held. Its links end at version 9. */
+/**
+ * Returns the oldest version of the peer protocol to accept at a feature level. Level 5 must shut out release 0.4.0,
+ * which speaks at most version 9: it would skip the commands of locks, and then grant a lock that is held.
+ */
 function oldestLinkVersionFor(level: number): number | undefined {
   return level >= 5 ? 10 : undefined;
 }
 
-/** A second process fails at the store's lock, or before that at a port. Under pm2, that is every worker but one. */
+/**
+ * Adds the advice to use `shared: true` to a startup error, if the data directory is in use. A second process fails at
+ * the directory's lock, or before that at a port. Under pm2, that happens to every worker but one.
+ */
 async function withSharingAdvice(error: unknown, dataDirectory: string): Promise<unknown> {
-  // An error about an option has no cause.
+  // A `config` error has a `cause` if the system has refused something, such as a lock or a port, but not if an option
+  // is invalid.
   const isFromSystem = error instanceof SynodError && error.code === 'config' && error.cause !== undefined;
   if (isFromSystem && (await isInUse(dataDirectory))) {
     const advice =
@@ -143,7 +151,10 @@ async function serve(node: KvNode, options: NodeOptions, socket: string | undefi
   return { node, clientAddress, stop };
 }
 
-/** A port that is bound on all interfaces is reached at the host that the peers use. */
+/**
+ * Returns the client address to advertise. A wildcard host is replaced by the host of the peer address, or else by the
+ * host name.
+ */
 function reachableAt(bound: string, id: string, { address, servers }: NodeOptions): string {
   const peerAddress = address ?? servers?.find((server) => server.id === id)!.address ?? hostname();
   return bound.replace(/^(0\.0\.0\.0|\[::\])(?=:)/, () => peerAddress.replace(/:\d+$/, ''));

@@ -2,31 +2,46 @@ import type { Clock } from '@synod/kernel';
 import { Backlog, http2StreamOf } from '@synod/rpc/server';
 
 const MiB = 1 << 20;
-/** A message up to this size is small. */
+/** The largest message that counts as small. Larger ones wait in queues of their own (see `Lane`). */
 export const smallBytes = 64 << 10;
-/** A message up to this size takes less memory than its call, so each call may have one whatever others hold. */
+/**
+ * A message up to this size takes less memory than its gRPC call does, so each call may hold one even when memory is
+ * short.
+ */
 export const tinyBytes = 2 << 10;
 const limits = { inFlightBytes: 16 * MiB, unreadBytes: 64 * MiB, waitingBytes: 96 * MiB };
 
 /** Small responses, large responses and large requests each have their own queue, so one kind cannot delay another. */
 export type Lane = 'small' | 'large' | 'request';
-/** Bytes, by lane. */
+/** A number of bytes for each kind of message. */
 type Held = Record<Lane, number>;
 
-/** A connection waits while it holds so much. */
+/** The memory limits of one connection. Its calls wait while it holds this many bytes of their kind of message. */
 const shares: Held = { small: 8 * MiB, large: 16 * MiB, request: 4 * MiB };
-/** One message counts for at most half of its bound, so that one connection cannot keep the others waiting. */
+/**
+ * The most bytes that are counted for one message. A large one counts for at most half of the server's limit, so that
+ * one connection cannot keep all others waiting.
+ */
 const mostCounted: Held = { small: Infinity, large: limits.unreadBytes / 2, request: limits.inFlightBytes / 2 };
 
-/** The memory of one call. Without a `lane`, bytes are those of a response. */
+/**
+ * Tracks the memory that one call holds. If `lane` is omitted, the bytes count as a small or large response, by their
+ * number.
+ */
 export interface Account {
   /** Whether the connection or the server has no room for small responses. */
   readonly isPressed: () => boolean;
-  /** Whether the call may go on now. If not, `retry` is called at its turn, and must ask again at once. */
+  /**
+   * Whether the call may take `bytes` now. If not, it is queued, and `retry` is called at its turn. `retry` must call
+   * `admits` again synchronously, or the turn is lost.
+   */
   readonly admits: (bytes: number, retry: () => void, lane?: Lane) => boolean;
   /** Counts bytes until the returned function is called, or the account is closed. */
   readonly hold: (bytes: number, lane?: Lane) => () => void;
-  /** Frees its responses, and calls what waits. From then on it admits everything and counts nothing. */
+  /**
+   * Releases the memory of the call's responses, and runs its pending `retry`. A closed account admits everything, and
+   * counts no further responses.
+   */
   readonly close: () => void;
 }
 
@@ -34,18 +49,26 @@ function laneOf(responseBytes: number): Lane {
   return responseBytes > smallBytes ? 'large' : 'small';
 }
 
-/** Makes calls wait while the backlog is full. Connections take turns, and the calls of each keep their order. */
+/**
+ * Makes calls wait while the port's memory for messages is used up. Connections are served round-robin, each in the
+ * order of its calls.
+ */
 export class Turns {
   readonly backlog = new Backlog(limits);
   readonly #clock: Clock;
-  /** A connection's streams have a share of their own, so a watcher that is not read does not delay its requests. */
+  /**
+   * The bytes that each connection holds. Streams are counted apart, so that an unread watch does not delay unary
+   * calls.
+   */
   readonly #connections = { unary: new WeakMap<object, Held>(), stream: new WeakMap<object, Held>() };
   readonly #queues: Record<Lane, Map<Held, Set<() => void>>> = {
     small: new Map(),
     large: new Map(),
     request: new Map(),
   };
-  /** The lane whose turn is being taken. */
+  /**
+   * Set while `#wake` runs a `retry` of this lane, so that its call of `admits` succeeds instead of being queued again.
+   */
   #called: Lane | undefined;
   #isWaking = false;
 
@@ -53,7 +76,7 @@ export class Turns {
     this.#clock = clock;
   }
 
-  /** Calls without a network count as one connection. */
+  /** Opens the memory account of a call. All calls without an HTTP/2 session count as one connection. */
   open(call: object, kind: 'unary' | 'stream'): Account {
     const session = http2StreamOf(call)?.session ?? this;
     const connection = this.#connections[kind].get(session) ?? { small: 0, large: 0, request: 0 };
@@ -62,7 +85,8 @@ export class Turns {
     let waiting: { readonly lane: Lane; readonly retry: () => void } | undefined;
     let isClosed = false;
     const add = (lane: Lane, bytes: number): void => {
-      // A request stays in the log's queue when its call is cancelled.
+      // Closing has already released the responses. A request keeps counting, because it stays queued for the log even
+      // if its call is cancelled.
       if (isClosed && lane !== 'request') return;
       own[lane] += bytes;
       connection[lane] += bytes;
@@ -81,7 +105,8 @@ export class Turns {
           return true;
         }
         waiting = { lane, retry };
-        // Every large message waits for one turn of the event loop, even on an idle server. That is no overload.
+        // Record an overload only if memory is short. Every large message waits for one turn of the event loop, even on
+        // an idle server.
         if (!this.#hasRoom(lane, connection)) this.backlog.noteWait();
         queue.set(connection, (queue.get(connection) ?? new Set()).add(retry));
         this.#wakeSoon();
@@ -107,7 +132,7 @@ export class Turns {
     return lane === 'large' ? !this.backlog.isUnread : connection.small === 0 || this.backlog.takes(smallBytes);
   }
 
-  /** Returns whether it was waiting. */
+  /** Removes `retry` from its connection's queue. Returns whether it was queued. */
   #leave(lane: Lane, connection: Held, retry: () => void): boolean {
     const retries = this.#queues[lane].get(connection);
     const wasWaiting = retries?.delete(retry) ?? false;

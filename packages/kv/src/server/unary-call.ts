@@ -9,7 +9,10 @@ import { serveRequest, type Caller, type Port } from './serve-request.js';
 import type { EncodedTxn } from './sizes.js';
 import { tinyBytes, type Account } from './turns.js';
 
-/** With the metadata `hasleader`, a client asks to be sent away from a server that is cut off. */
+/**
+ * Whether to refuse a call because this server has no majority. etcd's clients ask for that with the metadata
+ * `hasleader`.
+ */
 export function lacksLeader({ hasMajority }: Port, { metadata }: { readonly metadata: Metadata }): boolean {
   return !hasMajority && metadata.get('hasleader')[0] === 'true';
 }
@@ -22,7 +25,7 @@ export function memoryOf(
   call: EventEmitter & Pick<Call, 'cancelled'>,
 ): { account: () => Account; reserve: Caller['reserve'] } {
   let opened: Account | undefined;
-  // Most calls are tiny, and need none.
+  // The memory account is opened on first use, because most calls have only tiny messages, which are not counted.
   const account = (): Account => {
     if (!opened) call.once('cancelled', (opened = port.turns.open(call, 'unary')).close);
     return opened;

@@ -1,4 +1,5 @@
-// Reaches a shared store that other processes run, for the command `synod`. It creates no file, and never takes over.
+// Reaches a shared store that other processes run, for the command `synod`. The attached client creates no file, and
+// never runs the store itself.
 import { SynodError } from '@synod/kernel';
 import { Connection } from '@synod/rpc/internal/etcd-connection';
 import { alone } from '@synod/server/internal/alone';
@@ -24,11 +25,14 @@ export interface AttachedStore {
   readonly backend: Backend;
   /** The socket as an address for gRPC. It is valid until `kv` is closed. */
   readonly address: string;
-  /** The addresses at which the members of its cluster reach each other. A store that runs alone has none. */
+  /** The peer addresses of the members of the store's cluster. Empty for a single-node store. */
   readonly peers: readonly string[];
 }
 
-/** Rejects with `SynodError`: `unavailable` if no shared store runs there, `permission_denied` if it is another user's. */
+/**
+ * Connects to the shared store in a data directory. Rejects with `SynodError`: `unavailable` if no shared store runs
+ * there, and `permission_denied` if it belongs to another user.
+ */
 export async function attachShared({ dataDirectory, timeoutMs }: AttachOptions): Promise<AttachedStore> {
   const directory = await SharedDirectory.find(dataDirectory, timeoutMs);
   const reporter = sharedReporter(directory.dataDirectory, () => undefined);

@@ -12,14 +12,14 @@ import { Ownership } from './ownership.js';
 import { SocketBackend } from './socket-backend.js';
 
 /**
- * Opens a store that the processes of one host share. Each is a remote client of the socket, the owner included, so a
- * change of owner is to all of them the restart of a server.
+ * Opens a store that the processes of one host share. One of them, the owner, runs the server. Every process, the owner
+ * included, is a remote client of the server's socket, so a change of owner looks to them like the restart of a server.
  */
 export async function openShared(given: NodeOptions, timeoutMs: number | undefined): Promise<KvClient> {
   if (typeof given.dataDirectory !== 'string' || given.dataDirectory === '') {
     throw new SynodError('config', `shared: needs a \`dataDirectory\`, got ${jsonOf(given.dataDirectory)}`);
   }
-  // A process with a wrong option must fail now, and not when it is the last one that could take over.
+  // Check the server's options now. Otherwise a mistake would show only when this process has to take over the store.
   const { quorumTimeoutMs } = checkWithoutStart(given);
   runFakeTicks();
   const directory = await SharedDirectory.open(given.dataDirectory);
@@ -36,7 +36,8 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
   const ownership: Ownership = new Ownership({ directory, ownStore, start, warn });
   const leave = (): Promise<void> =>
     ownership.close().finally(() => Promise.all([ownStore.close(), directory.close()]));
-  // In a cluster the locks do not depend on one disk, and the peers fill an empty store.
+  // Only a single-node store must be guarded against the replacement of its directory. In a cluster, the locks do not
+  // depend on one disk, and the peers refill an empty one.
   const isOnlyCopy = options.cluster === undefined;
   const openedAt = realClock.wall!();
   try {

@@ -8,11 +8,13 @@ const problems: Record<Displacement, string> = {
 };
 
 /**
- * Binds a process to the store that it has opened. The path may come to lead to another store, which knows nothing of this
- * one's locks, and on which the client would repeat finished jobs and give out old tokens again.
+ * Binds a process to the store that it has opened. If the data directory is deleted or replaced, the same path may lead
+ * to another store. That store knows nothing of this one's locks, and on it the client would repeat finished jobs and
+ * give out old fencing tokens again.
  *
- * It polls only while the process has a lease, or waits for its store to come back. Otherwise it looks before each unary
- * call and each new stream. An open stream needs no look, because it stays with the server that it was opened to.
+ * The directory is polled only while the process has a lease, or waits for its store to come back. Otherwise it is
+ * checked before each unary call and each new stream. An open stream needs no check, because it stays with the server
+ * that it was opened to.
  */
 export class OwnStore {
   readonly #listeners = new Set<() => void>();
@@ -31,7 +33,10 @@ export class OwnStore {
     this.#choosePolling();
   }
 
-  /** Calls `listener` when the store leaves its place. Returns the function that removes it. */
+  /**
+   * Calls `listener` when the store is removed from its directory or replaced. Returns the function that removes the
+   * listener.
+   */
   onGone(listener: () => void): () => void {
     this.#listeners.add(listener);
     this.#choosePolling();
@@ -41,7 +46,7 @@ export class OwnStore {
     };
   }
 
-  /** What has become of the store and what to do, as of the last check; undefined while it is in its place. */
+  /** A message with advice if the last check has found the store removed or replaced. Otherwise undefined. */
   get problem(): string | undefined {
     const displacement = this.#watch?.displacement;
     return displacement && problems[displacement];
@@ -51,13 +56,16 @@ export class OwnStore {
     await this.#watch?.check();
   }
 
-  /** The error of a call while the store is not in its place. */
+  /** Returns the error with which calls must fail while the store is removed or replaced, and otherwise undefined. */
   refusal(): Error | undefined {
     const { problem } = this;
     return problem === undefined ? undefined : nothingDone('unavailable', this.#cannotUse(problem));
   }
 
-  /** A transport that sends nothing to another store behind the same socket. */
+  /**
+   * Wraps a transport so that calls fail while the store is removed or replaced, and do not reach another store at the
+   * same socket.
+   */
   guard(transport: Transport): Transport {
     const requireInPlace = (): void => {
       const refusal = this.refusal();

@@ -7,9 +7,11 @@ import type { OwnStore } from './own-store.js';
 
 /** How often a process tries the lock while nobody serves the store. */
 const pollMs = 50;
-/** A process whose server has failed waits this long before it tries again, so that the others come first. */
+/**
+ * A process whose server has failed waits this long before it tries again, so that another process can take over first.
+ */
 const afterFailureMs = 2_000;
-/** An open warns when nobody has served the store for this long. */
+/** `open` warns when the store has been locked but not served for this long. */
 const warnAfterMs = 10_000;
 
 /**
@@ -34,7 +36,10 @@ export class Ownership {
   /** Called when this process or another one has taken the store over. */
   onServedAgain = (): void => {};
   readonly #options: OwnershipOptions;
-  /** Undefined while this process does not own the store. */
+  /**
+   * The running server, and the function that releases the directory's lock. Undefined unless this process owns the
+   * store.
+   */
   #owned: { readonly server: StartedNode; readonly unlock: Unlock } | undefined;
   /** The last attempt to take over, or the last clean-up after a failure. It never rejects. */
   #change: Promise<void> = Promise.resolve();
@@ -63,7 +68,8 @@ export class Ownership {
       if (attempt === 'owned') return;
       if (attempt === 'served') return this.#standBy(pollMs);
       const waitedMs = realClock.now() - startedAt;
-      // The limit of a request may be shorter than a normal start.
+      // Wait for at least `warnAfterMs`, because `timeoutMs` is meant for requests, and may be shorter than the owner's
+      // normal startup.
       if (waitedMs >= Math.max(timeoutMs, warnAfterMs)) throw new SynodError('deadline', problem);
       if (waitedMs >= warnAfterMs) this.#warn(problem);
       await sleep(realClock, pollMs);
@@ -79,8 +85,9 @@ export class Ownership {
   }
 
   /**
-   * Only the lock makes an owner, but a store that is served is left alone without asking for it. That is cheaper, and it
-   * protects an owner without the addon for locks that has dropped its lock by copying the directory.
+   * Tries to lock the directory and start the server. If a process answers on the socket, the lock is not even tried.
+   * That is cheaper, and it protects an owner that has lost its lock by accident: without the native addon for locks, a
+   * process loses the lock when it copies the directory.
    */
   async #tryToOwn(): Promise<Attempt> {
     const { directory } = this.#options;
@@ -109,12 +116,15 @@ export class Ownership {
     try {
       await owned.server.stop();
     } finally {
-      // The lock goes last, so that the next owner finds the store, the ports and the socket free.
+      // Release the lock last, so that the next owner finds the store, the ports and the socket free.
       await owned.unlock();
     }
   }
 
-  /** Waits for `ms`, then for as long as it stays connected to an owner, and then tries to take over. */
+  /**
+   * Waits for `ms` milliseconds, connects to the owner's socket, and tries to take over when that connection fails or
+   * closes.
+   */
   #standBy(ms: number): void {
     if (this.#isClosed) return;
     const awaitDisconnect = (): void => {
@@ -123,7 +133,10 @@ export class Ownership {
     this.#cancelAttempt = after(realClock, ms, awaitDisconnect, { background: true });
   }
 
-  /** Standing by would connect to a new owner without noticing that the store is served again. */
+  /**
+   * Repeats the attempt to take over after `pollMs`. `#standBy` would not do: it could connect to a new owner without
+   * calling `onServedAgain`.
+   */
   #tryAgainSoon(): void {
     if (this.#isClosed) return;
     this.#cancelAttempt = after(realClock, pollMs, () => this.#beginAttempt(), { background: true });
@@ -149,10 +162,14 @@ export class Ownership {
     }
   }
 
-  /** The client of this process goes on, because the cause may pass, as a full disk does. */
+  /**
+   * Gives up the lock after this process's server has ended by itself, and stands by to try again. The client stays
+   * open, because the cause may be temporary, such as a full disk.
+   */
   async #serverEnded(cause: Error | undefined): Promise<void> {
     const reason = cause?.message ?? 'it was shut down';
-    // The store may be gone, and an idle client does not look. Its next call would wait for a server until its deadline.
+    // Check whether the store was removed, which an idle client does not poll for. Otherwise the client's next call
+    // would wait for a server until its deadline.
     await this.#options.ownStore.check();
     this.#warn(
       `the server of the store in ${this.#options.directory.dataDirectory} has ended, and starts again: ${reason}`,

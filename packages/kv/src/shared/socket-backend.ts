@@ -9,8 +9,9 @@ import type { BackendOptions, Method, Request, Response } from '../protocol/prot
 import type { OwnStore } from './own-store.js';
 
 /**
- * Besides at each call, it looks for fake timers from time to time, because a test may turn them on while answers or events are on
- * their way. A client that has made no call for a while looks rarely, so that an idle process can sleep.
+ * How often the backend calls `runFakeTicks`, in addition to doing so at each call. A user's test may turn on fake
+ * timers while answers or events are in flight. A client that has made no call for a while checks less often, so that
+ * an idle process can sleep.
  */
 const fakeTimersCheck = { everyMs: 100, idleAfterMs: 2_000, whileIdleMs: 1_000 };
 
@@ -24,7 +25,10 @@ interface SocketBackendOptions {
   readonly ownStore: OwnStore;
   /** The server, while this process runs it. */
   readonly ownNode?: () => KvNode | undefined;
-  /** Runs after the client has closed, because the client needs a server to release its locks. */
+  /**
+   * Ends this process's part in the shared store. Runs after the client has closed, which needs a server to release its
+   * locks.
+   */
   readonly leave: () => Promise<void>;
 }
 
@@ -41,7 +45,7 @@ export class SocketBackend extends RemoteBackend {
       const transport = new GrpcTransport(addressOfSocket(options.socket), undefined);
       return new Channel(options.ownStore.guard(transport), realClock);
     };
-    // The endpoint only names the one connection, and is never dialled.
+    // The endpoint is only a placeholder name, because `dial` always connects to the socket.
     super({ endpoints: 'shared.invalid:1' }, realClock, dial);
     this.#options = options;
     this.#checkLater();
@@ -54,7 +58,8 @@ export class SocketBackend extends RemoteBackend {
     runFakeTicks();
     const refusal = this.#options.ownStore.refusal();
     if (refusal) return Promise.reject(refusal);
-    // The owner renews its leases without the socket, which would cost a busy process two more turns of its event loop.
+    // The process that runs the server renews its leases directly. The socket would delay a renewal by two turns of the
+    // event loop, which are long in a busy process.
     const node = this.#options.ownNode?.();
     if (node && method === 'leaseKeepAlive') return node.call(method, request, options);
     return super.call(method, request, options);

@@ -1,15 +1,18 @@
-// The checksum of a key, from which the digest of a store is summed up.
+// The checksum of one key. Servers compare the sums of these checksums to detect that their states have diverged.
 import { crc32 } from 'node:zlib';
 import type { Change } from './history.js';
 
-/** Up to this length, a loop is quicker than a call of zlib. */
+/** Up to this length, hashing a string in a JavaScript loop is faster than calling zlib's CRC-32. */
 const shortLength = 128;
 
 /** From this length on, it is cheaper to remember a value's checksum than to read the value again when it is replaced. */
 const rememberedLength = 4_096;
 const remembered = new WeakMap<Change, number>();
 
-/** 32 bits over all that a reader sees of a key. Servers compare sums of it, so it must never change. */
+/**
+ * Returns a 32-bit checksum of a key, its value and its metadata. Servers of different releases compare sums of these,
+ * so the algorithm must never change.
+ */
 export function checksumOf(change: Change): number {
   if (change.value.length < rememberedLength) return compute(change);
   const known = remembered.get(change);
@@ -34,7 +37,9 @@ function mixText(start: number, text: string): number {
   return hash;
 }
 
-/** Spreads each bit over the others, so that two changes are unlikely to cancel out in a sum. */
+/**
+ * Mixes `value` into `hash`. Each bit affects many others, so that two differences are unlikely to cancel out in a sum.
+ */
 function mix(hash: number, value: number): number {
   const product = Math.imul(hash ^ value, 0x85_eb_ca_6b);
   return Math.imul(product ^ (product >>> 15), 0xc2_b2_ae_35) ^ (product >>> 13);

@@ -7,18 +7,25 @@ import { wireOf } from '../protocol/wire.js';
 export const format = 'kv-1';
 
 /**
- * The commands that this release knows. The first release of `kv-1` has level 1. The commands of a higher level are
- * logged only after an `enable` of it, so the format keeps its name, and servers are upgraded one at a time.
+ * The highest feature level, and so the set of commands, that this release supports. The first release of `kv-1` has
+ * level 1. The commands of a higher level are logged only after an `enable` of it, so the format keeps its name, and
+ * servers are upgraded one at a time.
  */
 export const knownLevel = 5;
-/** The level of the command `import`. */
+/** The feature level from which the command `import` may be logged. */
 export const importLevel = 3;
-/** From this level on, a bound lease outlives its last key for a while. */
+/**
+ * From this feature level on, the lease of a write with `ttl` outlives its last key for a while (see
+ * emptied-leases.ts).
+ */
 export const emptiedLevel = 4;
-/** The level of the commands `lockJoin` and `lockLeave`. */
+/** The feature level from which the commands `lockJoin` and `lockLeave` may be logged. */
 export const lockLevel = 5;
 
-/** The requests that are logged as Protobuf. A request's place here is its type in the log. */
+/**
+ * The requests that are logged as Protobuf. A request's index in this array is its stored type number, so the order
+ * must not change.
+ */
 const requests = [
   ['deleteRange', pb.DeleteRangeRequest],
   ['txn', pb.TxnRequest],
@@ -27,19 +34,28 @@ const requests = [
   ['leaseRevoke', pb.LeaseRevokeRequest],
   ['leaseKeepAlive', pb.LeaseKeepAliveRequest],
 ] as const;
-/** A put is packed by hand, because the generated code allocates several buffers for each. */
+/**
+ * The stored type numbers of further commands. A put has a custom encoding, because the generated Protobuf code
+ * allocates several buffers for each.
+ */
 const [putType, expireType, advertiseType, enableType, bindType, ageType, importType] = [6, 7, 8, 9, 10, 11, 12];
 const grantType = requests.findIndex(([name]) => name === 'leaseGrant');
 /** The tags of the fields of `LeaseGrantRequest`. */
 const grantTags = { ttl: 8, id: 16 };
 const lockTypes = { lockJoin: 13, lockLeave: 14 };
 
-/** Release 0.5.0 puts a report of its heap after a poll. In a command without a poll, this question stands in for one. */
+/**
+ * A value of `poll.question` that means "no poll". Release 0.5.0 appends a report of its heap after the poll of an
+ * `advertise` command, and writes this placeholder if the command has no poll.
+ */
 const noQuestion = Number.MAX_SAFE_INTEGER;
 
 export type LoggedMethod = 'put' | 'import' | 'lockJoin' | 'lockLeave' | (typeof requests)[number][0];
 
-/** A client's request. It carries the quota of the server that took it, so that all servers judge it alike. */
+/**
+ * A client's request. It carries the quota of the server that received it, so that all servers accept or refuse it
+ * alike.
+ */
 type RequestCommand = {
   [M in LoggedMethod]: { readonly type: M; readonly request: Request<M>; readonly quotaBytes: number };
 }[LoggedMethod];
@@ -50,18 +66,27 @@ export type Command =
   /** Revokes a lease, unless it has been renewed since the command with the index `renewal`. */
   | { readonly type: 'expire'; readonly id: bigint; readonly renewal: number }
   /**
-   * Records where clients reach a server. Level 1 ignores `poll`: in it a leader asks for the servers' levels, or a
-   * server answers the question that has the index `question`.
+   * Records where clients reach a server. With `poll`, the command also carries the leader's question for the servers'
+   * feature levels, or a server's answer. Releases with only level 1 ignore `poll`.
    */
   | { readonly type: 'advertise'; readonly server: string; readonly url: string; readonly poll?: Poll | undefined }
-  /** Permits the commands of a level, which all members know, and binds the leases of earlier writes with `ttl`. */
+  /**
+   * Raises the feature level to one that all members support. Also acts as a `bind` for the leases of earlier writes
+   * with `ttl`.
+   */
   | { readonly type: 'enable'; readonly level: number }
-  /** Level 2: the lease ends when its last key leaves it, and from level 4 on some time after that. */
+  /** From feature level 2: makes a lease end when it loses its last key, or from level 4 on, some time after that. */
   | { readonly type: 'bind'; readonly id: bigint }
-  /** Level 2: so much time has passed since the `age` command with the index `since`, if that is still the last one. */
+  /**
+   * From feature level 2: ages the leases by `ms`, the time since the `age` command at the log index `since`. Ignored
+   * if another `age` command has been applied since then, so that no time counts twice.
+   */
   | { readonly type: 'age'; readonly since: number; readonly ms: number };
 
-/** `question` is 0 in the question itself. */
+/**
+ * A server's highest feature level. `question` is 0 in the leader's question, and in an answer it is the question's log
+ * index.
+ */
 interface Poll {
   readonly question: number;
   readonly level: number;
@@ -126,7 +151,9 @@ function writeAdvertise(writer: ByteWriter, { server, url, poll }: Advertise): B
   return poll ? writer.number(poll.question).number(poll.level) : writer;
 }
 
-/** Ignores what follows the poll. */
+/**
+ * Decodes an `advertise` command. Ignores any bytes after the poll, where release 0.5.0 has put a report of its heap.
+ */
 function readAdvertise(reader: ByteReader): Advertise {
   const plain: Advertise = { type: 'advertise', server: reader.text(), url: reader.text() };
   if (!reader.hasMore) return plain;
@@ -144,7 +171,10 @@ function readPut(reader: ByteReader, bytes: Uint8Array): Command {
   return { type: 'put', quotaBytes, request: { key, value, lease, prevKv, ignoreValue, ignoreLease } };
 }
 
-/** Each write with a `ttl` has a grant, so a replay reads as many of them as puts, and the generated code is slow at it. */
+/**
+ * Decodes a lease grant without the generated Protobuf code, which is slow. Each write with a `ttl` has a grant, so a
+ * replay may read as many grants as puts.
+ */
 function readGrant(reader: ByteReader): Command {
   const quotaBytes = reader.number();
   const request = { TTL: 0n, ID: 0n };

@@ -30,8 +30,9 @@ export function hasDuplicateKey(operations: readonly pb.RequestOp[]): boolean {
   const conflicts = ({ deletes, nested, puts }: Branch): boolean => {
     deletes.forEach(write);
     for (const [smaller, larger] of nested) {
-      // The branches exclude each other, so one is taken back while the other is checked. A write is in the smaller
-      // one at most log n times.
+      // Only one branch of a nested transaction runs, so the two cannot conflict. The writes of the smaller one are
+      // removed while the larger one is checked. Choosing the smaller one means that each write is removed at most log
+      // n times.
       const start = written.length;
       if (conflicts(smaller!)) return true;
       const excluded = written.splice(start);
@@ -48,7 +49,7 @@ export function hasDuplicateKey(operations: readonly pb.RequestOp[]): boolean {
   return conflicts(root);
 }
 
-/** Also adds the keys of all puts to `keys`. */
+/** Collects the writes of a list of operations, nested ones included. Also appends the key of each put to `keys`. */
 function branchOf(operations: readonly pb.RequestOp[], keys: string[]): Branch {
   const branch: Branch = { deletes: [], nested: [], puts: [], size: 0 };
   for (const { request } of operations) {
@@ -61,7 +62,7 @@ function branchOf(operations: readonly pb.RequestOp[], keys: string[]): Branch {
       keys.push(key);
       branch.puts.push({ from: key, to: `${key}\0` });
     } else if (request?.$case === 'requestDeleteRange' && request.value.rangeEnd.toString('latin1') !== '\0') {
-      // etcd does not count a delete of all keys from one on.
+      // As in etcd, an open-ended delete (whose `rangeEnd` is a zero byte) is left out of the check for duplicates.
       branch.deletes.push(spanOf(request.value));
     }
   }

@@ -1,15 +1,22 @@
-// The lease behind a write's `ttl` is of no use to its owner once it has lost its keys, and a store with many such writes
-// would fill with them. But a program may still move a key and keep its expiry, so the lease stays for a while.
+// Ends the leases of writes with `ttl` after they have lost their last key, which makes them "emptied". A store with
+// many such writes would otherwise fill up with useless leases. An emptied lease stays for a while, because a program
+// may still attach another key to it, to rename a key and keep its expiry.
 import { emptiedLevel } from './commands.js';
 import type { Lease, State } from './state.js';
 
-/** An emptied lease ends after this time, or when so many later ones are there. The log is replayed, so neither may change. */
+/**
+ * An emptied lease ends after `ms`, or once `leases` others have been emptied after it. Neither value may change,
+ * because every release must get the same state from the same log.
+ */
 export const emptiedLimits = { ms: 60_000, leases: 4_096 } as const;
 
 /** Removes a lease from the state's `leases` and `emptied`. */
 type EndLease = (id: bigint) => void;
 
-/** The command at `index` has taken the last keys of these bound leases. */
+/**
+ * Records that the command at `index` has removed the last keys of these leases. Below `emptiedLevel`, ends them at
+ * once.
+ */
 export function markEmptied(state: State, leases: readonly Lease[], index: number, end: EndLease): void {
   if ((state.level ?? 1) < emptiedLevel) {
     for (const { id } of leases) end(id);
@@ -23,7 +30,10 @@ export function markEmptied(state: State, leases: readonly Lease[], index: numbe
   }
 }
 
-/** So much time has passed since the command at the index `since`. */
+/**
+ * Ages the emptied leases by `ms`, the time since the command at the log index `since`, and ends those that reach the
+ * limit.
+ */
 export function ageEmptied(state: State, since: number, ms: number, end: EndLease): void {
   for (const [id, emptied] of state.emptied ?? []) {
     // It is not known when in this interval the lease was emptied, so none of it counts.

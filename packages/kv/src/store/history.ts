@@ -1,17 +1,20 @@
 // The changes of one key.
 
-/** What one revision did to one key. It never changes. `key` and `value` hold bytes as Latin-1. */
+/** One immutable version of a key: its put or delete at the revision `mod`. `key` and `value` hold bytes as Latin-1. */
 export interface Change {
   readonly key: string;
   readonly value: string;
   readonly create: number;
   readonly mod: number;
-  /** 0 for a delete. */
+  /** The number of puts since the key was created, or 0 if this change is a delete. */
   readonly version: number;
   readonly lease: bigint;
 }
 
-/** Oldest first. Most keys have one change, which needs no array. An array is only appended to, because views share it. */
+/**
+ * The changes of one key, oldest first. Most keys have one, which needs no array. An array is only ever appended to,
+ * because running reads and snapshots share it.
+ */
 export type KeyHistory = Change | Change[];
 
 export function deletionOf({ key }: Change, mod: number): Change {
@@ -47,7 +50,7 @@ export function garbageAt(history: KeyHistory): number {
   return history.version ? Infinity : history.mod;
 }
 
-/** What a compaction leaves of a history that outlasts it. */
+/** Returns the changes that remain after a compaction at `revision`. At least one must remain (see `outlasts`). */
 export function trimmed(history: KeyHistory, revision: number): KeyHistory {
   if (!Array.isArray(history)) return history;
   const dead = countUpTo(history, revision) - (liveAt(history, revision) ? 1 : 0);
@@ -55,7 +58,7 @@ export function trimmed(history: KeyHistory, revision: number): KeyHistory {
   return dead === history.length - 1 ? history[dead]! : history.slice(dead);
 }
 
-/** How many of the changes are at or before a revision. They must all precede the others. */
+/** Counts the changes at or before a revision by binary search. In the array, they must precede all later changes. */
 export function countUpTo(changes: readonly Change[], revision: number): number {
   let [low, high] = [0, changes.length];
   while (low < high) {

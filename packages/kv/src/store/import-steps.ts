@@ -1,4 +1,5 @@
-// The steps of an import. The copy grows beside the empty store, so no read, watch, expiry or compaction can reach it.
+// Applies the steps of an import in the state machine. The imported data is collected in a separate copy, which
+// replaces the empty store at the last step. Until then, no read, watch, expiry or compaction can reach it.
 import { createHash } from 'node:crypto';
 import type { Refusal } from '../protocol/errors.js';
 import { isTtlLease, type KeyValue, type pb } from '../protocol/protocol.js';
@@ -6,7 +7,9 @@ import { CompactLease } from './lease.js';
 import { overheadBytes, Revisions, sizeOf, type Change } from './revisions.js';
 import { beginAgeing, record, type Contents, type Import, type State } from './state.js';
 
-/** Revisions are numbers here, and must have room to grow. */
+/**
+ * The highest revision that can be imported. Revisions are JavaScript numbers, so they need room to grow below 2 ** 53.
+ */
 const maxRevision = 2 ** 52;
 
 export function toChange({ key, value, createRevision, modRevision, version, lease }: KeyValue): Change {
@@ -28,7 +31,10 @@ export function checksumOf(changes: readonly Change[]): Buffer {
   return hash.digest();
 }
 
-/** Returns the state after the step, whose store is the copy after the last one. A refused step changes nothing. */
+/**
+ * Applies one step of an import, and returns the resulting state. The last step makes the imported copy the state's
+ * store. A refused or repeated step changes nothing.
+ */
 export function importStep(
   state: State,
   request: pb.ImportRequest,

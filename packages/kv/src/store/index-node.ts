@@ -1,9 +1,12 @@
 import { garbageAt, lastOf, type Change, type KeyHistory } from './history.js';
 
-/** One end of a span, or undefined if it lies beyond the node. */
+/** One end of a range of keys, or undefined if the range covers the whole node on that side. */
 export type Bound = string | undefined;
 
-/** How many of the sorted keys are before this one. The first `low` of them are taken to be. */
+/**
+ * Counts the sorted keys that are less than `key`, by binary search. The first `low` keys are counted without being
+ * compared.
+ */
 export function countBefore(keys: readonly string[], key: string, low = 0): number {
   let high = keys.length;
   while (low < high) {
@@ -20,20 +23,35 @@ export class IndexNode {
   keys: string[];
   histories: KeyHistory[];
   children: IndexNode[] | undefined;
-  /** A view holds `histories`, so it must be copied before a write. */
+  /**
+   * Whether a result of `KeyIndex.view` may refer to the array `histories`. If so, the array must be copied before it
+   * is changed.
+   */
   isShared = false;
-  /** How many keys have a history, and how many exist now. */
+  /**
+   * `stored` counts the keys below this node that have a history, deleted ones included. `live` counts those that exist
+   * now.
+   */
   stored = 0;
   live = 0;
-  /** No key was created or deleted after this revision, so `live` and the create revisions hold from it on. */
+  /**
+   * No key below this node was created or deleted after this revision. So `live`, `minCreate` and `maxCreate` are valid
+   * for reads at this revision or later.
+   */
   settledAt = 0;
-  /** The first revision at which a compaction drops a change. */
+  /** The lowest revision at which a compaction would drop a change below this node. */
   garbageAt = Infinity;
-  /** Bounds of the create revisions of the live keys. A delete leaves them loose until the next `summarize`. */
+  /**
+   * Bounds on the create revisions of the live keys. After a delete they may be too wide (`isLoose`) until the next
+   * `summarize`.
+   */
   minCreate = Infinity;
   maxCreate = 0;
   isLoose = false;
-  /** The histories of a leaf's live keys. A range of a lock would otherwise walk over all its past holders. */
+  /**
+   * Caches the histories of a leaf's live keys. Reading a lock's queue would otherwise visit the deleted keys of all
+   * past holders.
+   */
   #liveHistories: KeyHistory[] | undefined;
 
   constructor(keys: string[], histories: KeyHistory[], children?: IndexNode[]) {
@@ -43,24 +61,27 @@ export class IndexNode {
     this.summarize();
   }
 
-  /** The place of the key in a leaf, or of the child that it belongs to. */
+  /**
+   * In a leaf, returns the index at which the key is or would be inserted. In an inner node, returns the index of its
+   * child.
+   */
   placeOf(key: string): number {
     if (!this.children) return countBefore(this.keys, key);
     const place = countBefore(this.keys, key, 1);
     return place < this.keys.length && this.keys[place] === key ? place : place - 1;
   }
 
-  /** What `placeOf` gives for a key that is above all others. */
+  /** The result of `placeOf` for a key that is greater than all others, without a search. */
   get placeAboveAll(): number {
     return this.children ? this.keys.length - 1 : this.keys.length;
   }
 
-  /** The first place of a span. */
+  /** The index of this node's first entry in a range of keys that starts at `from`. */
   startOf(from: Bound): number {
     return from === undefined ? 0 : this.placeOf(from);
   }
 
-  /** The place after the last one of a span. */
+  /** The index after this node's last entry in a range of keys that ends before `to`. */
   endOf(to: Bound): number {
     return to === undefined ? this.keys.length : countBefore(this.keys, to, this.children ? 1 : 0);
   }
@@ -69,7 +90,10 @@ export class IndexNode {
     return this.live === 0 && this.settledAt <= revision;
   }
 
-  /** The histories between two places of a leaf. It may leave out the keys that did not exist at `revision`. */
+  /**
+   * Returns a leaf's histories from the index `start` up to `end`. May leave out the keys that did not exist at
+   * `revision`.
+   */
   historiesAt(revision: number, start: number, end: number): readonly KeyHistory[] {
     if (end - start < this.stored) return this.histories.slice(start, end);
     if (this.live === this.stored || this.settledAt > revision) return this.histories;
@@ -83,7 +107,7 @@ export class IndexNode {
     return this.histories;
   }
 
-  /** Adds a change to the summary. `last` is the one before it in its history. */
+  /** Updates this node's counts and bounds for a new change. `last` is the previous change of the same key, if any. */
   note({ version, create, mod }: Change, last: Change | undefined): void {
     if (!last) this.stored++;
     if (last || !version) this.garbageAt = Math.min(this.garbageAt, mod);

@@ -2,15 +2,15 @@ import type { Span } from '../protocol/protocol.js';
 import { extended, lastOf, liveAt, outlasts, trimmed, type Change, type KeyHistory } from './history.js';
 import { IndexNode, type Bound } from './index-node.js';
 
-/** The steps of a walk over the nodes of a span. */
+/** The callbacks that steer a walk over the tree nodes that cover a range of keys. */
 interface Walker {
   /** Whether to leave out the keys below a node. `isWhole`: all of them are in the span. */
   skips(node: IndexNode, isWhole: boolean): boolean;
-  /** Gets the places of a leaf that are in the span. True ends the walk. */
+  /** Called for each leaf, with the range of its indexes that is in the span. Returning true ends the walk. */
   leaf(node: IndexNode, start: number, end: number): boolean | void;
   /** Children with a lower rank come first. Default: the order of the keys. */
   rank?: ((child: IndexNode, place: number) => number) | undefined;
-  /** Gets each node that was not skipped, on the way back. */
+  /** Called for each node that was not skipped, after its keys or children have been visited. */
   leave?(node: IndexNode): void;
 }
 
@@ -23,27 +23,40 @@ interface CreateQuery {
 }
 
 /**
- * The histories of all keys, in the order of the keys. Counts and searches go by the summaries of the nodes. No result
- * depends on the shape of the tree or on how far a sweep has got, because both differ between servers.
+ * A B+ tree with the histories of all keys. Counts and searches use each node's summary to skip subtrees. No result may
+ * depend on the shape of the tree, or on how much compacted history `sweep` has freed so far, because both differ
+ * between servers.
  */
 export class KeyIndex {
-  /** The most entries of a node, and the leaves that one turn sweeps. A test lowers it to get a deep tree. */
+  /**
+   * The most entries in a node, and also the most leaves that `sweep` cleans in one turn of the event loop. Tests lower
+   * it to get a deep tree.
+   */
   width = 64;
   /** Runs a task in a later turn. Without it, a sweep frees everything at once, and a snapshot does not pause. */
   defer: ((task: () => void) => void) | undefined;
-  /** How many keys the walks have reached. Unlike `Revisions.scanned`, it is the real work of this server. */
+  /**
+   * How many keys the walks have actually reached. `Revisions.scanned`, in contrast, is a nominal cost on which all
+   * servers agree.
+   */
   visited = 0;
   #root = new IndexNode([], []);
   #compacted = -1;
   #isSweepDeferred = false;
-  /** The last key that was looked up, the nodes from the root to its leaf, and its place there. A put needs them twice. */
+  /**
+   * Caches the last look-up: the key, the nodes from the root to its leaf, and its index there. A put looks up its key
+   * twice.
+   */
   #sought: string | undefined;
   readonly #path: IndexNode[] = [];
   #place = 0;
-  /** No key in any node is above this one. A snapshot brings most keys in ascending order, and they need no search. */
+  /**
+   * An upper bound on all keys in the tree. A greater key needs no search, which speeds up loading a snapshot, whose
+   * keys mostly ascend.
+   */
   #highest = '';
 
-  /** How many keys take memory. */
+  /** The number of keys in the tree, including deleted ones whose history has not been freed yet. */
   get size(): number {
     return this.#root.stored;
   }
@@ -68,7 +81,7 @@ export class KeyIndex {
     return this.#place < keys.length && keys[this.#place] === key ? histories[this.#place] : undefined;
   }
 
-  /** Returns the key's change before this one. */
+  /** Adds a change to the history of its key. Returns the key's previous change, if any. */
   append(change: Change): Change | undefined {
     const history = this.get(change.key);
     const last = history && lastOf(history);
@@ -112,13 +125,16 @@ export class KeyIndex {
     });
   }
 
-  /** How many keys existed at a revision. It reads the leaves at both ends, and those that have gained or lost a key since. */
+  /**
+   * Counts the keys of a span that existed at a revision. Only the leaves at both ends of the span are read, and those
+   * that have gained or lost a key since that revision.
+   */
   count(span: Span, revision: number): number {
     const ofNode = (node: IndexNode): number | undefined => (node.settledAt <= revision ? node.live : undefined);
     return this.#count(span, ofNode, (history) => liveAt(history, revision) !== undefined);
   }
 
-  /** How many keys the last compaction has left a change of. */
+  /** Counts the keys of a span that still have a history after the last compaction, deleted keys included. */
   countStored(span: Span): number {
     const ofNode = ({ settledAt, garbageAt, live, stored }: IndexNode): number | undefined => {
       if (settledAt <= this.#compacted) return live;
@@ -127,7 +143,10 @@ export class KeyIndex {
     return this.#count(span, ofNode, (history) => outlasts(history, this.#compacted));
   }
 
-  /** Searches the live keys. Those of one revision are in the order of the keys, in both directions. */
+  /**
+   * Finds the oldest or newest live keys of a span. Keys with the same create revision are in ascending key order in
+   * both cases.
+   */
   firstCreated(span: Span, { min, max, direction, limit }: CreateQuery): Change[] {
     const found: Change[] = [];
     const rank = (node: IndexNode): number => (direction > 0 ? node.minCreate : -node.maxCreate);
@@ -217,7 +236,10 @@ export class KeyIndex {
     }
   }
 
-  /** `ofNode` gives the count of a whole node, if its summary has it. */
+  /**
+   * Counts the histories of a span that satisfy `counts`. `ofNode` gives the count for a whole node, if its summary can
+   * tell.
+   */
   #count(
     span: Span,
     ofNode: (node: IndexNode) => number | undefined,
@@ -227,7 +249,8 @@ export class KeyIndex {
     this.#walk(span, {
       skips(node, isWhole) {
         const known = ofNode(node);
-        // A part of an empty node is empty too. The leaves at the ends of a lock's span often hold only past holders.
+        // A node's count can be used if the span covers the whole node, or if the count is 0. The latter is common at
+        // the ends of a lock's queue, where leaves often hold only the deleted keys of past holders.
         if (known === undefined || (known > 0 && !isWhole)) return false;
         count += known;
         return true;
@@ -243,7 +266,7 @@ export class KeyIndex {
     if (from < to) this.#descend(this.#root, from, to, walker);
   }
 
-  /** Returns whether the walker has ended the walk. */
+  /** Walks the subtree of `node`. Returns whether the walker has ended the walk early. */
   #descend(node: IndexNode, from: Bound, to: Bound, walker: Walker): boolean {
     if (walker.skips(node, from === undefined && to === undefined)) return false;
     const { children } = node;

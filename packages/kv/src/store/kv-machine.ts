@@ -23,13 +23,21 @@ import {
   type State,
 } from './state.js';
 
-/** etcd's bounds, in seconds. A shorter TTL is raised. */
+/**
+ * etcd's bounds on the TTL of a lease, in seconds. A shorter TTL is raised to the minimum, and a longer one is refused.
+ */
 const [minTtl, maxTtl] = [2, 9_000_000_000];
 
-/** The size of the store when it refused a write, and that of the write. */
+/**
+ * Describes a write that exceeded the quota: `bytes` is the store's size at that time, and `cost` is the size of the
+ * write.
+ */
 export type QuotaRefusal = Readonly<Record<'bytes' | 'cost' | 'quotaBytes', number>>;
 
-/** The branch that a transaction takes, with those of the transactions in it. */
+/**
+ * The operations that a transaction will run, once its comparisons and those of its nested transactions have chosen the
+ * branches.
+ */
 interface Plan {
   readonly succeeded: boolean;
   readonly steps: readonly (Step | { readonly $case: 'requestTxn'; readonly value: Plan })[];
@@ -41,16 +49,24 @@ type Step = Exclude<pb.RequestOp['request'], undefined | { $case: 'requestTxn' }
  * Requests must have passed the checks in `validate.ts`. A refused one returns its `Refusal`, and changes nothing.
  */
 export class KvMachine {
-  /** For reading. `restore` and an import replace it. */
+  /** The replicated state, exposed for reading. `restore` and an import replace the whole object. */
   state: State = emptyState();
-  /** @internal For the log. It is no part of the state. */
+  /**
+   * @internal The last write that exceeded the quota, for warnings and log messages. It is not part of the replicated
+   * state.
+   */
   lastQuotaRefusal: QuotaRefusal | undefined;
-  /** @internal Gets each lease that a command ends. */
+  /** @internal Called with each lease that a command ends. */
   onLeaseEnded: ((lease: Lease) => void) | undefined;
-  /** The bound leases that have lost a key in the current command. A later step of it may give them another. */
+  /**
+   * The leases with `isBound` that have lost a key in the current command. They are checked for emptiness only at its
+   * end, because a later operation of the same transaction may attach another key.
+   */
   readonly #left = new Set<Lease>();
 
-  /** The size that the quota limits. Emptied leases have a bound of their own, and never cause a refusal. */
+  /**
+   * The size that the quota limits. The leases in `emptied` do not count, because their number has a limit of its own.
+   */
   get bytes(): number {
     const { store, leases, emptied } = this.state;
     return store.bytes + (leases.size - (emptied?.size ?? 0)) * overheadBytes;
@@ -67,7 +83,10 @@ export class KvMachine {
     return result;
   }
 
-  /** Watches resume by revision, and revisions are the fencing tokens of locks. */
+  /**
+   * Asserts that a command has moved the revisions only forwards. Resumed watches and the fencing tokens of locks rely
+   * on that.
+   */
   #checkRevisions({ type }: Command, revisionBefore: number, compactedBefore: number): void {
     const { revision, compacted } = this.state.store;
     invariant(revision >= revisionBefore, 'the revision never falls');
@@ -129,14 +148,16 @@ export class KvMachine {
         return lease?.renewal === command.renewal ? this.#revoke(lease, next) : undefined;
       }
       case 'advertise':
-        // An earlier release stores the empty URL, which every reader takes for none.
+        // An empty URL removes the address. Earlier releases store it instead, which is equivalent, because readers
+        // treat it as absent.
         if (command.url === '') clientUrls.delete(command.server);
         else clientUrls.set(command.server, command.url);
         return undefined;
       case 'enable':
         this.state.level = Math.max(this.state.level ?? 1, command.level);
         if (this.state.agedAt === undefined) {
-          // The first interval begins here, and counts for all leases that exist.
+          // Start measuring the ages of leases. The time that the first `age` command reports counts for all leases
+          // that exist now.
           agesOf(this.state).endInterval(0);
           this.state.agedAt = index;
         }
@@ -162,7 +183,9 @@ export class KvMachine {
     return refuseRange(this.state.store, request) ?? range(this.state.store, request);
   }
 
-  /** Outside `apply`, call it only for a transaction that changes nothing. */
+  /**
+   * Runs a transaction. Outside `apply`, call it only for a read-only one, because its writes would not be replicated.
+   */
   txn(request: pb.TxnRequest, quotaBytes = Infinity): pb.TxnResponse | Refusal {
     const { store } = this.state;
     const scanLimit = store.scanned + maxScannedKeys;
@@ -182,7 +205,10 @@ export class KvMachine {
     return response;
   }
 
-  /** What servers compare. Its cost does not depend on the size of the store. */
+  /**
+   * Returns a summary of the state, which servers compare to detect divergence. It uses a running checksum, so it is
+   * cheap at any size.
+   */
   digest(): string {
     const { store, leases } = this.state;
     return [store.revision, store.compacted, leases.size, Revisions.checksumOf(store)].join(' ');
@@ -196,7 +222,10 @@ export class KvMachine {
     this.state = await readSnapshot(data);
   }
 
-  /** All comparisons see the state before the transaction, those of nested transactions too. None runs past `scanLimit`. */
+  /**
+   * Chooses the branches of a transaction before anything is written, so that all comparisons, nested ones too, see the
+   * state before it. Stops comparing once `store.scanned` exceeds `scanLimit`.
+   */
   #plan({ compare, success, failure }: pb.TxnRequest, scanLimit: number): Plan {
     const { store } = this.state;
     const succeeded = compare.every((each) => store.scanned <= scanLimit && holds(store, each));
@@ -272,7 +301,10 @@ export class KvMachine {
     return lease;
   }
 
-  /** Has the effect and the refusals of a renewal and the transaction of `joiningOf`. */
+  /**
+   * Puts a contender's key into a lock's queue unless it exists, and renews its lease if asked to. The effect and the
+   * refusals equal those of a renewal followed by the transaction that `joiningOf` builds.
+   */
   #join(request: JoinRequest, quotaBytes: number, index: number): JoinResponse | Refusal {
     const { store, leases } = this.state;
     const key = storedKeyOf(request);
@@ -287,12 +319,15 @@ export class KvMachine {
     const value = request.value.toString('latin1');
     this.#record({ key, value, create: token, mod: token, version: 1, lease: lease!.id }, undefined);
     const name = key.slice(0, key.lastIndexOf('/'));
-    // The digit zero follows the slash.
+    // Count the keys with the prefix `NAME/`. Their range ends at `NAME0`, because "0" follows "/" in ASCII.
     const count = Revisions.indexOf(store).count({ from: `${name}/`, to: `${name}0` }, token);
     return { header: undefined, token, isAlone: count === 1 };
   }
 
-  /** Only the request that ends the lease grants a spare one, so that a late copy leaves nothing behind. */
+  /**
+   * Revokes a contender's lease and deletes its key. May also grant a spare lease for the client's next lock, but only
+   * if the old lease still existed, so that a late duplicate of the request leaves no unused lease behind.
+   */
   #leave(request: LeaveRequest, quotaBytes: number, index: number): LeaveResponse {
     const { store, leases } = this.state;
     const revision = store.revision + 1;
@@ -336,7 +371,10 @@ export class KvMachine {
     record(this.state, change, previous);
   }
 
-  /** Notes that a key leaves its lease, if it has one. */
+  /**
+   * Returns the lease of a key that is being overwritten or deleted. If the lease ends with its last key, notes it in
+   * `#left`.
+   */
   #leaseLeftBy(previous: Change | undefined): Lease | undefined {
     const lease = previous?.lease ? this.state.leases.get(previous.lease) : undefined;
     if (lease?.isBound) this.#left.add(lease);

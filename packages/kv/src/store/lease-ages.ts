@@ -4,10 +4,16 @@
 // intervals, and a lease derives its age from that sum. The interval in which a lease was renewed does not count for it, because
 // the log does not say when in that interval the renewal came.
 
-/** The leases that were granted or renewed in the same interval. They age together from its end. */
+/**
+ * The leases that were granted or renewed between the same two `age` commands. Their age counts from the second
+ * command.
+ */
 export interface Cohort {
   readonly ages: LeaseAges;
-  /** The sum of the intervals when the cohort's own one ended. Undefined until then. */
+  /**
+   * The total reported time at the end of the interval in which these leases were renewed. Undefined while that
+   * interval lasts.
+   */
   startMs: number | undefined;
 }
 
@@ -21,7 +27,7 @@ export class LeaseAges {
     return this.#current;
   }
 
-  /** The cohort that has no age yet, but for which the current interval counts. */
+  /** The cohort of the interval that has ended last. Its age is still 0, but the next `age` command adds to it. */
   get previous(): Cohort {
     return this.#previous;
   }

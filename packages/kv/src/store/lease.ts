@@ -3,16 +3,24 @@ import type { Cohort } from './lease-ages.js';
 
 export interface Lease {
   readonly id: bigint;
-  /** In seconds. */
+  /** The granted time to live, in seconds. */
   readonly ttl: number;
-  /** The index of the command that granted or last renewed it. */
+  /** The log index of the command that granted or last renewed the lease. */
   renewal: number;
   readonly keys: Set<string>;
-  /** At least so many milliseconds had passed since that command when the last `age` command was submitted. */
+  /**
+   * A lower bound on the milliseconds between the lease's last renewal and the submission of the last `age` command.
+   */
   ageMs?: number;
-  /** It ends with its last key, or some time after that. */
+  /**
+   * Whether the lease ends when it loses its last key, or some time after that. Set for the leases of writes with
+   * `ttl`.
+   */
   isBound?: boolean;
-  /** @internal The leases with which this one ages. A lease in the copy of an import has none, and does not age. */
+  /**
+   * @internal The group of leases that were renewed in the same interval, from which `ageMs` is derived. A lease of an
+   * unfinished import has none, and does not age.
+   */
   cohort?: Cohort | undefined;
   /** @internal When this server applied the renewal, by its `LeaseClock`. This field is not replicated. */
   renewedAt?: number | undefined;
@@ -20,7 +28,10 @@ export interface Lease {
   queuePlace?: number | undefined;
 }
 
-/** Makes its set of keys only when that is needed. Most leases have one key, and a set is larger than the rest of a lease. */
+/**
+ * A lease that allocates its set of keys on demand. Most leases have one key, and a set is larger than the rest of a
+ * lease.
+ */
 export class CompactLease implements Lease {
   readonly id: bigint;
   readonly ttl: number;
@@ -32,9 +43,9 @@ export class CompactLease implements Lease {
   renewedAt: number | undefined = undefined;
   /** @internal */
   queuePlace: number | undefined = undefined;
-  /** The age beyond that of the cohort, which a snapshot has brought. */
+  /** The age that the lease had in the snapshot from which it was loaded. The age of its cohort is added to this. */
   #ownAgeMs = 0;
-  /** The set, or until there is one, the only key. */
+  /** The attached keys: a set once one has been needed, and before that the only key, or undefined for none. */
   #keys: Set<string> | string | undefined;
 
   constructor(id: bigint, ttl: number, renewal: number) {

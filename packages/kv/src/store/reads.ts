@@ -1,4 +1,4 @@
-// Ranges and comparisons, with etcd's results in every corner.
+// Evaluates range reads and the comparisons of transactions. The results match etcd's, including its corner cases.
 import type { Refusal } from '../protocol/errors.js';
 import { headerAt, pb, spanOf, type KeyValue } from '../protocol/protocol.js';
 import { overheadBytes, sizeOf, toKeyValue, type Change, type Revisions } from './revisions.js';
@@ -7,7 +7,10 @@ import { order, revisionOf, Selection, type Selected } from './selection.js';
 const { RangeRequest_SortTarget: SortTarget } = pb;
 const { Compare_CompareResult: Result, Compare_CompareTarget: Target } = pb;
 
-/** For each target, the field of the key and the field of the request. */
+/**
+ * For each target of a comparison, the field of `Change` to compare, and the case of `targetUnion` that has the
+ * expected value.
+ */
 const comparedFields: Partial<Record<number, readonly [keyof Change, string]>> = {
   [Target.VERSION]: ['version', 'version'],
   [Target.CREATE]: ['create', 'createRevision'],
@@ -16,17 +19,24 @@ const comparedFields: Partial<Record<number, readonly [keyof Change, string]>> =
   [Target.LEASE]: ['lease', 'lease'],
 };
 
-// The bounds of a transaction. A small request can repeat a range or a comparison thousands of times, and every server
-// runs a logged one, also on replay. Servers must agree on them.
+// Limits on the work of one transaction. A small request can repeat a range or a comparison thousands of times, and
+// every server runs a logged transaction, also on replay. All servers must have the same limits, so that they refuse
+// the same transactions.
 const maxResultBytes = 160 << 20;
 export const maxScannedKeys = 10_000_000;
 
-/** For a range of a transaction, the place of each change in the order of values. Equal values have the same one. */
+/**
+ * For a range request that sorts by value, the rank of each change in that order (see `rankValues`). Equal values share
+ * a rank.
+ */
 const valueRanks = new WeakMap<pb.RangeRequest, ReadonlyMap<Change, number>>();
 
 const missing: Change = { key: '', value: '', create: 0, mod: 0, version: 0, lease: 0n };
 
-/** Why the revision of a range cannot be read, if it cannot. A negative one means the latest, except in a transaction. */
+/**
+ * Returns a refusal if a range asks for a future or compacted revision. A negative revision means the latest, except
+ * that a transaction compares it with the compacted revision like any other.
+ */
 export function refuseRange(store: Revisions, { revision }: pb.RangeRequest, isInTxn = false): Refusal | undefined {
   if (revision > store.revision) return 'futureRevision';
   return (isInTxn ? revision !== 0n : revision > 0) && revision < store.compacted ? 'compacted' : undefined;
@@ -38,7 +48,10 @@ export function range(store: Revisions, request: pb.RangeRequest): pb.RangeRespo
   return { header: headerAt(store.revision), kvs, more, count: BigInt(count) };
 }
 
-/** Like `range`, but it yields after about so many small keys. The result is that of its first step, whatever is written later. */
+/**
+ * Like `range`, but yields after about `keys` small keys, so that other requests can run. The result shows the store as
+ * of the generator's first step, whatever is written later.
+ */
 export function* rangeInSlices(
   store: Revisions,
   request: pb.RangeRequest,
@@ -46,7 +59,7 @@ export function* rangeInSlices(
 ): Generator<void, pb.RangeResponse> {
   const header = headerAt(store.revision);
   const selection = new Selection(store, request);
-  // Finding a key takes much less time than copying it.
+  // Finding a key is much faster than copying it, so up to eight slices' worth of keys are selected without yielding.
   const { changes, more, count } = selection.isWithin(8 * keys) ? selection.atOnce() : yield* selection.inSlices(keys);
   const kvs: KeyValue[] = [];
   let bytes = 0;

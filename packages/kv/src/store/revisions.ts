@@ -29,23 +29,36 @@ export function isOneKey({ from, to }: Span): boolean {
   return to.length === from.length + 1 && to.charCodeAt(from.length) === 0 && to.startsWith(from);
 }
 
-/** All keys at all revisions since the last compaction. Applications can reach an instance, but not the static methods. */
+/**
+ * Holds all keys at all revisions since the last compaction. Methods for Synod's own use are static, because
+ * applications can reach an instance of this class, but not its static methods.
+ */
 export class Revisions {
   revision = 1;
   /** The oldest revision that can be read; -1 before the first compaction. */
   compacted = -1;
-  /** The size of all stored changes, and of those that are current. */
+  /**
+   * `bytes` is the size of all stored changes, and `liveBytes` is that of the current versions of the existing keys.
+   */
   bytes = 0;
   liveBytes = 0;
-  /** How many keys the reads have covered. Only its growth within one command is the same on all servers. */
+  /**
+   * A running count of the keys that reads have covered, which limits the work of a transaction. The total differs
+   * between servers, but its growth within one command does not.
+   */
   scanned = 0;
   /** The changes from `compacted` on, in order. It is only appended to; a compaction replaces it. */
   log: Change[] = [];
   readonly #index = new KeyIndex();
-  /** For each place in `log`, what `#freedBytes` is after a compaction that includes it. */
+  /**
+   * `#freedBytes` is the total that compactions have freed. `#freedUpTo[i]` is what it will be after a compaction up to
+   * `log[i]`.
+   */
   #freedUpTo: number[] = [];
   #freedBytes = 0;
-  /** Undefined while it is not kept up to date. */
+  /**
+   * The running sum of the checksums of the current keys. Undefined from `deferChecksum` until the next `checksumOf`.
+   */
   #checksum: number | undefined = 0;
 
   static indexOf(store: Revisions): KeyIndex {
@@ -58,14 +71,15 @@ export class Revisions {
     return store.#checksum;
   }
 
-  /** Saves the work for the checksum until `checksumOf` is called, which then has to read all keys once. */
+  /** Stops updating the checksum at each write. The next call of `checksumOf` then has to read all keys once. */
   static deferChecksum(store: Revisions): void {
     store.#checksum = undefined;
   }
 
   /** Deletes the keys of a span, and passes each to `visit`, which must not use the store. Returns their number. */
   static delete(store: Revisions, span: Span, revision: number, visit: (previous: Change) => void): number {
-    // The release of a lock deletes a key that is nearly always gone, and a walk would summarize each node on its way.
+    // Skip the walk for a single missing key, because it would recompute the summary of each node on its path. This
+    // case is common: the release of a lock deletes a key that has nearly always ended with its lease already.
     if (isOneKey(span) && !store.get(span.from)) return 0;
     const { length } = store.log;
     store.#index.appendToEach(span, (previous) => {
@@ -84,7 +98,10 @@ export class Revisions {
     return store.bytes - store.liveBytes - (freedBytes - store.#freedBytes);
   }
 
-  /** What `capture` would return now. It can be read while the store changes. */
+  /**
+   * Iterates lazily over the changes that `capture` would return now. Later writes and compactions do not affect the
+   * result.
+   */
   static view(store: Revisions): Iterable<Change> {
     const { compacted, log } = store;
     const { length } = log;
@@ -171,7 +188,10 @@ export class Revisions {
     return sum;
   }
 
-  /** It hides the changes that are compacted but not freed yet. */
+  /**
+   * Returns a key's version at a revision, ignoring the changes that are compacted but whose memory has not been freed
+   * yet.
+   */
   #liveAt(history: KeyHistory, revision: number): Change | undefined {
     const change = liveAt(history, Math.max(revision, this.compacted));
     return change && change.mod <= revision ? change : undefined;

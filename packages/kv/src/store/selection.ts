@@ -11,9 +11,15 @@ const sortFields: Partial<Record<number, keyof Change>> = {
   [SortTarget.VALUE]: 'value',
 };
 
-/** Up to this limit, the index searches for the oldest or newest keys, as the contenders for a lock ask it to. */
+/**
+ * The largest `limit` for which a range sorted by create revision uses a search of the index instead of a sort. Locks
+ * read their queues with such ranges.
+ */
 const maxSearchLimit = 64;
-/** A sorted range with a limit drops its surplus once it has so many keys, so that it never sorts them all at once. */
+/**
+ * A sorted range with a limit discards its surplus keys once it has this many beyond twice the limit, which keeps each
+ * sort small.
+ */
 const trimKeys = 4_096;
 
 export interface Selected {
@@ -38,7 +44,7 @@ export class Selection {
   #count = 0;
   #found: Change[] = [];
 
-  /** `ranks` has the place of changes in the order of their values. */
+  /** `ranks` optionally gives each change's rank by value, so that a sort need not compare long values. */
   constructor(store: Revisions, request: pb.RangeRequest, ranks?: ReadonlyMap<Change, number>) {
     const { sortOrder, minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
     this.#store = store;
@@ -50,7 +56,8 @@ export class Selection {
     this.#field = sortFields[request.sortTarget];
     this.#direction = sortOrder === Order.DESCEND ? -1 : 1;
     this.#isBounded = Boolean(minModRevision || maxModRevision || minCreateRevision || maxCreateRevision);
-    // Without an order, etcd cuts the range before it sorts by another field than the key.
+    // Sorting by another field than the key needs all keys of the range. But if the request has neither a sort order
+    // nor a revision filter, etcd applies the limit before it sorts, and so does this code.
     const needsAll = this.#field !== undefined && (sortOrder !== Order.NONE || this.#isBounded);
     this.#wanted = request.countOnly ? 0 : needsAll ? Infinity : this.#limit + 1;
   }
@@ -60,7 +67,7 @@ export class Selection {
     return this.#wanted === 0 || this.#isSearch || (this.#wanted < Infinity && !this.#isBounded);
   }
 
-  /** Whether it reads at most about so many keys. */
+  /** Whether the selection has to read no more than about `keys` keys. */
   isWithin(keys: number): boolean {
     if (this.#wanted === 0 || (this.isIndexed && !this.#isBounded && this.#limit <= keys)) return true;
     return Revisions.indexOf(this.#store).count(this.#span, this.#revision) <= keys;
@@ -85,7 +92,10 @@ export class Selection {
     return this.#result();
   }
 
-  /** Yields after about so many keys. The store may change in between. */
+  /**
+   * Selects the keys like `atOnce`, but yields after reading about `keys` of them. Writes in between do not affect the
+   * result.
+   */
   *inSlices(keys: number): Generator<void, Selected> {
     this.#countKeys();
     const parts = Revisions.indexOf(this.#store).view(this.#span, this.#revision);
@@ -110,14 +120,20 @@ export class Selection {
     return this.#revision === this.#store.revision && !this.#request.minModRevision && !this.#request.maxModRevision;
   }
 
-  /** A range is charged as a walk over its whole span, because all releases must refuse the same transactions. */
+  /**
+   * Counts the keys of the range. `store.scanned` grows as if the whole span were walked, even if the index avoids
+   * that, because all releases must refuse the same transactions as too costly.
+   */
   #countKeys(): void {
     const index = Revisions.indexOf(this.#store);
     this.#count = index.count(this.#span, this.#revision);
     this.#store.scanned += this.#revision === this.#store.revision ? this.#count : index.countStored(this.#span);
   }
 
-  /** Returns whether that was the last key that it needs. */
+  /**
+   * Adds a key to the result if it exists at the revision and passes the filters. Returns whether enough keys have been
+   * found.
+   */
   #add(history: KeyHistory): boolean {
     const change = liveAt(history, this.#revision);
     if (!change || (this.#isBounded && !passes(change, this.#request))) return false;

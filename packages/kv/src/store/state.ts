@@ -7,26 +7,33 @@ import { Revisions, type Change } from './revisions.js';
 
 export type { Lease };
 
-/** A bound lease that has lost its last key. */
+/**
+ * Tracks a lease with `isBound` that has lost its last key, and will end soon unless it gets another (see
+ * emptied-leases.ts).
+ */
 export interface Emptied {
-  /** The index of the command that took the key. */
+  /** The log index of the command that removed the lease's last key. */
   readonly index: number;
-  /** At least so many milliseconds had passed since then when the last `age` command was submitted. */
+  /**
+   * A lower bound on the milliseconds between the loss of the last key and the submission of the last `age` command.
+   */
   ms: number;
 }
 
 export interface State {
   readonly store: Revisions;
   readonly leases: Map<bigint, Lease>;
-  /** By server id. */
+  /** The URL at which clients reach each server, by server id. */
   readonly clientUrls: Map<string, string>;
-  /** The level of commands that is enabled. Default 1. */
+  /** The active feature level, which says which commands may be logged. Default: 1. */
   level?: number;
-  /** The index of the last `age` command, or of the `enable` before the first. */
+  /** The log index of the last `age` command or, until there is one, of the first `enable` command. */
   agedAt?: number;
   /** @internal The time that the `age` commands have reported. Use `agesOf`. */
   ages?: LeaseAges;
-  /** From level 4 on: the bound leases without a key, by id, in the order in which they lost it. */
+  /**
+   * From feature level 4 on: the leases with `isBound` that have lost their last key, by id, in the order of that loss.
+   */
   emptied?: Map<bigint, Emptied>;
   /** The last import. It is kept after its end, because its last step may be repeated. */
   import?: Import;
@@ -38,16 +45,24 @@ export interface Import {
   readonly id: bigint;
   /** The last step that was applied. */
   step: number;
-  /** So many keys, all those before `verifiedTo`, have matched their checksums. */
+  /**
+   * The number of keys that have matched their checksums so far. These are all the keys that sort before `verifiedTo`.
+   */
   verifiedKeys: number;
   verifiedTo: string;
-  /** Until the import ends. Meanwhile the state's own store is empty, and is not served. */
+  /**
+   * The keys and leases imported so far, or undefined once the import has ended. Until then, the state's own store is
+   * empty, and is not served.
+   */
   readonly copy: Contents | undefined;
 }
 
 const lengthBytes = 4;
 const frameBytes = 256 << 10;
-/** A request needs several turns of the event loop, so a snapshot takes only a few milliseconds of each. */
+/**
+ * Writing a snapshot yields to the event loop after this many changes, which take a few milliseconds. A request needs
+ * several turns of the loop, so longer slices would delay it several times over.
+ */
 const changesPerTurn = 2_000;
 const shortBytes = 64;
 const beyondAscii = /[\x80-\xff]/;
@@ -62,14 +77,17 @@ export function agesOf(state: State): LeaseAges {
   return state.ages;
 }
 
-/** Lets a lease age from now on. It must be a new one, or come from a snapshot or an import. */
+/** Makes later `age` commands count for a lease. The lease must be new, or come from a snapshot or an import. */
 export function beginAgeing(state: State, lease: Lease): void {
   const { current, previous } = agesOf(state);
   const precedesInterval = state.agedAt !== undefined && lease.renewal < state.agedAt;
   lease.cohort = precedesInterval ? previous : current;
 }
 
-/** Returns an equal id. Each bigint takes memory, so a change keeps the one that its lease already has. */
+/**
+ * Returns the lease's own bigint for `id`. Each bigint is a separate allocation, so sharing one among its keys saves
+ * memory.
+ */
 export function sharedLeaseId({ leases }: Contents, id: bigint): bigint {
   if (id === 0n) return 0n;
   return leases.get(id)?.id ?? id;
@@ -134,13 +152,19 @@ export function writeSnapshot(state: State): AsyncIterable<Uint8Array> {
   })();
 }
 
-/** Writes the bytes that a string holds. `text` gives the same for ASCII, and needs no buffer for a short string. */
+/**
+ * Writes a Latin-1 string as bytes. For short ASCII strings, `writer.text` gives the same encoding without allocating a
+ * buffer.
+ */
 function writeLatin1(writer: ByteWriter, bytes: string): void {
   if (bytes.length < shortBytes && !beyondAscii.test(bytes)) writer.text(bytes);
   else writer.bytes(Buffer.from(bytes, 'latin1'));
 }
 
-/** Throws `SynodError` `config` if the data is not a whole snapshot in this format. `state`: an empty one to fill. */
+/**
+ * Decodes a snapshot into `state`, which must be empty. Throws `SynodError` `config` if the data is not a whole
+ * snapshot in this format.
+ */
 export async function readSnapshot(data: AsyncIterable<Uint8Array>, state: State = emptyState()): Promise<State> {
   let last: number | undefined;
   for await (const frame of framesOf(data)) {
@@ -151,13 +175,16 @@ export async function readSnapshot(data: AsyncIterable<Uint8Array>, state: State
   return state.import?.copy ? { ...state, store: new Revisions(), leases: new Map() } : state;
 }
 
-/** The content of each frame, which is valid until the next one is read. One buffer serves all, because fresh memory is slow. */
+/**
+ * Splits a snapshot into its frames. Each is valid only until the next is read, because one buffer is reused to save
+ * allocations.
+ */
 async function* framesOf(data: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let buffer = Buffer.alloc(0);
   let filled = 0;
   for await (const chunk of data) {
     const needed = filled + chunk.length;
-    // It doubles, because the first frame has all leases, and may be very long.
+    // Grow the buffer by doubling, because the first frame holds all leases, and may span very many chunks.
     if (needed > buffer.length) buffer = Buffer.concat([buffer], Math.max(needed, 2 * buffer.length));
     buffer.set(chunk, filled);
     filled = needed;
@@ -185,7 +212,7 @@ function readChange(reader: ByteReader, state: State): void {
   record(state, { key: previous?.key ?? key, value, create, mod, version, lease }, previous);
 }
 
-/** Returns the type of the record. */
+/** Reads one record of a snapshot into `state`, and returns the record's type. */
 function readRecord(reader: ByteReader, state: State): number {
   const { store, leases, clientUrls } = state;
   const type = reader.number();

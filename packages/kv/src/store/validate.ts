@@ -1,16 +1,23 @@
-// The checks that need no state. They run before a request is logged, in etcd's order.
+// The checks of requests that do not depend on the store's state. They run before a request is logged, in the same
+// order as in etcd.
 import { EtcdError } from '../protocol/errors.js';
 import { isLockCall } from '../protocol/lock-calls.js';
 import { isRead, maxOperations, pb, type Method } from '../protocol/protocol.js';
 import { commandCodec, type Command } from './commands.js';
 import { hasDuplicateKey } from './duplicate-keys.js';
 
-/** The most that a replica takes as one command. */
+/** The size of the largest command that a replica accepts. */
 export const maxWriteBytes: number = 1.5 * 2 ** 20;
-/** The levels of a transaction that may have operations. The generated code cannot decode a deeper one from the log. */
+/**
+ * The deepest nesting at which a transaction may have operations. The generated Protobuf code cannot decode a deeper
+ * one from the log.
+ */
 export const maxDepth = 49;
 
-/** Refuses a request that the log cannot hold. It comes before all other checks, whose work it bounds. */
+/**
+ * Refuses a request that is too large or too deeply nested for the log. Run this before the other checks, to limit
+ * their work.
+ */
 export function validateSize(type: Method, request: object, quotaBytes: number): void {
   if (type === 'txn') validateDepth(request as pb.TxnRequest, 1);
   else if (type !== 'put' && type !== 'deleteRange' && !isLockCall(type)) return;
@@ -20,7 +27,10 @@ export function validateSize(type: Method, request: object, quotaBytes: number):
   }
 }
 
-/** About the memory that a message takes. It is more than the size of its encoding, and much cheaper to find. */
+/**
+ * Estimates the memory that a message takes. The estimate exceeds the message's encoded size, and is much cheaper to
+ * compute.
+ */
 export function weightOf(message: unknown): number {
   if (typeof message === 'string') return 3 * message.length; // in UTF-8
   if (typeof message !== 'object' || message === null) return 0;

@@ -10,29 +10,37 @@ import type { IncrementRequest, IncrementResponse } from '../protocol/increment.
 import { SharedWrite } from './shared-write.js';
 import { UpdateCall, type Update } from './update-call.js';
 
-/** What a step has learned about the key. */
+/**
+ * The key's entry as a read or a failed conditional write has found it. `entry` is undefined if the key does not exist.
+ */
 interface Seen {
   readonly entry: KeyValue | undefined;
 }
 
-/** After a conflict, it is the entry for the next attempt. */
+/** The result of a conditional write: `written`, or after a conflict, the key's newer entry for the next attempt. */
 export type WriteResult = 'written' | Seen;
 
 /** The store, as a client or a server reaches it. */
 export interface UpdatedStore {
   readonly clock: KvClock;
   readonly ttls: TtlLeases;
-  /** The entry for a first attempt. An outdated one only costs another attempt. */
+  /**
+   * Reads the key for the first attempt at a write. A stale result is safe, because the write's condition then fails
+   * and it is retried.
+   */
   read(key: Buffer, limits: CallOptions): Promise<KeyValue | undefined>;
   transact(key: Buffer, request: pb.TxnRequest, limits: CallOptions): Promise<WriteResult>;
-  /** Only a client has a server to which it can forward increments. */
+  /** The server to which increments can be forwarded. Undefined when this code runs in the server itself. */
   readonly server?: {
     takesIncrements(key: Buffer): boolean;
     increment(request: IncrementRequest, limits: CallOptions): Promise<IncrementResponse>;
   };
 }
 
-/** It lives from its first call until no call is left. */
+/**
+ * The open calls of `update` and `increment` for one key. A queue is created for the first call, and discarded when it
+ * is empty.
+ */
 export class KeyQueue {
   readonly key: Buffer;
   /** Called when no call is left. */
@@ -40,13 +48,16 @@ export class KeyQueue {
   readonly #store: UpdatedStore;
   readonly #calls = new Set<UpdateCall>();
   #seen: Seen | undefined;
-  /** Ends the running request once nobody waits for it. It is costly, so only calls with signals get one. */
+  /**
+   * Aborts the running request once no call waits for it. An `AbortController` is costly, so one is made only for calls
+   * with a signal.
+   */
   #abandon: AbortController | undefined;
 
   constructor(store: UpdatedStore, key: Buffer) {
     this.#store = store;
     this.key = key;
-    // The calls that are made together take their first step together.
+    // Start in a microtask, so that calls which are made in the same tick share the first request.
     void Promise.resolve().then(() => this.#run());
   }
 
@@ -70,7 +81,8 @@ export class KeyQueue {
     while (this.#calls.size > 0) {
       const calls = [...this.#calls];
       const seen = this.#seen;
-      // After its own write, the queue reads again. Those who have lost against that write so get ahead of it.
+      // An entry is used for one step only, so the queue reads again after a successful write. That delay lets the
+      // writers that have lost against the write go first.
       this.#seen = undefined;
       if (this.#mayForward(calls)) await Promise.all(calls.map((call) => this.#forward(call)));
       else if (seen) await this.#write(calls, seen.entry);
@@ -92,7 +104,8 @@ export class KeyQueue {
       call.resolve(count);
     } catch (error) {
       if (error !== notOffered) return call.reject(error);
-      // The client has moved on to a server without this call.
+      // The client has switched to a server that does not offer `increment`, so fall back to a read and a conditional
+      // write.
       call.mayBeForwarded = false;
       call.leaveRequest();
     }
@@ -127,7 +140,8 @@ export class KeyQueue {
     const transact = (lease?: bigint): Promise<WriteResult> =>
       this.#store.transact(this.key, write.request(lease), this.#beginRequest(calls));
     if (ttl === undefined) return transact();
-    // It does not wait until an unused lease is revoked. That would be behind the client's later writes, which wait for it.
+    // Resolve with the transaction's result, without waiting for `ttls.with` to revoke an unused lease. That would
+    // deadlock: the revocation is queued behind the client's later writes, which wait for this update.
     return new Promise((resolve, reject) => {
       const withLease = (lease: bigint): Promise<WriteResult> => {
         const response = transact(lease);
@@ -139,12 +153,16 @@ export class KeyQueue {
     });
   }
 
-  /** A write is repeated only if it has certainly had no effect. */
+  /**
+   * Rejects the calls of a failed write, or leaves them queued for a retry. A retry requires that the write certainly
+   * had no effect.
+   */
   #writeFailed({ calls }: SharedWrite, error: unknown): void {
     const hadNoEffect = error instanceof SynodError && error.definite;
-    // An outage has outlasted the new lease. The next attempt gets another.
+    // The lease for the `ttl` has expired before the write arrived, as in an outage. The next attempt grants a new one.
     if (hadNoEffect && hasCode(error, 'unknown_lease')) return;
-    // One call's value or TTL is too large, which must not fail the others.
+    // One call's value or TTL may be too large. That must not fail the other calls, so each is retried in a write of
+    // its own.
     const mayBeOfOneCall = hadNoEffect && hasCode(error, 'invalid_argument') && calls.length > 1;
     for (const call of calls) {
       if (mayBeOfOneCall) call.mayShareWrite = false;
@@ -152,7 +170,10 @@ export class KeyQueue {
     }
   }
 
-  /** Returns the limits of a request for these calls. It lasts as long as the most patient one waits. */
+  /**
+   * Returns the signal and timeout for a request that these calls share. The request lasts until the latest of their
+   * deadlines.
+   */
   #beginRequest(calls: readonly UpdateCall[]): CallOptions {
     const mostPatient = calls.reduce((a, b) => (b.deadline > a.deadline ? b : a));
     mostPatient.leaveDeadlineToRequest();

@@ -1,8 +1,8 @@
 // Turns the calls that wait for one key into one conditional transaction.
 //
-// The entry from which it is computed may be out of date. So no result counts, and no error of a function either, until the
-// store has confirmed the condition. All calls then take effect at that moment, in their order. Each was made before the
-// transaction was sent, and is answered after it, so they are linearizable.
+// The entry from which the new value is computed may be out of date. So no call gets its result, or the error that its
+// `change` function has thrown, until the store has confirmed the condition. All calls then take effect at that moment,
+// in their order. Each was made before the transaction was sent, and is answered after it, so they are linearizable.
 import { noBytes, pb, type KeyValue } from '../protocol/protocol.js';
 import type { UpdateCall } from './update-call.js';
 
@@ -21,12 +21,15 @@ export class SharedWrite {
   #effect: Effect = { type: 'none' };
   #ttlOfCreator: number | undefined;
 
-  /** Runs the functions of the first calls of `waiting`, as many as can share a write. */
+  /**
+   * Runs the `change` functions of the waiting calls in order, each on the result of the last, as far as they can share
+   * one write.
+   */
   constructor(key: Buffer, stored: KeyValue | undefined, waiting: readonly UpdateCall[]) {
     this.#key = key;
     this.#stored = stored;
     for (const call of waiting) {
-      // An earlier function may have fired its signal.
+      // The `change` function of an earlier call may have aborted this call's signal.
       if (call.hasEnded) continue;
       this.#add(call);
       // After a delete, the next call creates a new key, which must not inherit the old one's lease.
@@ -38,7 +41,7 @@ export class SharedWrite {
     return this.#effect.type === 'delete';
   }
 
-  /** The TTL of the lease that it needs, if it creates a key that expires. */
+  /** The TTL, in seconds, of the lease that this write needs if it creates an expiring key. Otherwise undefined. */
   get ttl(): number | undefined {
     return this.#effect.type === 'put' ? this.#ttlOfCreator : undefined;
   }
@@ -53,7 +56,10 @@ export class SharedWrite {
     };
   }
 
-  /** The condition has held. */
+  /**
+   * Resolves or rejects each call with the outcome of its `change` function. Call this only after the transaction's
+   * condition has held.
+   */
   answerCalls(): void {
     for (const answer of this.#answers) answer();
   }
@@ -72,7 +78,10 @@ export class SharedWrite {
     }
   }
 
-  /** The entry after the calls so far. A value that is not stored yet has no revisions. */
+  /**
+   * Returns the key's entry as the calls added so far have changed it. A value that is not stored yet has 0 for its
+   * revisions.
+   */
   #current(): KeyValue | undefined {
     if (this.#effect.type !== 'put') return this.#stored;
     const lease = this.#stored?.lease ?? 0n;
@@ -90,13 +99,17 @@ export class SharedWrite {
       request: { $case: 'requestDeleteRange', value: { key, rangeEnd: noBytes, prevKv: false } },
     };
     if (this.#effect.type === 'delete') return deletion;
-    // All functions have thrown. A mere read could overtake the caller's earlier writes, and confirm an entry from before
-    // them. A write in a branch that is never taken sends the transaction through the log, behind those.
+    // Every `change` function has thrown, so only the condition needs checking. A read-only transaction could overtake
+    // the caller's earlier writes, and confirm an entry from before them. A delete in a branch that is never taken
+    // sends the transaction through the log, behind those writes.
     return { request: { $case: 'requestTxn', value: { compare: [], success: [], failure: [deletion] } } };
   }
 }
 
-/** The key of a transaction that has the form of a shared write. */
+/**
+ * Returns a transaction's key if it looks like that of a `SharedWrite`: one comparison of a mod revision, and one
+ * operation.
+ */
 export function keyOfSharedWrite({ compare, success }: pb.TxnRequest): Buffer | undefined {
   const hasOneOfEach = compare.length === 1 && success.length === 1;
   return hasOneOfEach && compare[0]!.target === Target.MOD ? compare[0]!.key : undefined;

@@ -11,11 +11,14 @@ import { scan } from '../protocol/scans.js';
 
 /** After a delete, only the leases of this many keys are revoked. The rest expire. */
 const maxSweptKeys = 10_000n;
-/** Beyond this number, the oldest leases are revoked early. A client that closes has time for about so many. */
+/**
+ * The most leases that may wait to be revoked. Beyond this number the oldest are revoked early, because a closing
+ * client has time to revoke only about this many.
+ */
 const maxLeftLeases = 1_024;
 const checkEveryMs = 5_000;
 
-/** A client has these, and so has a server that carries out increments. */
+/** The dependencies of `TtlLeases`, supplied by a client, or by a server that carries out increments. */
 interface Context {
   readonly backend: Backend;
   readonly clock: KvClock;
@@ -29,13 +32,16 @@ export interface WantedLease<T> {
   readonly hasWritten: (result: T, lease: bigint) => boolean;
 }
 
-/** The TTL of a write that has one. Throws `SynodError` `invalid_argument`. */
+/** Validates and returns the `ttl` option of a write, which must be set. Throws `SynodError` `invalid_argument`. */
 export function secondsOf({ ttl, lease }: Pick<PutOptions, 'ttl' | 'lease'>): number {
   if (lease !== undefined) throw invalid('ttl', 'not be combined with lease', ttl);
   return checkTtl(ttl!);
 }
 
-/** The lease that each put with a `ttl` needs, and that put in the transaction's request. */
+/**
+ * Lists the leases that a transaction needs, one for each put with a `ttl`, together with the put in `request` that is
+ * to use it.
+ */
 export function leasesWantedBy(
   transaction: Transaction,
   request: pb.TxnRequest,
@@ -54,15 +60,21 @@ export function leasesWantedBy(
 }
 
 /**
- * The leases behind the option `ttl`, one for each write. Synod ends such a lease some time after its last key. On etcd and
- * on release 0.2.0, the client that replaces or deletes the key revokes it as late, or when it closes.
+ * The leases behind the option `ttl`, one for each write. Synod ends such a lease some time after its last key. On etcd
+ * and on release 0.2.0, the client that replaces or deletes the key revokes the lease after the same delay, or when it
+ * closes.
  */
 export class TtlLeases {
   readonly #context: Context;
   readonly #random: Random | undefined;
-  /** A client that has never used `ttl` does not pay for the search. */
+  /**
+   * Whether this client has ever written with a `ttl`. If not, `sweepBefore` skips its extra read for leases to revoke.
+   */
   #isUsed = false;
-  /** The leases that have lost a key, and when, oldest first. */
+  /**
+   * The leases whose key was replaced or deleted, each with the time of that write, oldest first. They wait here to be
+   * revoked.
+   */
   readonly #left = new Map<bigint, number>();
   #stopChecks: (() => void) | undefined;
 
@@ -81,7 +93,7 @@ export class TtlLeases {
     return this.withEach([wanted], options, ([lease]) => write(lease!));
   }
 
-  /** The same for a write that needs several leases, and may use only some of them. */
+  /** Like `with`, for a write that needs several leases. Revokes those that the write has not used. */
   async withEach<T>(
     wanted: readonly WantedLease<T>[],
     limits: CallOptions,
@@ -92,7 +104,8 @@ export class TtlLeases {
     const leases = grants.flatMap((grant) => (grant.status === 'fulfilled' ? [grant.value] : []));
     const failed = grants.find((grant) => grant.status === 'rejected');
     if (failed) {
-      // The revocations are behind the place that the caller keeps in the order of writes, so it must not wait for them.
+      // Do not await the revocations. The client sends writes in order, and they are queued behind this write, so that
+      // would deadlock.
       void this.#revoke(leases);
       throw failed.reason;
     }
@@ -114,7 +127,8 @@ export class TtlLeases {
     const askedAt = clock.now();
     const ID = await this.#grant(seconds, limits);
     if (clock.now() - askedAt <= (seconds * 1000) / 2) return ID;
-    // A server that is catching up answers long after the lease has begun, which may then end before the write arrives.
+    // The grant has taken more than half of the TTL, as on a server that is catching up. The lease could expire before
+    // the write arrives, so replace it.
     void cleanups.revoke(ID);
     return this.#grant(seconds, limits);
   }
@@ -125,13 +139,16 @@ export class TtlLeases {
     for (;;) {
       const ID = newLeaseId(this.#random, true);
       const request = { ID, TTL: BigInt(seconds) };
-      // An id that exists belongs to a repeat of this grant, or by rare chance to another key.
+      // If the id is taken, try another. It may have been taken by a retry of this grant, but also, by rare chance, for
+      // another key.
       const granted = await backend.call('leaseGrant', request, options).catch(ignoring('exists'));
       if (granted) return ID;
     }
   }
 
-  /** A write at this revision has replaced or deleted the keys. */
+  /**
+   * Reads the keys as they were before the write at `revision` replaced or deleted them, and passes them to `sweep`.
+   */
   sweepBefore(keys: Keys, revision: number): void {
     const { backend, cleanups } = this.#context;
     if (!this.#isUsed || backend.endsTtlLeases?.()) return;
@@ -139,7 +156,10 @@ export class TtlLeases {
     void cleanups.run(async (options) => this.sweep((await scan(backend, request, options)).kvs));
   }
 
-  /** A write has replaced or deleted these keys. */
+  /**
+   * Schedules the revocation of the `ttl` leases of replaced or deleted keys, unless the server ends such leases by
+   * itself.
+   */
   sweep(kvs: readonly KeyValue[]): void {
     const { backend, clock, closing } = this.#context;
     const ids = kvs.map(({ lease }) => lease).filter(isTtlLease);
@@ -152,7 +172,7 @@ export class TtlLeases {
     if (closing.aborted || this.#left.size > maxLeftLeases) this.#revokeDue();
   }
 
-  /** Returns the function that stops them. */
+  /** Revokes due leases periodically, and when the client closes. Returns the function that stops both. */
   #startChecks(): () => void {
     const { clock, closing } = this.#context;
     const stopTimer = every(clock, checkEveryMs, this.#revokeDue, { background: true });

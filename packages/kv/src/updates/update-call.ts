@@ -5,13 +5,16 @@ import { follow } from '../common/signals.js';
 import type { KvClock } from '../common/clock.js';
 import type { KeyValue } from '../protocol/protocol.js';
 
-/** What a caller asks for. */
+/** The arguments of one call of `update` or `increment`. */
 export interface Update<T = unknown> {
-  /** Returns the next value, or undefined to delete the key, and what the call resolves to. It may run several times. */
+  /**
+   * Computes the key's next `value` (undefined deletes the key), and the call's `result`. It runs again after each
+   * conflict.
+   */
   readonly change: (current: KeyValue | undefined) => { readonly value: Buffer | undefined; readonly result: T };
-  /** Set if the change is an increment, which a server can make in place of its client. */
+  /** The amount to add, if the change is an increment. Such a change can be forwarded to a server. */
   readonly by?: number;
-  /** In seconds, for a key that this change creates. */
+  /** The time to live, in seconds. It applies only if this change creates the key. */
   readonly ttl: number | undefined;
   readonly signal: AbortSignal | undefined;
   readonly timeoutMs: number;
@@ -20,7 +23,7 @@ export interface Update<T = unknown> {
 export interface Caller {
   resolve(result: unknown): void;
   reject(error: unknown): void;
-  /** Called once, before either of them. */
+  /** Called once when the call ends, just before `resolve` or `reject`. */
   ended(call: UpdateCall): void;
 }
 
@@ -37,14 +40,23 @@ type State = 'waiting' | 'writing' | 'forwarded' | 'ended';
 export class UpdateCall {
   readonly update: Update;
   readonly deadline: number;
-  /** It becomes false when a server has declined the call. */
+  /**
+   * Whether the call may be sent to a server as an `increment` request. Cleared if the server does not offer that
+   * method.
+   */
   mayBeForwarded: boolean;
-  /** It becomes false when the store has refused a write for its content, which may have been another call's. */
+  /**
+   * Whether the call may share a write with others. Cleared when a shared write is refused as invalid, to find the call
+   * at fault.
+   */
   mayShareWrite = true;
   conflicts = 0;
   readonly #caller: Caller;
   #state: State = 'waiting';
-  /** Whether the running request ends at this call's deadline. Its error then says more than a timer can. */
+  /**
+   * Whether the running request times out at this call's deadline. The call then waits for the request's error, which
+   * is more informative than its own timeout.
+   */
   #isLimitedByRequest = false;
   #hasTimedOut = false;
   #cancelTimer: (() => void) | undefined;
@@ -57,7 +69,7 @@ export class UpdateCall {
     this.#caller = caller;
   }
 
-  /** From now on the call can end by itself, possibly at once. */
+  /** Starts watching the call's signal and deadline. If the signal has already fired, the call is rejected at once. */
   watchLimits(clock: KvClock): void {
     const { signal } = this.update;
     if (signal?.aborted) return this.#checkLimits();
@@ -73,7 +85,7 @@ export class UpdateCall {
     return this.#state === 'ended';
   }
 
-  /** From now on the call may take effect. */
+  /** Marks the call as part of a request that may change the key. */
   enter(state: 'writing' | 'forwarded'): void {
     invariant(this.#state === 'waiting', 'an update is in one request at a time, and in none after its end');
     this.#state = state;
@@ -83,7 +95,10 @@ export class UpdateCall {
     this.#isLimitedByRequest = true;
   }
 
-  /** The request is over. Unless it has ended the call, it has had no effect. */
+  /**
+   * Called when a request is over. If the call is still open, the request has had no effect, so the call returns to
+   * `waiting`.
+   */
   leaveRequest(): void {
     if (this.#state === 'ended') return;
     this.#state = 'waiting';

@@ -1,16 +1,17 @@
-// Changes values that others change too. A client runs this for its own calls of `update` and `increment`, and a server for
-// the increments of all its clients. Conflicts therefore grow with the number of those, and not with the number of calls.
+// Runs read-modify-write calls on contended keys, and merges concurrent calls for one key into one write. A client uses
+// this for its own calls of `update` and `increment`, and a server for the increments of all its clients. Conflicts
+// therefore grow with the number of clients or servers, and not with the number of calls.
 import { ChurnMap } from '@synod/kernel';
 import { includes, spanOf, type Method, type pb } from '../protocol/protocol.js';
 import { KeyQueue, type UpdatedStore } from './key-queue.js';
 import type { Update } from './update-call.js';
 
-/** A write, or a part of a transaction. */
+/** A message that names keys: a write request, or an operation or comparison of a transaction. */
 type WithKeys = pb.PutRequest | pb.DeleteRangeRequest | pb.TxnRequest | pb.RangeRequest | pb.Compare;
 
 export class Updates {
   readonly #store: UpdatedStore;
-  /** By the key in Latin-1. Only keys with open calls have one. */
+  /** The queue of each key that has open calls, by the key's bytes as a Latin-1 string. */
   readonly #queues = new ChurnMap<string, KeyQueue>();
 
   constructor(store: UpdatedStore) {
@@ -28,12 +29,15 @@ export class Updates {
     return queue.add(update) as Promise<T>;
   }
 
-  /** Whether calls are open for a key that this write names. */
+  /** Whether any key that this write request names has an unfinished call of `update` or `increment`. */
   areOpenFor(method: Method, request: object): boolean {
     return this.#queues.size > 0 && this.#queuesBefore(method, request).length > 0;
   }
 
-  /** Resolves when those calls have ended. The caller must hold back further ones, or that may never be. */
+  /**
+   * Resolves once the keys that this write names have no unfinished updates. The caller must hold back new updates
+   * meanwhile, or the wait may never end.
+   */
   async endedFor(method: Method, request: object): Promise<void> {
     const queues = this.#queuesBefore(method, request);
     await Promise.all(queues.map((queue) => new Promise<void>((resolve) => queue.onEmpty.push(resolve))));
