@@ -15,10 +15,10 @@ type OfInstance = Partial<Omit<InstanceOptions, 'id' | 'address'>>;
 type Options = ExactOptions<never, unknown> & OfInstance;
 
 const defaultQuorumTimeoutMs = 60_000;
-/** An election may take as long as this. */
+/** The smallest allowed `quorumTimeoutMs`. An election may take this long, and calls should outlast one. */
 const minQuorumTimeoutMs = 2_000;
 const warnOfUnknownOptions = wrongOptionCheck(process, booleanOptions('replacement', 'allowFaults'));
-/** Those of `RunOptions` are passed on to the server. */
+/** The names of all options of `startReplica`. The options from `RunOptions` are passed on to the server. */
 export const replicaOptionNames: OptionNames<Options & RunOptions> = {
   ...runOptionNames,
   ...memberOptionNames,
@@ -47,7 +47,10 @@ const aTimeout = must(
 
 const needsDiscover: Rule = (_, { discover }) => (discover === undefined ? 'needs `discover`' : undefined);
 
-/** The options that the first release did not have. A rule depends only on options before it. */
+/**
+ * The validation rules for the options that were added after the first release. They run in this order and an invalid
+ * option is dropped, so each rule must come after the rules of the options that it depends on.
+ */
 const laterOptions = {
   restore: aFunction,
   snapshot: (value, { restore }) =>
@@ -65,7 +68,8 @@ const laterOptions = {
   digest: aFunction,
   onDivergence: must('be refuse or warn', (value) => value === 'refuse' || value === 'warn'),
   quorumTimeoutMs: aTimeout,
-  // Without `servers`, these two are certainly meant for the replica, and `joiner` checks them.
+  // A bad `join` or `learner` is ignored only beside `servers`, where it may be a setting of the program itself.
+  // Without `servers` it is certainly meant for the replica, and `checkOptions` throws for it.
   join: (value, { servers }) => (servers && !isAddressList(value) ? notAddressList(value) : undefined),
   learner: (value, { servers }) =>
     servers && value !== false ? 'needs `join`, because the servers that start a cluster all vote' : undefined,
@@ -76,15 +80,15 @@ const laterOptions = {
 } satisfies Partial<Record<keyof Options, Rule>>;
 
 export interface CheckedOptions {
-  /** The founders; on a server that joins, only itself. */
+  /** The cluster's name and initial members. For a server that joins, `servers` lists only that server. */
   readonly cluster: Pick<Cluster, 'id' | 'servers'>;
   readonly quorumTimeoutMs: number;
   readonly instance?: NonNullable<MultiOptions['instance']> & { readonly discover: Discover };
 }
 
 /**
- * Returns the options as a plain object. An unusable value of an option that the first release did not have may be a
- * setting of the program itself, so it is left out with a warning.
+ * Copies the options into a plain object. An option that was added after the first release is dropped with a warning if
+ * its value is invalid, because an older program may use the same name for a setting of its own.
  */
 export function usableOptions<Command, Result>(
   given: GivenReplicaOptions<Command, Result>,
@@ -109,7 +113,7 @@ export function usableOptions<Command, Result>(
   return options as unknown as ExactOptions<Command, Result>;
 }
 
-/** Throws `SynodError` `config`, in one line that names the option. */
+/** Validates the options of `startReplica`. Throws `SynodError` `config` with a message that names the wrong option. */
 export function checkOptions<Command>(options: ExactOptions<Command, unknown> & OfInstance): CheckedOptions {
   checkStateMachine(options);
   if (options.quorumTimeoutMs === undefined) demand(options, 'patienceMs', aTimeout);
@@ -172,7 +176,10 @@ function instanceOf(
   return { discover, voters, removeAfterMs, found };
 }
 
-/** Reads addresses as a client reads its `endpoints`. Only a DNS name stays a string. */
+/**
+ * Parses the option `discover`, which accepts the same address forms as a client's `endpoints`. A list with commas
+ * becomes an array, so a string in the result is always a DNS name.
+ */
 function normaliseDiscover(discover: unknown, hasTls: boolean): Discover {
   // An array that needs no change is not copied, because the program may keep it up to date.
   if (isFunction(discover) || isAddressList(discover)) return discover as Discover;

@@ -5,7 +5,6 @@
  * @packageDocumentation
  */
 
-// What applications use.
 export type { AccessConfig, ClientAccess } from '@synod/cluster';
 export { SynodError, type ErrorCode } from '@synod/kernel';
 export { DataDirectoryError, type Logger, type ServerCertificates, type ServerTlsOptions } from '@synod/server/embed';

@@ -35,7 +35,7 @@ import { packBatch } from './encoding/commands.js';
 type Founders = readonly Pick<Member, 'id' | 'address'>[];
 type OldRecord<K extends PaxosRecord<string>['kind']> = Extract<PaxosRecord<string>, { kind: K }>;
 
-/** One write holds about this much, at most. */
+/** The migration writes its batch as soon as that has reached this many records or bytes. */
 const page = { records: 2_000, bytes: 1 << 20 };
 
 const oldCodec = paxosRecordCodec<string>({
@@ -48,8 +48,9 @@ const oldOutcomesKey = (height: number): string => `outcomes/${height.toString(1
 /**
  * The upgrade from `replica-1`, in which each block took a Paxos round of its own.
  *
- * A new block depends only on the old blocks up to its height, so servers that stopped at different heights still agree.
- * The exception is where the founders are: `replica-1` did not store that, so a change of members takes it from `founders`.
+ * A new block depends only on the old blocks up to its height, so servers that stopped at different heights still
+ * agree. The exception is the addresses of the initial members: `replica-1` did not store them, so a block that changes
+ * the members takes them from `founders`.
  *
  * @param founders - The servers in the options. Empty for a server that starts with `join`.
  * @param onDone - Receives the height of the migrated log.
@@ -59,7 +60,8 @@ export function fromReplica1(self: NodeId, founders: Founders, onDone: (height: 
   return {
     from: 'replica-1',
     difference(before) {
-      // A store whose first start ended before it wrote anything gets its configuration from this version.
+      // `before` is normally the list of server ids. If the old release ended before it had stored that list, this
+      // release has stored its own value, `replica-2`, which is no conflict.
       if (before === names || before === 'replica-2') return undefined;
       return `servers ${before}, ${names === '' ? 'so it needs `servers` instead of `join`' : `not ${names}`}`;
     },
@@ -71,7 +73,10 @@ export function fromReplica1(self: NodeId, founders: Founders, onDone: (height: 
   };
 }
 
-/** Each write removes the old records that it replaces, and `multi/log` says how far that has come. So a run can stop anywhere. */
+/**
+ * Converts a store to the new format in several writes. Each write deletes the old records that it replaces, and the
+ * record `multi/log` holds the progress, so an interrupted migration resumes at the next start.
+ */
 class Migration {
   readonly #storage: Storage;
   readonly #self: NodeId;
@@ -95,13 +100,15 @@ class Migration {
   }
 
   async run(): Promise<void> {
-    // Every step of the old machine wrote an identity if there was none. So its absence means that nothing is left to convert.
+    // Every old store with data has an identity record, which `#moveState` deletes last. So without one, nothing is
+    // left to convert.
     const identity = this.#old(paxosKeys.identity, 'identity');
     if (identity) {
       await this.#moveBlocks();
       await this.#moveState(identity);
     }
-    // What remains includes the local log. Its entries that no block holds were never acknowledged.
+    // Delete the remaining old records. They include this server's queue of submitted commands, which is safe to drop:
+    // a command that is in no block was never acknowledged.
     for await (const [key] of this.#storage.scan(liveKeys)) {
       this.#remove(key);
       if (this.#isFull) await this.#write();
@@ -125,7 +132,10 @@ class Migration {
     }
   }
 
-  /** Returns up to which height all outcomes are on record. Below that, a block in which nothing threw needs no note. */
+  /**
+   * Converts one block's record of throws into a note. Returns the height up to which all blocks have their outcomes on
+   * record. Up to that height, a block in which nothing threw needs no note.
+   */
   #moveOutcomes(height: number): number {
     const { applied } = this.#log;
     const stored = this.#storage.get(oldOutcomesKey(height));
@@ -151,7 +161,8 @@ class Migration {
       this.#put(multiKeys.block(head.height + 1), { type: 'block', block: convert(accepted.block, head) });
     }
     const promise = this.#old(paxosKeys.promised, 'promised')?.ballot ?? noBallot;
-    // A new ballot is above the promise. It must also be above all that this server may have used.
+    // The new protocol picks its ballots above `promised`. Raise that to the last round that this server has used as a
+    // proposer, so that no ballot is used twice.
     const round = this.#old(paxosKeys.round, 'round')?.round;
     const used = round === undefined ? noBallot : { round, server: this.#self };
     const promised = compareBallots(used, promise) > 0 ? used : promise;

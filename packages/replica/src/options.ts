@@ -30,7 +30,9 @@ export interface FullPosition extends Position {
 
 /** Converts commands to bytes and back. */
 export interface Codec<Command> {
+  /** Converts a command to bytes. If this throws, `submit` rejects with `invalid_argument`. */
   encode(command: Command): Uint8Array;
+  /** Converts the bytes back to a command. If this throws, the command counts as one for which `apply` threw. */
   decode(bytes: Uint8Array): Command;
   /** @internal Neither `decode` nor `apply` changes or keeps the bytes, so they need not be copied out of their block. */
   readonly decodesInPlace?: boolean;
@@ -38,9 +40,12 @@ export interface Codec<Command> {
 
 /** Options of a call that waits for the cluster. */
 export interface CallOptions {
-  /** Ends the call with `cancelled`. */
+  /** Aborting this signal rejects the call with `cancelled`. A sent command may still be applied. Default: none. */
   readonly signal?: AbortSignal | undefined;
-  /** Ends the call with `deadline` after this many milliseconds. It replaces `quorumTimeoutMs` for this call. */
+  /**
+   * Rejects the call with `deadline` after this many milliseconds. By default the replica's `quorumTimeoutMs` limits
+   * the call, except that `takeSnapshot` has no limit.
+   */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -48,13 +53,14 @@ export interface CallOptions {
 export interface SubmitOptions extends CallOptions {
   /**
    * Makes a retry safe: of all commands with this id only the first is applied, and the others get a copy of its
-   * result, on any server. The cluster remembers the last 100,000 ids. At most 256 characters.
+   * result, on any server. The cluster remembers the last 100,000 ids. At most 256 characters. Default: no id, so a
+   * retry may apply the command twice.
    */
   readonly id?: string | undefined;
   /**
-   * The oldest version that applies this command correctly, or null for the one without a version. During a
-   * rolling deploy the command is then sent at once, ahead of those that wait until this server's `version` is active.
-   * It may name a version that has since been dropped from `earlierVersions`.
+   * The oldest version that applies this command correctly, or null for the one without a version. During a rolling
+   * deploy the command is then sent at once, ahead of those that wait until this server's `version` is active. It may
+   * name a version that has since been dropped from `earlierVersions`. Default: this server's `version`.
    */
   readonly sufficientVersion?: string | number | null | undefined;
 }
@@ -113,7 +119,9 @@ export interface ReplicaOptions<Command, Result>
    * without a vote, and then gets one.
    */
   readonly join?: readonly string[];
-  /** With `join`: stays without a vote. It still applies all commands and takes `submit` and `sync`. Default false. */
+  /**
+   * With `join`: this server gets no vote. It still applies all commands and takes `submit` and `sync`. Default false.
+   */
   readonly learner?: boolean;
   /** `host:port` that serves `GET /health` and `/metrics`. Default: this server's `admin` in `servers`, if any. */
   readonly admin?: string;
@@ -132,7 +140,8 @@ export interface ReplicaOptions<Command, Result>
    */
   readonly apply: Applying<Command, Result>['apply'];
   /**
-   * Returns the state at the moment of the call, so that the log before it can be deleted. It needs `restore`.
+   * Returns the state at the moment of the call, so that the log before it can be deleted. It needs `restore`. Default:
+   * no snapshots, so the whole log is kept.
    *
    * `apply` waits until bytes or a synchronous iterable have been read. It continues while an asynchronous iterable is
    * read, so that one must capture the state before its first `await` or `yield`.
@@ -141,7 +150,8 @@ export interface ReplicaOptions<Command, Result>
   /**
    * Replaces the whole state with a snapshot: at a start, and when this server is far behind. The bytes are those that
    * `snapshot` returned on any server, in other chunks. If it throws, the replica ends. If it takes more than a minute,
-   * the server warns. `stop` does not wait for it, so write a state on disk in one transaction or by a rename.
+   * the server warns. `stop` does not wait for it, so write a state on disk in one transaction or by a rename. Default:
+   * none. It is required with `snapshot`.
    */
   readonly restore?: (data: AsyncIterable<Uint8Array>) => void | Promise<void>;
   /**
@@ -154,27 +164,30 @@ export interface ReplicaOptions<Command, Result>
   /**
    * The version of `apply` and of the snapshot format. Every command and snapshot records it. Servers that have no
    * version in common refuse each other, and a server ends if it would have to read data of a version that it lacks.
+   * Default: no version.
    */
   readonly version?: string | number;
   /**
    * The functions of the versions whose commands or snapshots may still be stored, oldest first. They work on the
    * current state. `restore` and `codec` default to the current ones.
    *
-   * While one of them is in force, this server runs beside servers of that version. It then takes snapshots only with
-   * that version's `snapshot`, which must write what the older servers can restore.
+   * By default there are no earlier versions. While one of them is active, this server runs beside servers of that
+   * version. It then takes snapshots only with that version's `snapshot`, which must write what the older servers can
+   * restore.
    */
   readonly earlierVersions?: readonly (Pick<ReplicaOptions<Command, unknown>, 'apply' | 'restore' | 'codec'> & {
     readonly version: string | number | undefined;
     readonly snapshot?: ReplicaOptions<Command, unknown>['snapshot'];
   })[];
   /**
-   * Sums up the state, so that servers can compare it. Equal states must give equal values, also after a `restore`. It
-   * is called between blocks, about once a second while commands arrive. Without it, servers compare only which commands threw.
+   * Returns a checksum of the state, so that servers can compare it. Equal states must give equal values, also after a
+   * `restore`. It is called between blocks, about once a second while commands arrive. By default there is none, and
+   * servers compare only which commands threw.
    */
   readonly digest?: () => string | number | bigint | Uint8Array;
   /**
-   * What a server does when a majority of the voters contradicts its state. `refuse`: calls, snapshots and backups fail
-   * with `diverged`. `warn`: it reports that, and goes on serving. Default `refuse`.
+   * Chooses what a server does when a majority of the voters contradicts its state. `refuse`: calls, snapshots and
+   * backups fail with `diverged`. `warn`: it reports that, and goes on serving. Default `refuse`.
    */
   readonly onDivergence?: 'refuse' | 'warn';
   /**
@@ -202,8 +215,8 @@ export interface ReplicaOptions<Command, Result>
 }
 
 /**
- * No entry point exports this name, so the option spells its type out. Otherwise the compiler could not write the
- * declarations of a program that spreads the options into an exported value.
+ * The type of the option `discover`. No entry point exports this alias, so `InstanceOptions` must not refer to it.
+ * Otherwise the compiler could not emit declarations for a program that spreads the options into an exported value.
  */
 export type Discover = InstanceOptions['discover'];
 
@@ -217,17 +230,17 @@ export interface InstanceOptions {
    * be stale, partial or failing.
    */
   readonly discover: string | readonly string[] | (() => readonly string[] | PromiseLike<readonly string[]>);
-  /** Default: the id in the data directory, and for an empty one a random id. */
+  /** The id of this instance. Default: the id in the data directory, and for an empty one a random id. */
   readonly id?: NodeId | undefined;
-  /** How many instances vote, and how many it takes to found the cluster. The others are learners. Default 3. */
+  /** How many instances vote, and how many it takes to bootstrap the cluster. The others are learners. Default 3. */
   readonly voters?: number | undefined;
   /** An instance that has been unreachable for so many milliseconds is removed, unless it votes. Default 60,000. */
   readonly removeAfterMs?: number | undefined;
-  /** False: this instance only joins, and never founds a cluster. Default true. */
+  /** Whether this instance may bootstrap a new cluster. If false, it only joins an existing one. Default true. */
   readonly found?: boolean | undefined;
 }
 
-/** What {@link startReplica} accepts for an instance. */
+/** The options of {@link startReplica} for an instance, which is a server that finds its peers with `discover`. */
 export interface GivenInstanceOptions<Command, Result>
   extends InstanceOptions, Omit<ExactOptions<Command, Result>, keyof InstanceOptions | FixedOption | 'tls'> {
   readonly tls?: RunOptions['tls'] | false;
@@ -235,12 +248,15 @@ export interface GivenInstanceOptions<Command, Result>
 
 type FixedOption = 'servers' | 'join' | 'learner' | 'replacement';
 
-/** The options with the types that they have at run time. */
+/** `ReplicaOptions` with the type that `apply` has at run time, where it always receives a `FullPosition`. */
 export interface ExactOptions<Command, Result> extends Omit<ReplicaOptions<Command, Result>, 'apply'> {
   readonly apply: (command: Command, position: FullPosition) => Result;
 }
 
-/** What {@link startReplica} accepts: {@link ReplicaOptions}, also with settings of the program among them. */
+/**
+ * The options that {@link startReplica} accepts: {@link ReplicaOptions}, with looser types for the names listed here,
+ * which a program may already use for settings of its own.
+ */
 export type GivenReplicaOptions<Command, Result> = GivenRunOptions<
   ExactOptions<Command, Result>,
   | 'address'

@@ -21,7 +21,10 @@ import { sleep } from './node/sleep.js';
 import type { CallOptions, SubmitOptions } from './options.js';
 import { eventNames, type ReplicaEventName, type ReplicaStatus } from './status.js';
 
-/** `addServer` looks this often whether the server has its vote, and takes one without a link for `absentMs` as not started. */
+/**
+ * `addServer` checks every `pollMs` whether the new server has its vote. If there is no link to that server for
+ * `absentMs`, it assumes that the server has not been started, and stops waiting.
+ */
 const joining = { pollMs: 20, absentMs: 1_500 };
 
 const callOptions: OptionNames<CallOptions> = { signal: true, timeoutMs: true };
@@ -30,17 +33,17 @@ const serverFields: OptionNames<NewServer> = { id: true, address: true, learner:
 const warnOfUnknownOptions = wrongOptionCheck(process, {});
 const warnOfUnknownFields = unknownFieldCheck(process, callOptions);
 
-/** What a replica needs from its host. */
+/** The interface through which a `Replica` reaches the server that runs it: a real, in-memory or simulated one. */
 export interface ReplicaHost extends Pick<Replica<never, never>, 'id' | 'ended' | 'stop'> {
-  /** The records of its store, as of one moment. A simulated host has none. */
+  /** Reads the records of the server's store, as of one moment. A simulated host lacks this method. */
   backupPages?(): AsyncIterable<BackupPage>;
   /** @internal */
   diskProblem?(): string | undefined;
 }
 
-/** What a package that builds on the replica adds to its servers. */
+/** Hooks through which a package that builds on the replica, such as the key-value store, extends its server. */
 export interface ServerAdditions {
-  /** Read at each scrape of `/metrics`. */
+  /** Returns additional gauges. It is called at each scrape of `/metrics`. */
   readonly gauges: () => readonly Gauge[];
   /** @internal Why the state machine refuses writes although the server is ready. */
   readonly warning?: () => string | undefined;
@@ -51,9 +54,12 @@ export interface ServerAdditions {
 /** A server to add. */
 export interface NewServer {
   readonly id: NodeId;
-  /** The `host:port` at which peers reach it. */
+  /** The `host:port` at which peers reach the new server. */
   readonly address: string;
-  /** True: it gets no vote, or loses it. False: a learner gets one. By default a member keeps its role. */
+  /**
+   * If true, the server gets no vote, or loses the one that it has. If false, a learner becomes a voter. By default a
+   * new server becomes a voter, and an existing member keeps its role.
+   */
   readonly learner?: boolean | undefined;
 }
 
@@ -73,7 +79,10 @@ export interface NewServer {
  * ```
  */
 export class Replica<Command, Result> {
-  /** @internal It is set here, because the replica outlasts its servers. */
+  /**
+   * @internal The hooks of a package that builds on the replica. They are kept here, because an instance that rejoins
+   * gets a new server but keeps this object.
+   */
   additions: ServerAdditions | undefined;
   readonly #driver: ReplicaDriver<Command, Result>;
   readonly #host: ReplicaHost;
@@ -82,7 +91,7 @@ export class Replica<Command, Result> {
   constructor(driver: ReplicaDriver<Command, Result>, host: ReplicaHost) {
     this.#driver = driver;
     this.#host = host;
-    // Outside the protocol's turn, so that a listener which throws does not break it.
+    // Emit the events in a microtask, so that a listener that throws cannot interrupt a step of the protocol.
     driver.onChange = (events, status) => {
       for (const event of events) realTime.queueMicrotask(() => this.#events.emit(event, status));
     };
@@ -98,17 +107,20 @@ export class Replica<Command, Result> {
     return this.#node.hasCaughtUp;
   }
 
-  /** @internal Whether it was started with `discover`. */
+  /** @internal Whether this replica was started with `discover`. */
   get isInstance(): boolean {
     return this.#node.isInstance;
   }
 
-  /** The round of the newest leader that this server knows of. After a restart, it begins at that of the last block. */
+  /**
+   * The election round of the newest leader that this server knows of, like a term in Raft. After a restart, it begins
+   * at the round of the last committed block.
+   */
   get term(): number {
     return this.#node.term;
   }
 
-  /** Whether it refuses new calls, because it is stopping or has ended. */
+  /** Whether this replica refuses new calls, because it is stopping or has ended. */
   get isStopping(): boolean {
     return this.#node.isStopping;
   }
@@ -124,11 +136,28 @@ export class Replica<Command, Result> {
    * commands share a block.
    *
    * @param command - Any value that JSON, or the `codec`, can represent in up to 1.5 MiB.
+   * @param options - An `id` that makes a retry safe, a time limit or a signal: see {@link SubmitOptions}.
    * @returns What `apply` returned for the command on this server.
-   * @throws {@link SynodError} with `definite: true` if this call committed nothing and never will, or `definite:
-   *   false` if it may have or may still. Retry such a command only with the same `id`. The code is `invalid_argument`
-   *   if the command cannot be encoded or is too large.
+   * @throws {@link SynodError} with `definite: true` if this call committed nothing and never will, or
+   *   `definite: false` if it may have or may still. Retry such a command only with the same `id`. The code is
+   *   `invalid_argument` if the command cannot be encoded or is too large; `no_quorum` or `not_ready` if
+   *   `quorumTimeoutMs` passes; `deadline` if `timeoutMs` passes; `cancelled` if the signal aborts; `unavailable` if
+   *   the replica stops; and `diverged` if a majority has contradicted this server's state.
    * @throws Whatever `apply` threw for the command, which is committed in that case.
+   *
+   * @example Retry a command whose outcome is unknown. The id keeps it from being applied twice.
+   * ```ts
+   * import { SynodError, type Replica } from '@synod/replica';
+   *
+   * async function deposit(replica: Replica<number, number>, paymentId: string, amount: number): Promise<number> {
+   *   try {
+   *     return await replica.submit(amount, { id: paymentId, timeoutMs: 5_000 });
+   *   } catch (error) {
+   *     if (!(error instanceof SynodError) || error.definite) throw error;
+   *     return replica.submit(amount, { id: paymentId });
+   *   }
+   * }
+   * ```
    */
   submit(command: Command, options?: SubmitOptions): Promise<Result> {
     warnOfUnknownOptions('submit', options, submitOptions);
@@ -140,7 +169,20 @@ export class Replica<Command, Result> {
    * that follows is linearizable. The leader confirms with a majority that it still leads, without a disk write and
    * without relying on clocks. Concurrent calls share that round.
    *
-   * @throws {@link SynodError} if no majority answers in time, or if the replica has stopped.
+   * @throws {@link SynodError} `no_quorum` or `not_ready` if `quorumTimeoutMs` passes; `deadline` if `timeoutMs`
+   *   passes; `cancelled` if the signal aborts; `unavailable` if the replica stops; `diverged` if a majority has
+   *   contradicted this server's state. A retry is always safe.
+   *
+   * @example A linearizable read.
+   * ```ts
+   * import type { Replica } from '@synod/replica';
+   *
+   * // `counter` is the state that `apply` changes.
+   * async function read(replica: Replica<number, number>, counter: { value: number }): Promise<number> {
+   *   await replica.sync({ timeoutMs: 5_000 });
+   *   return counter.value;
+   * }
+   * ```
    */
   sync(options?: CallOptions): Promise<void> {
     warnOfUnknownOptions('sync', options, callOptions);
@@ -148,10 +190,11 @@ export class Replica<Command, Result> {
   }
 
   /**
-   * Takes a snapshot of this server's state, and resolves when it is stored. It needs no majority, and has no time limit
-   * unless you give one. The log before it is then deleted, as after any snapshot.
+   * Takes a snapshot of this server's state, and resolves when it is stored. It needs no majority, and has no time
+   * limit unless you give one. The log before it is then deleted, as after any snapshot.
    *
-   * @throws {@link SynodError} `config` without the option `snapshot` for the version in force.
+   * @throws {@link SynodError} `config` without the option `snapshot` for the active version; `diverged` if a majority
+   *   has contradicted this server's state; `unavailable` if the replica stops.
    * @throws Whatever `snapshot` threw.
    */
   takeSnapshot(options?: CallOptions): Promise<void> {
@@ -160,11 +203,13 @@ export class Replica<Command, Result> {
   }
 
   /**
-   * Adds a server, which starts with `join`. It catches up without a vote and then gets one. If it is running, this
-   * waits for that, for as long as `timeoutMs` or `quorumTimeoutMs` allows; otherwise it resolves once the server is a
-   * member. A repeat changes nothing, and concurrent changes take effect one after another.
+   * Adds a server, which starts with `join`. It catches up without a vote and then gets one. If the new server is
+   * running, this call waits until it has its vote, for as long as `timeoutMs` or `quorumTimeoutMs` allows; otherwise
+   * it resolves once the server is a member. A repeat changes nothing, and concurrent changes take effect one after
+   * another.
    *
-   * @throws {@link SynodError} `invalid_argument` if the id or the address belongs to another server; `no_quorum`.
+   * @throws {@link SynodError} `invalid_argument` if the id or the address belongs to another server; `no_quorum` if no
+   *   majority answers in time.
    */
   async addServer(server: NewServer, options?: CallOptions): Promise<void> {
     warnOfUnknownOptions('addServer', options, callOptions);
@@ -179,7 +224,8 @@ export class Replica<Command, Result> {
       const { members, hasMajority } = this.status();
       const member = members.find((each) => each.id === id);
       if (member?.role !== 'joining' || !hasMajority || signal?.aborted) return;
-      // The link is looked at before the time, so that a pause of this process does not count as the server's absence.
+      // Check the link before the elapsed time, so that a pause of this process is not taken for the new server's
+      // absence.
       if (member.connected) seenAt = clock.now();
       if (clock.now() - seenAt >= joining.absentMs) return;
       await sleep(clock, joining.pollMs);
@@ -187,11 +233,11 @@ export class Replica<Command, Result> {
   }
 
   /**
-   * Removes a server, which may be this one or the leader. If it is running, it ends with `removed`, or with
-   * `discover` joins afresh.
+   * Removes a server, which may be this one or the leader. If it is running, it ends with `removed`, or with `discover`
+   * joins again with an empty store.
    *
-   * @throws {@link SynodError} `unknown_server`; `invalid_argument` for the last voter; `no_quorum` if the remaining
-   *   voters would have no majority in reach.
+   * @throws {@link SynodError} `unknown_server` if no member has this id; `invalid_argument` for the last voter;
+   *   `no_quorum` if the remaining voters would have no majority in reach.
    */
   async removeServer(id: NodeId, options?: CallOptions): Promise<void> {
     warnOfUnknownOptions('removeServer', options, callOptions);
@@ -199,14 +245,18 @@ export class Replica<Command, Result> {
     await this.#change({ type: 'remove', id }, options);
   }
 
-  /** Asks a voter to take the leadership, if this server leads and reaches it. The event `leader` shows the outcome. */
+  /**
+   * Asks the voter `to` to take over the leadership, and returns at once. Nothing happens unless this server leads and
+   * reaches that voter. The event `leader` shows the outcome.
+   */
   handOver(to: NodeId): void {
     this.#node.handOver(to);
   }
 
   /**
    * Removes this server from the cluster, and stops it. An instance first hands its vote to a learner. Without one, the
-   * cluster has a voter less until another instance joins. It waits for a learner for 20 seconds, or half of `timeoutMs`.
+   * cluster has a voter less until another instance joins. The call waits for a learner for at most 20 seconds, or half
+   * of `timeoutMs` if that is less.
    *
    * @throws {@link SynodError} as `removeServer` does. The server then keeps running.
    */
@@ -214,49 +264,70 @@ export class Replica<Command, Result> {
     warnOfUnknownOptions('leave', options, callOptions);
     const { clock } = this.#node;
     const startedAt = clock.now();
-    // A removed instance joins afresh during the sync. It could not leave before that.
+    // If this instance has been removed and is rejoining, the sync waits until it is a member again. Only then can it
+    // ask for its own removal.
     await this.sync(options);
     const remaining = afterSpending(optionsOf(options), clock.now() - startedAt);
     await new Promise<void>((resolve, reject) => this.#driver.leave(remaining, { resolve, reject }));
     await this.stop();
   }
 
-  /** What this server knows now, without asking its peers. */
+  /** Returns this server's present view of the leader, the members and its own progress, without asking its peers. */
   status(): ReplicaStatus {
     return this.#node.status();
   }
 
-  /** Adds an event of your own to this server's log. `kind` names its type, for example `lease-expired`. */
+  /**
+   * Adds an event of your own to this server's event log, which is not replicated. `kind` names its type, for example
+   * `lease-expired`.
+   */
   log(level: EventLevel, kind: string, message: string, fields?: Readonly<Record<string, string>>): void {
     this.#node.report(level, kind, message, fields);
   }
 
-  /** Calls `listener` with the new status whenever that part of it changes. */
+  /**
+   * Calls `listener` with the new status whenever the part of the status that `event` names changes. An unknown event
+   * name causes a process warning.
+   *
+   * @throws {@link SynodError} `invalid_argument` if `listener` is not a function.
+   */
   on(event: ReplicaEventName, listener: (status: ReplicaStatus) => void): this {
     warnIfUnknown(event);
     this.#events.on(textOf(event), checkFunction('listener', listener));
     return this;
   }
 
-  /** Like `on`, for the next change only. */
+  /**
+   * Calls `listener` with the new status at the next `event` only.
+   *
+   * @throws {@link SynodError} `invalid_argument` if `listener` is not a function.
+   */
   once(event: ReplicaEventName, listener: (status: ReplicaStatus) => void): this {
     warnIfUnknown(event);
     this.#events.once(textOf(event), checkFunction('listener', listener));
     return this;
   }
 
-  /** Removes a listener. */
+  /**
+   * Removes a listener that was added with `on` or `once`.
+   *
+   * @throws {@link SynodError} `invalid_argument` if `listener` is not a function.
+   */
   off(event: ReplicaEventName, listener: (status: ReplicaStatus) => void): this {
     this.#events.off(textOf(event), checkFunction('listener', listener));
     return this;
   }
 
-  /** The same as `off`. With it, `once` of `node:events` works on a replica. */
+  /** Removes a listener, as `off` does. This alias lets the function `once` of `node:events` work on a replica. */
   removeListener(event: ReplicaEventName, listener: (status: ReplicaStatus) => void): this {
     return this.off(event, listener);
   }
 
-  /** Gives calls in flight a few seconds to finish, hands the leadership over, and closes the connections and the store. */
+  /**
+   * Stops this server, which remains a member of the cluster. It gives calls in flight a few seconds to finish, hands
+   * the leadership over, and closes the connections and the store. New calls, and those that do not finish in time,
+   * reject with `unavailable`.
+   */
   stop(): Promise<void> {
     return this.#host.stop();
   }
@@ -266,17 +337,19 @@ export class Replica<Command, Result> {
     return this.stop();
   }
 
-  /** @internal Set while its writes do not become durable. It is meant only for probes and the status. */
+  /**
+   * @internal Describes the problem while this server's writes do not become durable. Only for probes and the status.
+   */
   get diskProblem(): string | undefined {
     return this.#host.diskProblem?.();
   }
 
-  /** @internal The records of its store, for a backup from within its process. */
+  /** @internal Reads the records of this server's store, for a backup from within the same process. */
   backupPages(): AsyncIterable<BackupPage> {
     return this.#host.backupPages!();
   }
 
-  /** An instance gets another when it joins afresh. */
+  /** The current node. Do not cache it: an instance that is removed and rejoins gets a new one. */
   get #node(): ReplicaNode<Command, Result> {
     return this.#driver.node;
   }
@@ -286,7 +359,7 @@ export class Replica<Command, Result> {
   }
 }
 
-/** `once` and `on` of `node:events` also listen for `error`. */
+/** Warns of an unknown event name. `error` is allowed, because `once` and `on` of `node:events` listen for it too. */
 function warnIfUnknown(event: string): void {
   if (event === 'error' || (eventNames as readonly string[]).includes(event)) return;
   const message = `a replica has no event '${textOf(event)}'. Its events are ${eventNames.join(', ')}`;

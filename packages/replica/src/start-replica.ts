@@ -34,9 +34,17 @@ import { ReplicaServer } from './server/replica-server.js';
  * ```
  */
 export function startReplica<Command, Result>(
-  // In an unfinished call, an editor offers the options of the first overload only.
+  // This overload accepts both kinds of options, because an editor completes an unfinished call from the first one
+  // only.
   options: GivenInstanceOptions<Command, Result> | GivenReplicaOptions<Command, Result>,
 ): Promise<Replica<Command, Result>>;
+/**
+ * Starts one server of a replicated state machine with `servers` or `join`. Resolves once the server is listening and
+ * has replayed its disk.
+ *
+ * @throws {@link SynodError} `config` if an option is invalid or an address cannot be bound.
+ * @throws {@link DataDirectoryError} if this server cannot use the data directory.
+ */
 export function startReplica<Command, Result>(
   options: GivenReplicaOptions<Command, Result>,
 ): Promise<Replica<Command, Result>>;

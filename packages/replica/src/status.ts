@@ -4,11 +4,11 @@ import type { NodeId } from '@synod/kernel';
 export interface MemberStatus {
   readonly id: NodeId;
   readonly address: string;
-  /** `joining`: gets its vote when it has caught up. `learner`: stays without one. */
+  /** A `voter` counts towards majorities. A `joining` server votes once it has caught up. A `learner` has no vote. */
   readonly role: 'voter' | 'joining' | 'learner';
-  /** Whether this replica has a link to it. True for the replica itself. */
+  /** Whether this replica has a link to the member. True for the replica itself. */
   readonly connected: boolean;
-  /** How many blocks it is behind the leader. Only the leader knows. */
+  /** How many blocks the member is behind the leader. Undefined unless this replica is the leader. */
   readonly lag: number | undefined;
 }
 
@@ -19,14 +19,14 @@ export interface Divergence {
    * one is right.
    */
   readonly verdict: 'diverged' | 'disputed';
-  /** The states parted in these blocks. */
+  /** The states began to differ somewhere in the blocks from `firstHeight` to `lastHeight`, inclusive. */
   readonly firstHeight: number;
   readonly lastHeight: number;
-  /** What was found, and the remedy. */
+  /** A description of the difference and its remedy, for the operator. */
   readonly message: string;
 }
 
-/** What a replica knows without asking its peers. */
+/** A replica's local view of the cluster and of its own progress, as `status()` returns it. */
 export interface ReplicaStatus {
   readonly id: NodeId;
   /** The current leader. It may be outdated, so it cannot serve as a lock. */
@@ -34,11 +34,12 @@ export interface ReplicaStatus {
   /** Whether this replica reaches a leader with a majority. It stays true during a quick change of leader. */
   readonly hasMajority: boolean;
   /**
-   * Whether it can serve calls, for a readiness probe. It is always set, and follows `/readyz`. With `discover`: it has a
-   * majority, and since its start it has caught up and taken any vacant vote.
+   * Whether this replica can serve calls, for a readiness probe. The field is always set, and follows `/readyz`. With
+   * `discover`, it means that the replica reaches a majority, and since its start has caught up and taken any vacant
+   * vote.
    */
   readonly ready?: boolean;
-  /** With `discover`: why it is not ready, and what to do if that lasts. */
+  /** With `discover`: why this replica is not ready, and what to do if that lasts. */
   readonly problem?: string | undefined;
   readonly members: readonly MemberStatus[];
   /** The last block that is committed here. */
@@ -55,11 +56,11 @@ export interface ReplicaStatus {
   readonly version?: string | number | undefined;
   /** This server's own `version`. While an earlier one is active, its commands wait. */
   readonly ownVersion?: string | number | undefined;
-  /** What the comparison of states has found, if anything. */
+  /** Set if the comparison of states has found that this server has diverged, or that servers are in dispute. */
   readonly divergence?: Divergence | undefined;
 }
 
-/** The events of a replica. Each carries the new status; `status` follows every other one. */
+/** The events of a replica. Each carries the new status; the event `status` is also emitted after any of the others. */
 export interface ReplicaEvents {
   leader: [status: ReplicaStatus];
   members: [status: ReplicaStatus];

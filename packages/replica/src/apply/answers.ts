@@ -17,7 +17,7 @@ interface Answer {
 interface DelayedBlock {
   readonly height: number;
   readonly answers: readonly Answer[];
-  /** Whether its own throws are on disk. It then waits only for the blocks before it. */
+  /** Whether the record of this block's throws is on disk. If so, its answers wait only for those of earlier blocks. */
   isRecorded: boolean;
 }
 
@@ -29,20 +29,23 @@ interface Waiter {
 
 export interface AnswersOwner {
   settle(call: Call, outcome: Outcome): void;
-  /** Delayed answers have been given, so {@link Answers.wakeWaiters} may have work. */
+  /** Called after delayed answers have been given, so that the owner can schedule {@link Answers.wakeWaiters}. */
   onGiven(): void;
 }
 
-/** The answers to this server's callers. Its heights are in the order `answeredUpTo` ≤ delayed blocks ≤ `#appliedUpTo`. */
+/**
+ * Settles the calls of this server in the order of the log. Each block with delayed answers lies above `answeredUpTo`,
+ * and at or below `#appliedUpTo`.
+ */
 export class Answers {
   readonly #ports: Ports;
   readonly #owner: AnswersOwner;
-  /** The last block that has ended. */
+  /** The height of the last block that has been applied completely. */
   #appliedUpTo = 0;
   /** The delayed answers of the block that is being applied, and whether a throw is among them. */
   #current: Answer[] = [];
   #hasThrow = false;
-  /** Oldest first. */
+  /** The applied blocks whose answers still wait for a write, oldest first. */
   readonly #delayed: DelayedBlock[] = [];
   #waiters: Waiter[] = [];
 
@@ -57,7 +60,10 @@ export class Answers {
     return oldest ? oldest.height - 1 : this.#appliedUpTo;
   }
 
-  /** Takes the outcome of a command of the present block. A repeat counts too, because its first command may be in that block. */
+  /**
+   * Answers a call of the block that is being applied, or delays the answer if it is a throw or follows a delayed one.
+   * The remembered throw of a repeated id is delayed too, because the original command may be in this same block.
+   */
   add(call: Call, outcome: Outcome): void {
     if (outcome.threw) this.#hasThrow = true;
     const mustWait = this.#hasThrow || this.#delayed.length > 0;
@@ -65,7 +71,10 @@ export class Answers {
     else this.#owner.settle(call, outcome);
   }
 
-  /** The state has reached this height, by a block or by a snapshot. The record of the block's throws is on its way. */
+  /**
+   * Called when a block or a snapshot has brought the state to `height`. If one of the block's answers is a throw, this
+   * flushes the record of throws, which the caller must already have passed to the log.
+   */
   reach(height: number): void {
     invariant(height >= this.#appliedUpTo, 'answers follow the order of the log');
     this.#appliedUpTo = height;
@@ -82,7 +91,9 @@ export class Answers {
     this.#waiters.push({ height, done });
   }
 
-  /** Call it only between blocks, because those who wait go on to read the state. */
+  /**
+   * Calls the waiters whose height is fully answered. Call this only between blocks, because waiters read the state.
+   */
   wakeWaiters(): void {
     const { answeredUpTo } = this;
     const due = this.#waiters.filter(({ height }) => height <= answeredUpTo);
@@ -91,7 +102,12 @@ export class Answers {
     for (const { done } of due) done();
   }
 
-  /** A disk whose membership has ended refuses the write. Its record no longer matters, because it is never replayed. */
+  /**
+   * Called when the flush for `block` has ended. Gives all answers that need not wait any longer.
+   *
+   * The result of the flush is ignored. A disk whose membership has ended refuses the write, but such a disk is never
+   * replayed, so its record does not matter.
+   */
   #recorded(block: DelayedBlock): void {
     block.isRecorded = true;
     while (this.#delayed[0]?.isRecorded) {

@@ -1,8 +1,9 @@
 // Applies one block to the application's state.
 //
-// The state itself is the application's, and out of sight. This file keeps what belongs to it: how far it has come, and the
-// results of the last commands with an id. It passes each command to the `apply` of its version, holds the outcome to the record of
-// an earlier start, and hands it to the caller, if that is in this process. `Applier` decides which block comes next, and when.
+// The library cannot see the state itself. This file keeps the height that the state has reached, and the results of
+// the last commands with an id. It passes each command to the `apply` of its version, checks the outcome against the
+// record of an earlier start, and hands it to the caller, if that is in this process. `Applier` decides which block
+// comes next, and when.
 import { invariant, SynodError } from '@synod/kernel';
 import type { Batch, Block, Head } from '@synod/paxos/multi';
 import type { Submission } from '../calls/submissions.js';
@@ -24,9 +25,11 @@ export type UnpackedBatch<Command> = Decoded<Command> & { readonly batch: Batch 
 interface OpenBlock<Command> {
   readonly block: Block;
   readonly batches: readonly UnpackedBatch<Command>[];
-  /** One for each batch. A notice may have none. */
+  /** For each batch, the functions of its version. May be undefined for a notice, which is a batch without commands. */
   readonly readers: readonly (Reader<Command> | undefined)[];
-  /** The number of its commands, and the places of those that repeat an id. */
+  /**
+   * `count` is the number of commands in the block. `repeats` holds the positions of those whose id was seen before.
+   */
   readonly count: number;
   readonly repeats: ReadonlySet<number>;
 }
@@ -42,17 +45,17 @@ export interface ApplicationStateParts<Command> {
 }
 
 /**
- * The application's state, as far as the library knows it. `height` starts at 0 and only rises. Up to `after` it passes the blocks
- * without applying them, and only there may it leave some out.
+ * Tracks how far the application's state has followed the log. `height` starts at 0 and only rises. The blocks up to
+ * `after` are already in the state, so they are not applied, and only they may be left out altogether.
  */
 export class ApplicationState<Command> {
-  /** The last block that has been applied or passed, and the index of its last command. */
+  /** The last block that was applied, or skipped as already included, and the index of its last command. */
   height = 0;
   index = 0;
   /** The state included the blocks up to this height when the server started. */
   readonly after: number;
   readonly results: Results = new Results();
-  /** The last block from which this run has added to them. */
+  /** The height of the last block whose commands have added a result to `results` since this server started. */
   lastResultAt = 0;
   readonly #ports: Ports;
   readonly #parts: ApplicationStateParts<Command>;
@@ -75,9 +78,9 @@ export class ApplicationState<Command> {
   }
 
   /**
-   * Takes the next block. Throws if this server cannot go on.
+   * Applies the next block, unless the state already includes it. Throws if this server cannot continue.
    *
-   * @param isReplay - It was on disk at the start, so an earlier start may have applied it.
+   * @param isReplay - Whether the block was on disk when the server started, so that it may have been applied before.
    */
   apply(block: Block, isReplay: boolean): void {
     const { library, answers } = this.#parts;
@@ -86,7 +89,8 @@ export class ApplicationState<Command> {
     invariant(height > this.height, 'each block is applied once');
     invariant(height === this.height + 1 || isIncluded, 'only blocks that the state includes are left out');
     const batches = block.batches.map((batch) => ({ batch, ...unpackBatch<Command>(batch) }));
-    // A batch that this server cannot read must end it before anything of the block has taken effect.
+    // Look up the functions for all batches first. If a version or codec is missing, the server must fail before any
+    // command of the block has taken effect.
     const readers = isIncluded ? [] : batches.map((batch) => this.#readerOf(batch, height));
     const count = batches.reduce((sum, { batch }) => sum + batch.count, 0);
 
@@ -105,11 +109,11 @@ export class ApplicationState<Command> {
 
     this.#parts.onApplied(batches, height);
     answers.reach(height);
-    // The library's state is saved by itself, so a replay brings blocks that it has already.
+    // The library's state is saved separately from the application's, so it may already include a replayed block.
     if (height > library.height) library.afterBlock(block, batches, this.#check.firstThrows(height));
   }
 
-  /** The state is now that of a snapshot. */
+  /** Moves the height and the index forward to those of a snapshot, which the state includes by now. */
   skipTo({ height, index }: Head): void {
     invariant(height >= this.height, 'a snapshot never takes the state back');
     this.height = height;
@@ -117,7 +121,10 @@ export class ApplicationState<Command> {
     this.#parts.answers.reach(height);
   }
 
-  /** Undefined for a notice that any version can take. A switch ends a server that lacks its version. */
+  /**
+   * Returns the functions of the version that wrote a batch, and throws `config` if the options lack them. A notice
+   * needs none and gives undefined, except for a new version switch: a server that lacks that version must fail.
+   */
   #readerOf({ version, notice, needsCodec }: Decoded<Command>, height: number): Reader<Command> | undefined {
     const { library, provenance } = this.#parts;
     const isAnyVersion = notice !== undefined && (notice.type !== 'switch' || height <= library.height);
@@ -127,7 +134,9 @@ export class ApplicationState<Command> {
     throw new SynodError('config', 'codec: is missing, but the log holds commands that a codec has encoded');
   }
 
-  /** Returns the places in the block of the commands whose id was known already. */
+  /**
+   * Remembers the command ids of a block. Returns the positions in the block of the commands that repeat a known id.
+   */
   #rememberIds(batches: readonly UnpackedBatch<Command>[]): Set<number> {
     const repeats = new Set<number>();
     let firstPlace = 0;
@@ -142,11 +151,11 @@ export class ApplicationState<Command> {
     return repeats;
   }
 
-  /** A command's `place` counts through the whole block, and `at` through its batch. */
+  /** Applies the commands of a block in order. `place` is a command's position in the block, and `at` in its batch. */
   #applyCommands({ block, batches, readers, count, repeats }: OpenBlock<Command>): void {
     const { answers } = this.#parts;
     const { height, time } = block;
-    // `position.last` marks the last command that `apply` sees, which a repeat never is.
+    // `position.last` must mark the last command that reaches `apply`. Commands that repeat an id never reach it.
     let last = count - 1;
     while (repeats.has(last)) last--;
     let place = 0;
@@ -175,8 +184,9 @@ export class ApplicationState<Command> {
   }
 
   /**
-   * A command that cannot be decoded counts as one that threw, because one odd command must not stop every server. Its caller
-   * may be on a server that can decode it, so only the log can tell of it.
+   * Wraps `decode` so that its failures are logged. A command that cannot be decoded counts as one that threw, because
+   * one bad command must not stop every server. Its caller may be on another server that can decode it, so this log
+   * line may be the only sign of the failure.
    */
   #reportingFailures(
     decode: Decoded<Command>['command'],
@@ -198,7 +208,7 @@ export class ApplicationState<Command> {
     };
   }
 
-  /** Whatever `apply` throws is an outcome, except a `HaltError`. That is logged, and ends the server. */
+  /** Applies one command, and returns what `apply` returned or threw. A `HaltError` is logged and rethrown instead. */
   #applyCommand(
     reader: Reader<Command>,
     command: Decoded<Command>['command'],

@@ -22,11 +22,11 @@ import { Restorer } from './restorer.js';
 
 /** The bytes that are counted for a block in addition to its commands. */
 const blockOverhead = 128;
-/** After so many bytes of blocks, the event loop gets a turn. */
+/** After applying this many bytes of blocks in a row, the applier yields to the event loop. */
 const sliceBytes = 256 << 10;
 
 /**
- * What is being done with the state.
+ * The applier's present activity on the application's state.
  *
  * - `notStarted`: nothing, until the server runs.
  * - `applying`: blocks are applied as they come.
@@ -34,8 +34,8 @@ const sliceBytes = 256 << 10;
  * - `restoring`: the application is replacing its state, which is not whole meanwhile.
  * - `snapshotting`: the application's `snapshot` is reading the state, which must not change meanwhile.
  * - `ended`: nothing more happens to the state.
- * - `broken`: the same, after a failure or in the middle of a restore. The state may hold a part of a block or of a snapshot, so
- *   no later server may go on from it.
+ * - `broken`: the same, after a failure or in the middle of a restore. The state may hold a part of a block or of a
+ *   snapshot, so no later server may go on from it.
  */
 type Activity = 'notStarted' | 'applying' | 'yielding' | 'restoring' | 'snapshotting' | 'ended' | 'broken';
 
@@ -56,15 +56,15 @@ export interface ApplierParts<Command> {
   /** The calls that wait for a batch, if this process sent it. */
   readonly submissionsOf: (batch: Batch, height: number) => readonly Submission[] | undefined;
   readonly settle: (call: Call, outcome: Outcome) => void;
-  /** The state cannot follow the log any further. */
+  /** Called when applying or restoring has failed, so that the state cannot follow the log and the server must end. */
   fail(error: Error): void;
-  /** The state belongs to another log. Nothing more is applied, and every call must fail with this error. */
+  /** Called if the application's saved state belongs to another log. Every call must then fail with this error. */
   refuse(error: SynodError): void;
 }
 
 /**
- * Chooses the next block. It owns two heights, `#storedAtStart` ≤ `#head`, and applies blocks up to the first while the server
- * starts, and up to the second once it is live.
+ * Feeds committed blocks to the application's state. While the server starts, it applies the blocks up to
+ * `#storedAtStart`. Once the server is live, it applies those up to `#head`, which is never lower.
  */
 export class Applier<Command> implements Progress {
   readonly #ports: Ports;
@@ -76,13 +76,17 @@ export class Applier<Command> implements Progress {
   /** The blocks up to this height were on disk when the server started. Applying them is the replay. */
   readonly #storedAtStart: number;
   /**
-   * Whether no peer can have more blocks than this server had at its start. That holds for a new founder among at most three,
-   * because none of those is admitted without all the others. Four founders or more can begin without one.
+   * Whether no peer can have more blocks than this server had at its start. That holds on the first start of a cluster
+   * with at most three initial members, because none of them is admitted without all the others. Four or more can begin
+   * to commit while one is absent.
    */
   readonly #hasWholeLog: boolean;
-  /** The last block whose step the loop has released. The log's own head may be ahead of it, but is not on disk yet. */
+  /**
+   * The last committed block that may be applied. The event loop of the protocol passes a head on only when the writes
+   * of its step are done, so the log's own head may be further ahead.
+   */
   #head: Head;
-  /** The server is stopping, and leaves all later blocks to its next start. */
+  /** Set while the server stops. `#head` then stays fixed, and later blocks are left for the next start. */
   #isHeadFinal = false;
   #activity: Activity = 'notStarted';
 
@@ -116,17 +120,20 @@ export class Applier<Command> implements Progress {
     });
   }
 
-  /** The last block that has been applied or passed. */
+  /** The height of the last block that was applied, or skipped because the state already included it. */
   get height(): number {
     return this.#state.height;
   }
 
-  /** The index of the last command of that block. */
+  /** The index of the last command up to the block at `height`. */
   get index(): number {
     return this.#state.index;
   }
 
-  /** The last block that the state includes, with those that it was started with. Undefined unless the state is whole. */
+  /**
+   * The height of the last block that the state includes, counting those that the option `after` declares. Undefined
+   * during a restore or after a failure, when the state may be partial.
+   */
   get included(): number | undefined {
     return this.#isStateWhole ? Math.max(this.height, this.#state.after) : undefined;
   }
@@ -149,14 +156,18 @@ export class Applier<Command> implements Progress {
     this.#run(current);
   }
 
-  /** Applies new blocks from now on. That waits for the program, so that no first outcome depends on its unfinished setup. */
+  /**
+   * Begins to apply newly committed blocks. This is called only after the program has received its replica, so that no
+   * new command is applied while the program is still setting itself up.
+   */
   goLive(): void {
     if (this.#hasEnded) return;
     this.#parts.library.goLive();
     if (this.#hasWholeLog) {
       this.checkHeight(this.#storedAtStart);
     } else if (this.#state.after > this.#storedAtStart) {
-      // Asks at once, because a foreign log can be recognised only while it is shorter than the state.
+      // The saved state claims more blocks than this disk has, so ask the cluster for its height at once. A state from
+      // another log can be recognised only while this log is still shorter than `after`.
       this.#ports.invoke({ type: 'sync' }, (result) => {
         if (result.type === 'done') this.checkHeight(result.height);
       });
@@ -164,7 +175,7 @@ export class Applier<Command> implements Progress {
     this.#run();
   }
 
-  /** The loop has released a step with this head. */
+  /** Takes the new head of the committed log, and applies the blocks up to it as soon as that is possible. */
   advance(head: Head): void {
     invariant(head.height >= this.#head.height, 'the head never falls');
     if (this.#isHeadFinal) return;
@@ -188,13 +199,14 @@ export class Applier<Command> implements Progress {
   checkHeight(height: number): void {
     const { provenance, library } = this.#parts;
     if (!provenance.refutes(height)) return library.learnHeight(height);
-    // The node stays live, so that its server can say what is wrong.
+    // The state belongs to another log. Stop applying, but keep the server running so that it can report the problem.
     this.end();
     this.#parts.refuse(provenance.mismatch!);
   }
 
   takeSnapshot(done: (outcome: Outcome) => void): void {
-    // The call may come from within `apply`, and then asks for a snapshot that includes the unfinished block.
+    // Defer the request, because it may come from within `apply`. The snapshot must then include the block that is
+    // still being applied.
     this.#ports.clock.soon(() => {
       this.#snapshots.request(this.included ?? this.#head.height, done);
       this.#run();
@@ -202,8 +214,9 @@ export class Applier<Command> implements Progress {
   }
 
   /**
-   * For the stop of a server whose next start will skip the blocks that the state includes, and so cannot compute their results.
-   * Only a snapshot keeps those. No block may be applied after it, or its results would be lost all the same.
+   * Takes a last snapshot while the server stops, if there are results of commands with an id that no snapshot holds. A
+   * next start with `after` skips those commands, so it could not compute the results again for a retry. No later block
+   * is applied, because its results would be lost in the same way.
    */
   saveResults(done: () => void): void {
     const { isLive, comparer } = this.#parts.library;
@@ -237,8 +250,9 @@ export class Applier<Command> implements Progress {
   }
 
   /**
-   * Does all that is due now. Each step may rule out the next by entering another activity. It is never
-   * called from within itself, because the loop steps a command, and so answers it, only in a later task.
+   * Restores or applies what is pending, wakes the waiters, and begins a snapshot if one is due. Each of these steps
+   * may change the activity, so the next one checks it again. This method is never re-entered, because the protocol's
+   * loop handles and answers a command only in a later task.
    */
   #run(firstSnapshot?: Manifest): void {
     if (!this.#isApplying) return;
@@ -296,18 +310,21 @@ export class Applier<Command> implements Progress {
     }
   }
 
-  /** A start with `after` leaves out the blocks that nothing needs. */
+  /**
+   * The height of the next block to read. After a start with `after`, this skips ahead over blocks that nothing needs.
+   */
   #nextHeight(last: number): number {
     const next = this.height + 1;
-    // The ids must be collected from all blocks.
+    // If the log has commands with ids, every block must be read to rebuild the set of known ids.
     if (this.#head.hasIds) return next;
-    // The size of the log since the last snapshot is stored nowhere else. That size also bounds the time which this takes.
+    // A server that takes snapshots must read every block too, to learn how much the log has grown since the last
+    // snapshot, which is stored nowhere. Snapshots keep that part of the log short, so the cost is bounded.
     if (this.#snapshots.countsLog) return next;
     return Math.max(next, Math.min(this.#state.knownUpTo, last));
   }
 
   #hearSnapshotNotices(batches: readonly UnpackedBatch<Command>[], height: number): void {
-    // The queue of an earlier start is long over.
+    // Ignore replayed notices. They describe the servers' queue for snapshots before this start, which is out of date.
     if (height <= this.#storedAtStart) return;
     for (const { batch, notice } of batches) {
       if (notice?.type === 'snapshot') this.#snapshots.turns.hear(batch.origin, notice, height);
@@ -330,7 +347,7 @@ export class Applier<Command> implements Progress {
 
   #restored({ head }: Manifest): void {
     this.#snapshots.countFrom(head);
-    // The application's logger has just run, and may have crashed a test's server.
+    // `Restorer` has just called the application's logger, from which a test may have crashed this server.
     if (this.#hasEnded) return;
     this.#enter('yielding');
     this.#resumeSoon();

@@ -1,7 +1,8 @@
-// What the library itself derives from the log: the active version, and the comparison of states.
+// The state that the library itself derives from the log: the active version, and the comparison of states.
 //
-// That is saved in the store's note about once a second, and in every snapshot. So it has a height of its own, and takes each
-// block once, even if the application's state is replayed from further back or starts further on.
+// This state is saved in the store's metadata record (`StoreNote`) about once a second, and in every snapshot. So it
+// has a height of its own, and takes each block once, even if the application's state is replayed from further back or
+// starts further on.
 import type { Batch, Block } from '@synod/paxos/multi';
 import { Comparer, type ComparedMachine } from '../comparison/comparer.js';
 import type { Decoded } from '../encoding/commands.js';
@@ -17,16 +18,16 @@ export interface LibraryOwner extends NoticePort {
   /** Whether the application's state includes every block that is committed here. */
   isAtHead(): boolean;
   readonly peerVersions: PeerVersions | undefined;
-  /** The active version or a finding of the comparison has changed. */
+  /** Called when the active version or the divergence status has changed, and when the server has caught up. */
   onChange(): void;
 }
 
-/** A batch as the library's state sees it. */
+/** The parts of a decoded batch that `LibraryState` needs. */
 type ReadBatch = Pick<Decoded<never>, 'version' | 'notice'> & { readonly batch: Batch };
 
 /** Passes each block to the versions and the comparison, and saves them. */
 export class LibraryState implements Host {
-  /** The last block that it has taken. */
+  /** The height of the last block that the library's state includes. */
   height: number;
   isLive = false;
   hasEnded = false;
@@ -36,7 +37,7 @@ export class LibraryState implements Host {
   readonly #ports: Ports;
   readonly #note: StoreNote;
   readonly #owner: LibraryOwner;
-  /** The first height of the whole log that this process has learned. */
+  /** The first height of the cluster's log that this server has learned. Reaching it sets `hasLatestLog`. */
   #catchUpTo: number | undefined;
   #hasAsked = false;
 
@@ -48,7 +49,8 @@ export class LibraryState implements Host {
     this.height = saved?.height ?? 0;
     this.versions = new Versions(ports, machine, this, owner.peerVersions, saved?.versions);
     this.comparer = new Comparer(ports, machine, this, saved?.comparison);
-    // The next start must know where this one may have skipped commands.
+    // Store the new comparison with the first write. It lists the blocks in which this start may skip commands, and the
+    // next start must know them too.
     note.prepare({ library: this.saved });
   }
 
@@ -73,14 +75,17 @@ export class LibraryState implements Host {
     this.versions.end();
   }
 
-  /** Call it before the commands of a block are applied. */
+  /** Call this before a block is applied. At the end of each digest period, it saves the library's state. */
   beforeBlock(block: Block): void {
     if (block.height <= this.height) return;
     const hasPeriodEnded = this.comparer.beforeBlock(block);
     if (hasPeriodEnded) this.save();
   }
 
-  /** Takes the block after `height`. `places`: those of the commands that threw at their first application. */
+  /**
+   * Updates the versions and the comparison from the next applied block. `places` lists the positions, within the
+   * block, of the commands that threw when they were first applied.
+   */
   afterBlock(block: Block, batches: readonly ReadBatch[], places: readonly number[]): void {
     const { height } = block;
     const { history } = this.versions;
@@ -99,7 +104,10 @@ export class LibraryState implements Host {
     if (this.versions.history !== history) this.#versionChanged();
   }
 
-  /** `acceptChangedOutcomes` has replaced an outcome of this block. The retraction is stored with the new outcome. */
+  /**
+   * Called when `acceptChangedOutcomes` has replaced an outcome of the block at `height`. Retracts the evidence about
+   * the old outcomes, and saves that together with the new outcome.
+   */
   acceptChange(height: number): void {
     this.comparer.acceptChange(height);
     this.save();
@@ -107,9 +115,11 @@ export class LibraryState implements Host {
   }
 
   /**
-   * Goes on after a snapshot. `saved` is undefined if an earlier release took it.
+   * Moves the library's state forward to the height of a snapshot.
    *
-   * @param isRestored - It has replaced the application's state. Otherwise that included it already.
+   * @param saved - The library's state in the snapshot. Undefined if an earlier release took the snapshot.
+   * @param isRestored - True if the snapshot has replaced the application's state, and false if that state already
+   *   included it.
    */
   skipTo(height: number, version: VersionTag, saved: SavedLibraryState | undefined, isRestored: boolean): void {
     if (height <= this.height) return;
@@ -121,7 +131,9 @@ export class LibraryState implements Host {
     this.#versionChanged();
   }
 
-  /** The whole log had this height. */
+  /**
+   * Notes a height that the cluster's log has had since this server started. The first one is the goal of catching up.
+   */
   learnHeight(height: number): void {
     this.#catchUpTo ??= height;
     this.#checkLatestLog();

@@ -8,9 +8,9 @@ import type { Ports } from '../ports/ports.js';
 import type { Reader, StateMachine } from '../ports/state-machine.js';
 import type { StoreNote } from './store-note.js';
 
-/** Refuses a foreign state, and finds the functions for a command or a snapshot. */
+/** Refuses a saved state that belongs to another log, and finds the right version's functions for stored data. */
 export class Provenance<Command> {
-  /** Why the state that the application brought must not be used. */
+  /** The error to report if the application's saved state (the option `after`) does not belong to this log. */
   mismatch: SynodError | undefined;
   readonly #ports: Ports;
   readonly #after: number;
@@ -31,7 +31,8 @@ export class Provenance<Command> {
       note.prepare({ unnamed: this.#oldest, skipped: log.applied === 0 && after > 0 ? after : undefined });
     const { height } = log.head;
     if (identity.isNew && height > 0 && after > height) {
-      // A restored founder that is not admitted yet holds the whole log.
+      // A disk that has blocks but is not admitted yet was just restored from a backup. It holds the cluster's whole
+      // log, so a state that claims more blocks cannot belong to it.
       this.mismatch = this.#beyond(height);
     } else if (after === note.fields.foreignAfter) {
       // An earlier start has refused this state. The log may have grown past it since, which does not make it fit.
@@ -41,17 +42,20 @@ export class Provenance<Command> {
     }
   }
 
-  /** The blocks up to this height were first applied before this store existed. */
+  /** This store has no record of outcomes up to this height, because it first started with that value of `after`. */
   get unrecordedUpTo(): number {
     return this.#note.fields.skipped ?? 0;
   }
 
-  /** The version of a command or a snapshot, which names none if an earlier release wrote it. */
+  /** The version of a command or a snapshot. Data from an earlier release names none, and gets the store's default. */
   versionOf(named: VersionTag | undefined): VersionTag {
     return named === undefined ? (this.#note.fields.unnamed ?? null) : named;
   }
 
-  /** Whether this height of the whole cluster's log is the first proof that the state is foreign. Later starts know it. */
+  /**
+   * Checks the option `after` against `height`, the height of the cluster's log. Returns true when that first shows the
+   * state to be ahead of the log. The refusal is then logged and stored, so that later starts refuse the state too.
+   */
   refutes(height: number): boolean {
     if (this.mismatch || height >= this.#after) return false;
     this.mismatch = this.#beyond(height);
@@ -61,11 +65,15 @@ export class Provenance<Command> {
     return true;
   }
 
-  /** Throws `SynodError` `config` if the options lack the functions of this version. `what` names the data. */
+  /**
+   * Returns the functions of a version. Throws `SynodError` `config` if the options lack them. `what` describes the
+   * block or snapshot for the error message.
+   */
   reader(named: VersionTag | undefined, what: () => string): Reader<Command> {
     const tag = this.versionOf(named);
     const reader = this.#readers.get(tag);
-    // A server that joins takes unnamed data for that of the first version in its options.
+    // Data that names no version must be read by the oldest version in the options. A server that joins with the same
+    // options will assume that version, and all servers must use the same code.
     if (reader && (named !== undefined || tag === this.#oldest)) return reader;
     const origin = tag === null ? 'without a version' : `by version ${tag}`;
     const version = tag ?? 'undefined';

@@ -1,8 +1,9 @@
-// Notices when a change of the program has changed the past.
+// Detects a change of `apply` that gives already applied commands another outcome.
 //
-// Each server records which commands threw when it first applied them. If a command that first returned throws on a replay, the
-// new `apply` builds another state than the one that callers have seen, so the start is refused. The record of a block is its note,
-// and a block without throws has none. `Log.applied` says up to which height the absence of a note can be trusted.
+// Each server records which commands threw when it first applied them. If a command that first returned throws on a
+// replay, the new `apply` builds another state than the one that callers have seen, so the start is refused. The record
+// of a block is stored as its *note*, a text that the log keeps beside the block on this server only, and a block
+// without throws has none. `Log.applied` says up to which height the absence of a note can be trusted.
 import { SynodError } from '@synod/kernel';
 import { messageOf } from '../encoding/message-of.js';
 import type { Ports } from '../ports/ports.js';
@@ -19,7 +20,7 @@ const storedMessageLength = 200;
 type Throws = [place: number, message: string | null][];
 
 /**
- * What a command did when this server first applied it.
+ * The outcome that a command had when this server first applied it.
  *
  * - `isFirst`: this is the first time.
  * - `unknown`: it may have been applied before, but a crash has lost the record, or that was before this store existed.
@@ -42,18 +43,21 @@ export interface ReplayCheckOptions {
   readonly onAccepted: (height: number) => void;
 }
 
-/** Records the first outcomes of each block, and holds a replay to them. A block takes `begin`, `check` and `end`, or `skip`. */
+/**
+ * Records the first outcomes of each block, and checks a replay against them. For a block that is applied, call
+ * `begin`, then `check` for each command, then `end`. For a block that the state already includes, call `skip`.
+ */
 export class ReplayCheck {
   readonly #ports: Ports;
   readonly #options: ReplayCheckOptions;
   readonly #thrown: Thrown;
-  /** The block that was begun last, and the note that it had then. */
+  /** The height that `begin` was last called with, and the stored record of that block's throws at that time. */
   #height = 0;
   #note: string | undefined;
-  /** The first outcomes that this note lists, and the one of all other commands of the block. */
+  /** `#listed` holds the first outcomes in `#note`, by position. `#unlisted` is that of every other command. */
   #listed = noneListed;
   #unlisted = isFirst;
-  /** The record that the block is to have from now on. */
+  /** The new record of the current block's throws, which `end` stores. */
   #throws: Throws = [];
   #hasAccepted = false;
 
@@ -63,7 +67,7 @@ export class ReplayCheck {
     this.#thrown = new Thrown(ports);
   }
 
-  /** No block up to this height needs `skip`. */
+  /** Up to this height, outcomes are either on record or known to be missing, so `skip` has nothing to store. */
   get recordedUpTo(): number {
     return Math.max(this.#ports.context.log.applied, this.#options.unrecordedUpTo);
   }
@@ -80,14 +84,20 @@ export class ReplayCheck {
     else this.#unlisted = this.#note !== undefined || isVouchedFor ? returned : unknown;
   }
 
-  /** Throws `SynodError` `config` if the command throws although it first returned. The reverse is a warning. */
+  /**
+   * Checks a command's outcome against its first one. If it first returned and now throws, this throws `SynodError`
+   * `config`, unless `acceptChangedOutcomes` is set. If it first threw and now returns, this only warns.
+   */
   check(place: number, { threw, value }: Outcome): void {
     const first = this.#listed.get(place) ?? this.#unlisted;
     if (threw) this.#takeThrow(place, first, value);
     else if (first.kind === 'threw') this.#takeMissingThrow(place, first.message);
   }
 
-  /** Ends the block. Its record is stored with the next write, the note no later than the height that vouches for it. */
+  /**
+   * Ends the block, and queues its record for the next write. The note is queued before `log.applied` is raised,
+   * because a missing note at or below that height means that nothing threw.
+   */
   end(): void {
     const height = this.#height;
     if (this.#hasAccepted) this.#options.onAccepted(height);
@@ -97,8 +107,9 @@ export class ReplayCheck {
   }
 
   /**
-   * The state includes this block. If a crash has lost the record of its outcomes, they are noted as unknown. Otherwise a
-   * later block would vouch for it, and a replay in full would take its throws for new ones.
+   * Passes over a block that the state already includes. If a crash has lost the record of its outcomes, they are
+   * stored as unknown. Otherwise `log.applied` would rise past a block without a note, which means that nothing threw,
+   * and a later full replay would mistake the block's throws for new ones.
    */
   skip(height: number, commands: number): void {
     const { log } = this.#ports.context;
@@ -124,7 +135,8 @@ export class ReplayCheck {
       case 'threw':
         return this.#record(place, first.message);
       case 'unknown':
-        // The throw may be the fault of this start. Recording it as the first outcome would lock out a corrected `apply`.
+        // A bug in the present `apply` may have caused this throw, so the first outcome stays unknown. If the throw
+        // were recorded, a corrected `apply` would later seem to have changed the outcome.
         this.#thrown.unverified(height, error);
         return this.#record(place, null);
       case 'returned': {
@@ -137,12 +149,15 @@ export class ReplayCheck {
     }
   }
 
-  /** That is no reason to refuse the start, because `apply` may have skipped a command that its durable state includes. */
+  /**
+   * Handles a command that first threw but returns on replay. This only warns, because an `apply` that keeps its state
+   * on disk may have skipped a command which that state already includes.
+   */
   #takeMissingThrow(place: number, firstMessage: string): void {
     const { acceptsChanges } = this.#options;
     this.#thrown.changed(this.#height, missingThrowError(this.#height, place, firstMessage), acceptsChanges);
     if (acceptsChanges) this.#hasAccepted = true;
-    // A later replay in full will throw again, so the record stays.
+    // Keep the recorded throw: if the command was only skipped, a later replay from an empty state throws again.
     else this.#record(place, firstMessage);
   }
 

@@ -3,8 +3,9 @@ import type { ReplicaOptions } from '../options.js';
 import type { StateMachine } from '../ports/state-machine.js';
 
 /**
- * Adapts an application's `restore` to the applier. It begins in a later turn, so that a read after a `sync` that
- * has just resolved sees a whole state. The event loop also gets a turn before each chunk.
+ * Wraps the application's `restore` in the callback form that the applier uses. The restore begins in a later turn of
+ * the event loop, so that a read after a `sync` that has just resolved still sees a complete state. The event loop also
+ * gets a turn before each chunk.
  */
 export function restoreFrom(restore: ReplicaOptions<never, never>['restore']): StateMachine<never>['restore'] {
   if (!restore) return undefined;
@@ -22,7 +23,8 @@ export function restoreFrom(restore: ReplicaOptions<never, never>['restore']): S
       .endOfTurn()
       .then(async () => {
         await restore(data());
-        // Commands would be applied to the old state, and then be overwritten.
+        // `restore` has returned but still reads in the background. If the replica went on, it would apply commands to
+        // the old state, and the unfinished restore would then overwrite their effects.
         if (isReading) throw new Error('it returned while it was still reading: return or await its promise');
       })
       .then(

@@ -11,19 +11,22 @@ import type { ApplicationState } from './application-state.js';
 import type { LibraryState } from './library-state.js';
 import type { Provenance } from './provenance.js';
 
-/** A restore that takes longer is reported. */
+/** A warning is logged if a restore takes longer than this. */
 const slowMs = 60_000;
 
 export interface RestorerParts<Command> {
   readonly state: ApplicationState<Command>;
   readonly provenance: Provenance<Command>;
   readonly library: LibraryState;
-  /** The state has reached the snapshot, and is whole again. */
+  /** Called when the state includes the snapshot, and blocks may be applied again. */
   onRestored(snapshot: Manifest): void;
   onFailed(error: Error): void;
 }
 
-/** Restores one snapshot at a time. Its height is never below that of the state, and never above the head of the log. */
+/**
+ * Restores one snapshot at a time. The snapshot's height is never below that of the state, and never above the head of
+ * the log.
+ */
 export class Restorer<Command> {
   readonly #ports: Ports;
   readonly #parts: RestorerParts<Command>;
@@ -54,8 +57,8 @@ export class Restorer<Command> {
       throw new SynodError('config', message);
     }
     return () => {
-      // A newer snapshot may arrive meanwhile. Only a `wake` deletes chunks, and the loop steps it after all commands that are
-      // waiting, so this is in time.
+      // Pin the snapshot, so that its chunks are not deleted if a newer one arrives during the restore. The pin cannot
+      // come too late: only a timer step (`wake`) deletes chunks, and the loop runs all waiting commands before that.
       this.#ports.invoke({ type: 'pin', snapshot: id });
       this.#slowAlarm.set(this.#ports.clock.now() + slowMs);
       restore(this.#read(id, reserved, chunks), (failure) => {
@@ -67,13 +70,13 @@ export class Restorer<Command> {
         } catch (error) {
           return this.#parts.onFailed(error as Error);
         }
-        // This also lets a server stop that was removed meanwhile.
+        // Unpin the snapshot. If the server was removed during the restore, this step also lets it stop.
         this.#ports.invoke({ type: 'pin', snapshot: undefined });
       });
     };
   }
 
-  /** The end of a restore that is under way will be ignored. */
+  /** Stops the restorer. If a restore is still running, its result will be ignored. */
   end(): void {
     this.#hasEnded = true;
     this.#slowAlarm.set(undefined);
@@ -84,7 +87,11 @@ export class Restorer<Command> {
     this.#ports.report('warn', 'restore-slow', `${problem}. Check the load on this process, and its memory`);
   }
 
-  /** @param isRestored - `restore` has replaced the state. Otherwise that included the snapshot already. */
+  /**
+   * Moves the application's height and the library's state forward to the snapshot.
+   *
+   * @param isRestored - True if `restore` has replaced the state, and false if the state already included the snapshot.
+   */
   #finish(snapshot: Manifest, prelude: Omit<Prelude, 'results'>, isRestored: boolean): void {
     const { state, provenance, library } = this.#parts;
     const { height } = snapshot.head;
@@ -108,15 +115,19 @@ export class Restorer<Command> {
 }
 
 /**
- * The last block with commands that a snapshot includes. A program learns only of such blocks, so its `after` stays there, while a
- * snapshot is often taken a few blocks later, after the library's own notices. Snapshots of earlier releases do not name it.
+ * The height of the last block with commands that a snapshot includes. This is the height to compare with `after`:
+ * `apply` sees only blocks with commands, while a snapshot is often taken a few blocks later, after the library's own
+ * notices. Snapshots of earlier releases do not store this height, so their own is used.
  */
 function lastChangeOf({ head }: Manifest, { library }: Omit<Prelude, 'results'>): number {
   const height = library?.comparison.lastChange.height ?? 0;
   return height > 0 ? height : head.height;
 }
 
-/** A damaged chunk is the store's fault, although its error passes through the application's `restore`. */
+/**
+ * Wraps an error from the application's `restore` as `config`. A damaged chunk also throws through `restore`, but is
+ * the store's fault, so it keeps the code `corrupt`.
+ */
 function restoreError({ head }: Manifest, cause: unknown): SynodError {
   const message = `restore failed for the snapshot of block ${head.height}: ${messageOf(cause)}`;
   const isDamaged = cause instanceof SynodError && cause.code === 'corrupt';

@@ -1,4 +1,5 @@
-// The outcomes of commands. One with an id is remembered, so that a repeat gets the same answer and is not applied again.
+// Computes and remembers the outcomes of commands. The outcome of a command with an id is kept, so that a repeat of
+// that id gets the same answer and is not applied again.
 import { isNativeError } from 'node:util/types';
 import { Fifo, SynodError } from '@synod/kernel';
 import type { Decoded } from '../encoding/commands.js';
@@ -14,7 +15,7 @@ import { isPromise } from '../snapshots/snapshot-writer.js';
 /** How many ids are remembered. Every server must forget the same ones, so this is not an option. */
 const window = 100_000;
 
-/** Decodes and applies one command of a batch. Only a `HaltError` passes, because it is no outcome. */
+/** Decodes and applies one command of a batch. Anything thrown becomes its outcome, but a `HaltError` is rethrown. */
 export function applyCommand<Command>(
   { apply, codec }: Pick<ExactOptions<Command, unknown>, 'apply' | 'codec'>,
   command: Decoded<Command>['command'],
@@ -44,7 +45,9 @@ export class Results {
   #ids = new Fifo<string>();
   #stored = new Map<string, Stored>();
 
-  /** Returns false if the id is known. Its outcome is unknown until it is set. */
+  /**
+   * Remembers a command id, whose outcome is unknown until `set` is called. Returns false if the id is already known.
+   */
   add(id: string): boolean {
     if (this.#stored.has(id)) return false;
     this.#stored.set(id, '?');
@@ -77,12 +80,15 @@ export class Results {
     while (this.#ids.length > window) this.#stored.delete(this.#ids.shift()!);
   }
 
-  /** The library's part of a snapshot. */
+  /** Encodes the remembered results, the version and the library's state as the first part of a snapshot. */
   save(version: VersionTag = null, library?: SavedLibraryState): Uint8Array {
     return writePrelude({ results: portableOf(this.#stored), version, library });
   }
 
-  /** Returns what follows the results. */
+  /**
+   * Replaces the results with those that `save` has encoded, and returns the version and library state stored with
+   * them.
+   */
   load(saved: Uint8Array): Omit<Prelude, 'results'> {
     const { results, version, library } = readPrelude(saved);
     this.#stored = results;
@@ -98,7 +104,7 @@ function unknownOutcome(): Outcome {
   return { threw: true, value: Object.assign(error, { wasApplied: true }) };
 }
 
-/** Node cannot read what Bun has serialized, so such an outcome enters a snapshot as not known. */
+/** Returns the results for a snapshot. Those in Bun's format are marked as unknown, because Node cannot read them. */
 function portableOf(results: Map<string, Stored>): Map<string, Stored> {
   if (isPortable(serializePortably(null))) return results;
   const portable = new Map(results);

@@ -2,18 +2,20 @@ import type { SavedLibraryState } from '../encoding/saved-library-state.js';
 import type { VersionTag } from '../encoding/version-tag.js';
 import type { Ports } from '../ports/ports.js';
 
-/** What a store notes about itself. Earlier releases keep the fields that they do not know. */
+/** Metadata about the store as a whole. An earlier release that rewrites it preserves fields that it does not know. */
 export interface StoreNoteFields {
   /** The version of the commands and snapshots that name none, because an earlier release wrote them. */
   readonly unnamed?: VersionTag;
-  /** The `after` of the store's first start. */
+  /** The option `after` at the store's first start. No outcomes are on record for the blocks up to that height. */
   readonly skipped?: number | undefined;
   /** A value of `after` that was found not to belong to this log. */
   readonly foreignAfter?: number | undefined;
   readonly library?: SavedLibraryState;
 }
 
-/** The note of block 0, which is about the store as a whole. */
+/**
+ * The store's metadata record. The log can keep a note beside each block, and this is the note at the unused height 0.
+ */
 export class StoreNote {
   readonly isNew: boolean;
   fields: StoreNoteFields;
@@ -26,17 +28,17 @@ export class StoreNote {
     this.fields = JSON.parse(stored ?? '{}') as StoreNoteFields;
   }
 
-  /** See `MultiOptions.storeNote`. */
+  /** The fields as JSON, which the log's first step stores (see `MultiOptions.storeNote`). */
   get text(): string {
     return JSON.stringify(this.fields);
   }
 
-  /** Changes fields during the recovery. The machine's first step stores them. */
+  /** Changes fields in memory only. Use this during recovery, after which the log's first step stores them. */
   prepare(changes: StoreNoteFields): void {
     this.fields = { ...this.fields, ...changes };
   }
 
-  /** Changes fields with the next write. */
+  /** Changes fields, and queues the record for the next write to disk. */
   write(changes: StoreNoteFields): void {
     this.prepare(changes);
     this.#ports.invoke({ type: 'note', height: 0, text: this.text });

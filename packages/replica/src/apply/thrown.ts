@@ -1,7 +1,7 @@
 import { messageOf } from '../encoding/message-of.js';
 import type { Ports } from '../ports/ports.js';
 
-/** At most one line in this time. */
+/** The minimum time between two log lines about throws. Throws in between are only counted. */
 const quietMs = 1_000;
 
 /**
@@ -10,7 +10,7 @@ const quietMs = 1_000;
  */
 export class Thrown {
   readonly #ports: Ports;
-  /** Kinds of warnings that are logged once for each start. */
+  /** The kinds of warning that have been logged already. Each is logged only once per start. */
   readonly #warned = new Set<string>();
   #loggedAt = -Infinity;
   #suppressed = 0;
@@ -32,13 +32,15 @@ export class Thrown {
     this.#suppressed = 0;
   }
 
-  /** A command threw on replay, and no first outcome is on record. */
+  /** Warns that a command threw on replay, and that no first outcome is on record to check it against. */
   unverified(height: number, error: unknown): void {
     const message = `apply threw on replay of block ${height}, whose first outcome is unknown: ${messageOf(error)}`;
     this.#warnOnce('replay-unverified', height, message);
   }
 
-  /** A command ended differently on replay. `isAccepted`: the new outcome replaces the recorded one. */
+  /**
+   * Warns that a command had another outcome on replay. With `isAccepted`, the new outcome replaces the recorded one.
+   */
   changed(height: number, { message }: Error, isAccepted: boolean): void {
     this.#warnOnce('replay-changed', height, isAccepted ? `accepted, like any that follow: ${message}` : message);
   }

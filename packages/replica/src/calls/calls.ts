@@ -18,7 +18,7 @@ import type { Outcome } from '../ports/state-machine.js';
 /** Deadlines are checked at most this often, because a check looks at every open call. */
 const sweepMs = 10;
 
-/** What a call asks for. */
+/** The operation that a call requests, with its arguments. */
 export type CallRequest =
   | ({ readonly type: 'submit'; readonly sufficientVersion?: VersionTag | undefined } & Encoded)
   | { readonly type: 'sync' }
@@ -34,9 +34,9 @@ export interface Call {
   /** The caller's own time limit, if it gave one. */
   readonly timeoutMs: number | undefined;
   readonly signal: AbortSignal | undefined;
-  /** Whether it has left this server, and so may take effect even if the call fails. */
+  /** Whether the request has left this server, and so may take effect even if the call fails. */
   isSent: boolean;
-  /** Called if it ends before its result. */
+  /** Cleans up if the call fails before its result arrives, for example at its deadline or by its signal. */
   onGiveUp: (() => void) | undefined;
   stopListening: (() => void) | undefined;
 }
@@ -47,7 +47,9 @@ export type CallListener = (threw: boolean, ms: number) => void;
 export interface CallsOptions {
   /** The time limit of a call that has none of its own. */
   readonly quorumTimeoutMs: number;
-  /** Why a call has not ended in time. Undefined if that is for want of an answer from the cluster. */
+  /**
+   * Explains why a call has timed out. Undefined if the cluster has simply not answered; `whyNoAnswer` is then used.
+   */
   readonly whyWaiting: (call: Call) => string | undefined;
   readonly whyNoAnswer: () => string;
   /** Called when a `submit` ends, however it does. */
@@ -56,7 +58,7 @@ export interface CallsOptions {
 
 /** Ends each open call at its deadline or signal, with an error that says what may have happened. */
 export class Calls {
-  /** Used as a set. A plain one would keep ended calls alive until a full garbage collection. */
+  /** The open calls, used as a set. A plain `Set` would keep ended calls alive until a full garbage collection. */
   readonly #open = new ChurnMap<Call, true>();
   readonly #clock: Clock;
   readonly #options: CallsOptions;
@@ -79,7 +81,10 @@ export class Calls {
     return this.#open.has(call);
   }
 
-  /** Throws `SynodError` if an option is invalid, the signal has fired, or the replica is stopping. */
+  /**
+   * Registers a new call with its deadline. Throws `SynodError` if an option is invalid, the signal has fired, or the
+   * replica is stopping.
+   */
   open<T>(request: CallRequest, settle: Settle<T>, { signal, timeoutMs }: CallOptions): Call {
     if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
       throw invalid('timeoutMs', 'be a positive number', timeoutMs);
@@ -106,10 +111,10 @@ export class Calls {
 
   /** Moves the open calls of a removed server here, with their deadlines and signals. Returns them, oldest first. */
   takeOver(previous: Calls): Call[] {
-    // A call that is overdue must not be sent just because its timer is late.
+    // Expire overdue calls first, so that none is carried over and sent just because its timer is late.
     previous.#sweep();
     previous.#alarm.set(undefined);
-    // In the simulator, each server's clock begins at 0.
+    // Convert the times to the new server's clock. The two differ in the simulator, where each clock begins at 0.
     const shiftMs = this.#clock === previous.#clock ? 0 : this.#clock.now() - previous.#clock.now();
     const calls: Call[] = [];
     for (const old of previous.#openCalls()) {
@@ -123,7 +128,7 @@ export class Calls {
     return calls;
   }
 
-  /** Ends a call, unless it has ended. */
+  /** Resolves or rejects a call with this outcome. Does nothing if the call has already ended. */
   settle(call: Call, { threw, value }: Outcome): void {
     if (!this.#open.delete(call)) return;
     call.stopListening?.();
@@ -133,7 +138,9 @@ export class Calls {
     if (this.#open.size === 0) this.#onEmpty?.();
   }
 
-  /** Calls `done` once no call is open. That happens only once, because it is for calls that have been closed. */
+  /**
+   * Calls `done` once no call is open. `close` must come first, so that no call opens later and `done` runs only once.
+   */
   whenEmpty(done: () => void): void {
     invariant(this.#refusal, 'no call opens while a stop waits for the last one');
     if (this.#open.size === 0) done();
@@ -154,12 +161,12 @@ export class Calls {
     }
   }
 
-  /** Ends all open calls, and takes new ones. */
+  /** Fails all open calls. Unlike `refuse`, this does not affect later calls. */
   failAll(code: SynodError['code'], reason: string): void {
     for (const call of this.#openCalls()) this.#giveUp(call, code, reason);
   }
 
-  /** Ends all open calls. */
+  /** Fails all open calls with `unavailable`, and stops the timer for deadlines. */
   end(reason: string, cause: Error | undefined): void {
     for (const call of this.#openCalls()) this.#giveUp(call, 'unavailable', reason, cause);
     this.#alarm.set(undefined);
@@ -172,7 +179,7 @@ export class Calls {
     }
   }
 
-  /** Oldest first. The end of one call may end another, which is then left out. */
+  /** Yields the open calls, oldest first. A call that ends during the iteration is skipped. */
   *#openCalls(): Generator<Call, void> {
     for (const call of this.#open.keys()) {
       if (this.#open.has(call)) yield call;
@@ -230,7 +237,7 @@ export function afterSpending({ timeoutMs, signal }: CallOptions, spentMs: numbe
 /** The calls that wait on each signal. They share one listener, because Node warns of more than ten. */
 const waiting = new WeakMap<AbortSignal, Set<() => void>>();
 
-/** Returns the function that removes the listener. */
+/** Calls `listener` when the signal aborts. Returns a function that removes the listener. */
 export function addAbortListener(signal: AbortSignal, listener: () => void): () => void {
   const listeners = waiting.get(signal) ?? new Set();
   if (!waiting.has(signal)) {

@@ -8,7 +8,10 @@ import type { Versions } from '../versions/versions.js';
 import type { Call, Calls } from './calls.js';
 import type { Submissions } from './submissions.js';
 
-/** A rolling deploy lets commands wait for a moment. A longer wait is reported, and again from time to time while it goes on. */
+/**
+ * Commands normally wait a moment for their version during a rolling deploy. A warning is logged if the wait lasts for
+ * `afterMs`, and is repeated every `againMs`.
+ */
 const warning = { afterMs: 5_000, againMs: 60_000 };
 
 /** Holds the commands of a new `version` back until that is active, unless an older version is sufficient for them. */
@@ -18,7 +21,7 @@ export class HeldCommands<Command> {
   readonly #versions: Versions;
   readonly #calls: Calls;
   readonly #submissions: Submissions;
-  /** Oldest first. */
+  /** The calls that wait for this server's version to become active, oldest first. */
   readonly #held = new Set<Call>();
   readonly #warningAlarm: Alarm;
   #warnedAt: Time = -Infinity;
@@ -42,7 +45,7 @@ export class HeldCommands<Command> {
     return this.#held.has(call);
   }
 
-  /** Passes any call on, or holds it. */
+  /** Passes a call on to `Submissions`, unless it is a command that must wait for its version. */
   add(call: Call): void {
     if (this.#pass(call)) return;
     this.#held.add(call);
@@ -50,7 +53,7 @@ export class HeldCommands<Command> {
     this.#warnLater();
   }
 
-  /** The active version has changed, or has become known. */
+  /** Passes on the held commands that may be sent now. Called when the active version changes or becomes known. */
   release(): void {
     for (const call of this.#held) {
       if (this.#pass(call)) this.#held.delete(call);
@@ -62,7 +65,9 @@ export class HeldCommands<Command> {
     this.#warningAlarm.set(undefined);
   }
 
-  /** The warning comes even if each command gives up before it, because the version is awaited all the same. */
+  /**
+   * Schedules the warning. It is logged even if all held commands time out first, since the version is still inactive.
+   */
   #warnLater(): void {
     if (this.#warningAlarm.isSet) return;
     const now = this.#ports.clock.now();
@@ -80,7 +85,9 @@ export class HeldCommands<Command> {
     if (this.#held.size > 0) this.#warnLater();
   }
 
-  /** Returns false if the call must wait. */
+  /**
+   * Hands a call to `Submissions`, or fails it if it cannot be encoded. Returns false if it must wait for its version.
+   */
   #pass(call: Call): boolean {
     const { request } = call;
     if (request.type !== 'submit' || !this.#versions.isWaiting) {
@@ -100,7 +107,7 @@ export class HeldCommands<Command> {
     return true;
   }
 
-  /** The servers of an earlier version read a command with that version's codec. */
+  /** Encodes a command again with the codec of an earlier version, because that version will decode it. */
   #encodeFor(version: VersionTag, data: Encoded['data']): Encoded['data'] {
     const { codec: own, earlierVersions } = this.#machine;
     const { codec = own } = earlierVersions!.find((earlier) => tagOf(earlier.version) === version)!;

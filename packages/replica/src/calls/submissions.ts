@@ -1,8 +1,8 @@
-// Passes calls to the log's machine.
+// Passes calls to the Multi-Paxos state machine that runs the log.
 //
-// The commands of one turn of the event loop go in one batch, which the machine sends to the leader until it is committed. The
-// applier then finds the batch in a block, and asks here for its calls. While there is no leader, calls wait here and not in the
-// machine, so that one which ends meanwhile has certainly had no effect.
+// The commands of one turn of the event loop go in one batch, which the machine sends to the leader until it is
+// committed. The applier then finds the batch in a block, and asks here for its calls. While there is no leader, calls
+// wait here and not in the machine, so that one which ends meanwhile has certainly had no effect.
 import { ChurnMap } from '@synod/kernel';
 import type { Batch, Change } from '@synod/paxos/multi';
 import { packBatch, packNotice, type Encoded } from '../encoding/commands.js';
@@ -12,34 +12,37 @@ import type { Ports } from '../ports/ports.js';
 import type { Outcome } from '../ports/state-machine.js';
 import type { Call, Calls } from './calls.js';
 
-/** A batch is full at this size, and no further one is sent while `window` bytes are in flight. */
+/**
+ * A batch is full at `batchBytes`, where each command counts `commandOverhead` bytes more than its data. No further
+ * batch is sent while `window` bytes are in flight.
+ */
 const limits = { batchBytes: 512 << 10, commandOverhead: 16, window: 4 << 20 };
 
 /** A submitted command. */
 export interface Submission extends Encoded {
   readonly call: Call;
-  /** The version that is to apply it. */
+  /** The version of the application that is to apply the command. */
   readonly version: VersionTag;
 }
 
-/** What the submissions need to know about the applier. */
+/** The part of the `Applier` that `Submissions` uses. */
 export interface Progress {
   /** Calls `done` once the state includes this height. */
   when(height: number, done: () => void): void;
-  /** The outcome of a command that a snapshot includes. */
+  /** Looks up a command's outcome by its id, for a command that this server got in a snapshot and never applied. */
   rememberedOutcome(id: string | undefined): Outcome;
-  /** The whole log had this height. If the state claims to hold more, all calls fail. */
+  /** Reports a height of the cluster's log. If the option `after` claims more blocks than that, all calls fail. */
   checkHeight(height: number): void;
   /** Calls `done` once a snapshot of the present state is stored, or has failed. */
   takeSnapshot(done: (outcome: Outcome) => void): void;
 }
 
-/** What the submissions need to know about their server. */
+/** The facts about this server that decide whether `Submissions` may send. */
 export interface Sender {
   readonly isInstance: boolean;
-  /** Whether it runs, is ready and has a leader. */
+  /** Whether this server is running, is ready and has a leader. */
   canSend(): boolean;
-  /** Whether the error is its removal, after which it joins afresh. */
+  /** Whether the error means that this server was removed from the cluster, and will rejoin on an empty store. */
   rejoinsAfter(error: Error): boolean;
 }
 
@@ -60,8 +63,9 @@ export class Submissions implements NoticePort {
   #isSyncing = false;
   #isScheduled = false;
   /**
-   * An instance that had no leader may have been removed meanwhile, and may hear the leader before it learns of that.
-   * Its writes would all end as unknown, so they wait for a sync, which only a member gets an answer to.
+   * Set when an instance could not send, as when it had no leader. It may have been removed meanwhile, and may hear
+   * from the leader before it learns of that. Commands sent then would all fail with an unknown outcome. So they wait
+   * until a sync has succeeded, which the leader answers only for a member.
    */
   #mayBeRemoved = false;
 
@@ -125,7 +129,7 @@ export class Submissions implements NoticePort {
     });
   }
 
-  /** Removes the calls of a committed batch, if this process sent it. */
+  /** Returns and forgets the submissions of a committed batch. Undefined unless this process sent the batch. */
   take({ origin, session, sequence }: Batch, height: number): readonly Submission[] | undefined {
     const { self, identity } = this.#ports.context;
     if (origin !== self || session !== identity.session || height <= (identity.since ?? Infinity)) return undefined;
@@ -169,7 +173,7 @@ export class Submissions implements NoticePort {
     for (; taken < this.#queue.length && bytes < limits.batchBytes; taken++) {
       const submission = this.#queue[taken]!;
       if (this.#givenUp > 0 && !this.#calls.isOpen(submission.call)) continue;
-      // A batch names one version.
+      // All commands of a batch share one version, so a command of another version must begin the next batch.
       if (submissions.length > 0 && submission.version !== submissions[0]!.version) break;
       submissions.push(submission);
       bytes += submission.data.length + limits.commandOverhead;
@@ -203,7 +207,8 @@ export class Submissions implements NoticePort {
       };
       if (result.type === 'error') return settle(() => ({ threw: true, value: result.error }));
       this.#progress.checkHeight(result.height - 1);
-      // If the applier has not met the batch by then, it came in a snapshot.
+      // Applying the batch normally settles its calls. If the state reaches this height and they are still open, a
+      // snapshot has covered the batch, so answer them from the results that the snapshot remembers.
       this.#progress.when(result.height, () => settle((id) => this.#progress.rememberedOutcome(id)));
     });
   }
@@ -227,8 +232,8 @@ export class Submissions implements NoticePort {
 }
 
 /**
- * Keeps a call for the next server. The machine answers with `removed` only if it knew of its removal before it got the
- * request, so nothing has left this server.
+ * Marks a call as unsent, so that it is sent again after this instance has rejoined. That is safe: the log answers with
+ * `removed` only if it knew of the removal before it got the request, so nothing has left this server.
  */
 function takeBack(call: Call): void {
   call.isSent = false;

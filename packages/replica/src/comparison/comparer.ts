@@ -1,13 +1,17 @@
 // Runs the comparison of states on one server (docs/internals/replica.md#comparing-states).
 //
-// Each server collects evidence about its own state: which commands threw, and digests. It puts that into the log as a report, and
-// judges itself by the reports that it applies. This file connects the parts to the log and the clock:
+// Each server collects evidence about its own state: which commands threw, and digests. It puts that into the log as a
+// report, and judges itself by the reports that it applies. This file connects the parts to the log and the clock:
 //
 // - `Periods` says at which heights digests are taken.
 // - `Comparison` keeps the evidence and the reports, and lets `judge` decide by them.
-// - `Standing` names the result, and tells the operator.
+// - `Standing` turns the result into a state, such as `disputed` or `diverged`, and tells the operator.
 //
-// Its own job is to know what is no evidence, because a healthy server must never be taken for diverged.
+// A healthy server must never be judged to have diverged, so this file also decides which observations cannot be
+// trusted. Say that a command throws on S1, which then crashes before it has recorded that. After the restart, an
+// `apply` that keeps its state on disk skips the command and returns, while S2 and S3 report a throw. S1 therefore
+// marks that block as a *gap*: a range of blocks in which the absence of a throw proves nothing. `comparison.ts`
+// defines the other terms.
 import { isUint8Array } from 'node:util/types';
 import { Alarm, type NodeId } from '@synod/kernel';
 import type { Block } from '@synod/paxos/multi';
@@ -23,9 +27,12 @@ import { Comparison, comparisonFrom, type Self } from './comparison.js';
 import { hasCommandsIn, Periods } from './periods.js';
 import { Standing } from './standing.js';
 
-/** A report waits this long for more evidence. */
+/** How long a server collects further evidence before it sends its next report. */
 const reportMs = 300;
-/** A server that is further behind its own log takes no digests, because the others have long dropped theirs. */
+/**
+ * No digest is taken at a block that is more than this much older than the head of the server's log. The other servers
+ * have long dropped their digests of that height, so there would be nothing to compare.
+ */
 const behindMs = 10_000;
 
 export type ComparedMachine = Pick<
@@ -42,10 +49,13 @@ export class Comparer {
   readonly #alarm: Alarm;
   readonly #periods: Periods;
   readonly #standing: Standing;
-  /** The state may have included these blocks at the start, although their outcomes are not on record. */
+  /**
+   * The blocks that may have been applied before this start, but whose outcomes are not on record. If the application's
+   * state already includes them, `apply` may skip their commands, so a missing throw proves nothing.
+   */
   readonly #startGap: Range;
   readonly #storedAtStart: number;
-  /** A restored snapshot brings another one. */
+  /** The evidence and the reports. `skipTo` replaces this object when a snapshot replaces the state. */
   #comparison: Comparison;
   /** The height of the last digest that this process has taken of its present state. */
   #digested = 0;
@@ -68,17 +78,18 @@ export class Comparer {
     this.#alarm = new Alarm(ports.clock, () => this.#tick());
     this.#periods = new Periods(ports.clock, saved?.lastChange);
     this.#storedAtStart = log.head.height;
-    // A block is applied before its commit is written, so the accepted one may have been.
+    // A block is applied before its commit is written to disk. So the previous process may already have applied the
+    // block that the disk shows as only accepted.
     const mayBeApplied = log.accepted?.block.height ?? log.head.height;
     this.#startGap = { from: log.applied, to: Math.max(mayBeApplied, after) };
-    // A store from a backup holds the comparison of another disk.
+    // A store that was restored from a backup holds the evidence of another disk. In that case, start without evidence.
     const isOwn = saved?.disk === identity.disk;
     this.#comparison = new Comparison(this.#self, isOwn ? saved : comparisonFrom(Math.max(log.head.height, after)));
     this.#comparison.addGap(this.#startGap);
     this.#standing = new Standing(ports, this.#comparison, isOwn && saved.isDisputed === true);
   }
 
-  /** What was found. A verdict shows only once it is final, and a dispute once it has lasted. */
+  /** The divergence to show in the status: a final verdict against this server, or a dispute that has lasted. */
   get finding(): Divergence | undefined {
     return this.#standing.finding;
   }
@@ -88,14 +99,14 @@ export class Comparer {
     return { ...this.#comparison.saved, disk: this.#self.disk, lastChange: this.#periods.lastChange, isDisputed };
   }
 
-  /** Why the state must not be served or copied. */
+  /** Why the state must not be served or copied. Undefined if it has not diverged, or if `onDivergence` is `warn`. */
   get whyDiverged(): string | undefined {
     const { finding } = this;
     const isRefusing = finding?.verdict === 'diverged' && this.#machine.onDivergence !== 'warn';
     return isRefusing ? finding.message : undefined;
   }
 
-  /** Whether it has a verdict, or knows of a difference in which it may be the one that is wrong. */
+  /** Whether this server's state may be wrong: a majority has contradicted it, or a difference is still undecided. */
   get isInDoubt(): boolean {
     return this.#standing.name !== 'agreeing';
   }
@@ -105,7 +116,10 @@ export class Comparer {
     return this.#comparison.dispute !== undefined;
   }
 
-  /** Call it before the commands of a block are applied. Returns whether a period has ended there. */
+  /**
+   * Call this before a block is applied. If the block begins a new digest period (see `Periods`), this takes any digest
+   * that is due for the state before the block, and returns true.
+   */
   beforeBlock(block: Block): boolean {
     if (!this.#periods.approach(block)) return false;
     const isFarBehind = this.#ports.context.log.head.time - block.time > behindMs;
@@ -113,14 +127,19 @@ export class Comparer {
     return true;
   }
 
-  /** Takes the next block, with the places of the commands that threw at their first application. */
+  /**
+   * Adds an applied block to the evidence. `places` lists the positions, within the block, of the commands that threw
+   * when this server first applied them.
+   */
   addBlock(block: Block, places: readonly number[]): void {
     const { height, members } = block;
     const { clock, context } = this.#ports;
     const comparison = this.#comparison;
-    // The others may have applied this block with the code from before the change.
+    // This server runs a changed `apply` (`acceptChangedOutcomes`) and is still catching up. Its peers may have applied
+    // this block with the old code, so its outcomes here cannot be compared with theirs.
     const mayHaveChanged = this.#awaitsRetractions && height > this.#storedAtStart;
-    // The state may come from an earlier disk of this server, and `apply` may skip what it includes.
+    // The application may have kept its state from an earlier disk of this server. `apply` may then skip commands in
+    // the blocks up to the one that admitted the present disk.
     const isBeforeAdmission = height <= (context.identity.since ?? Infinity);
     if (mayHaveChanged || isBeforeAdmission) comparison.addGap({ from: height - 1, to: height });
     comparison.addBlock(height, mayHaveChanged ? [] : places);
@@ -131,32 +150,38 @@ export class Comparer {
     if (isUrgent) this.#alarm.set(clock.now());
   }
 
-  /** Takes a report from the block at this height. */
+  /** Passes the report of `server`, which the log holds in the block at `height`, to the comparison. */
   hear(server: NodeId, report: Report, height: number): void {
-    // Such a report is about another history, as before the restore of a backup.
+    // Ignore reports in the part of the log whose state this server has only copied. They may come from another
+    // cluster, such as the one whose backup this cluster was restored from.
     if (height <= this.#comparison.copiedUpTo) return;
     const { retractedUpTo } = this.#comparison;
     this.#comparison.hear(server, report);
-    // A retraction has dropped this server's last digest too.
+    // The report has retracted earlier evidence, which may include this server's last digest. Allow a new digest.
     if (this.#comparison.retractedUpTo > retractedUpTo) this.#digested = 0;
   }
 
-  /** `acceptChangedOutcomes` has replaced an outcome of this block. */
+  /**
+   * Retracts the earlier evidence, because `acceptChangedOutcomes` has replaced an outcome of the block at `height`.
+   */
   acceptChange(height: number): void {
     this.#comparison.acceptChange(height, this.#startGap.to);
   }
 
   /**
-   * Goes on after a snapshot that is ahead of this comparison. `saved` is undefined if an earlier release took it.
+   * Moves the comparison forward to the height of a snapshot.
    *
-   * @param isRestored - It has replaced the state. Otherwise the state included it already.
+   * @param saved - The comparison that the snapshot holds. Undefined if an earlier release took the snapshot.
+   * @param isRestored - True if the snapshot has replaced the application's state, and false if the state already
+   *   included it.
    */
   skipTo(height: number, saved: SavedComparer | undefined, isRestored: boolean): void {
     const before = this.#comparison;
     this.#periods.skipTo(saved?.lastChange);
     if (!isRestored) return before.skipTo(height);
     if (this.finding && saved?.disk !== this.#self.disk) this.#warnOfReplacement(height);
-    // This server's own snapshot holds the state that was judged, even if an earlier release took it and left out the verdict.
+    // A snapshot of a height that this server had applied before its start holds the very state that was judged. So
+    // keep the verdict, even if an earlier release took the snapshot and stored no comparison in it.
     const wasAppliedHere = height <= this.#startGap.from;
     const verdict = wasAppliedHere ? { verdict: before.verdict, isFinal: before.isFinal } : {};
     this.#comparison = new Comparison(this.#self, saved ?? { ...comparisonFrom(height), ...verdict });
@@ -165,21 +190,24 @@ export class Comparer {
     this.#digested = 0;
   }
 
-  /** Acts on what the comparison has found. Call it between two blocks. */
+  /**
+   * Updates this server's divergence status from the comparison, and saves and logs any change. Call between blocks.
+   */
   review(): void {
     const comparison = this.#comparison;
-    // While a server catches up, a later block may still retract the evidence against it.
+    // A verdict becomes final only once the server has caught up, because a later block may retract the evidence.
     if (comparison.verdict && this.#host.hasLatestLog) comparison.confirmVerdict();
     const wasInDoubt = this.isInDoubt;
     this.#standing.follow(comparison);
-    // If this instance is removed now, its next start must know of the doubt.
+    // Save every change of doubt. If this instance is removed, its next start must know whether its state may be wrong,
+    // so that it does not rejoin with that state.
     if (this.isInDoubt !== wasInDoubt) this.#host.save();
     this.#announce();
     if (this.#host.hasLatestLog) this.#standing.warnOfPeers(comparison);
     this.#wake();
   }
 
-  /** Logs a finding from before the start. */
+  /** Called after the replay. Logs any divergence that is already known, and starts the timer that sends reports. */
   goLive(): void {
     this.#standing.logFinding();
     if (this.#awaitsRetractions) this.#host.catchUp();
@@ -195,7 +223,7 @@ export class Comparer {
     this.#alarm.set(this.#ports.clock.now() + reportMs);
   }
 
-  /** The timer runs only for as long as something is left to do. */
+  /** Takes any digest and sends any report that is due. The timer is set again only while there is work left. */
   #tick(): void {
     if (!this.#host.isLive) return; // `goLive` follows
     if (!this.#host.isAtHead) return this.#wake();
@@ -216,7 +244,7 @@ export class Comparer {
       this.#isSending = false;
       this.#wake();
     });
-    // Without a leader it is tried again.
+    // `announce` returns undefined if it cannot send, as when there is no leader. The next tick then tries again.
     if (stop) this.#isSending = true;
     else this.#wake();
   }
@@ -245,7 +273,7 @@ export class Comparer {
     }
   }
 
-  /** A new finding is written at once, so that a restart does not forget it. */
+  /** Logs a change of the divergence status, and writes it to disk at once, so that a restart does not forget it. */
   #announce(): void {
     const hasChanged = this.#standing.announce(this.#comparison);
     if (!hasChanged) return;
@@ -265,11 +293,16 @@ export class Comparer {
     const { height } = this.#periods.lastChange;
     const isWanted = this.#self.hasDigests && !this.#isAlone && !this.#comparison.verdict;
     if (!isWanted || height <= this.#digested || this.#awaitsRetractions) return false;
-    // Until here the state may be ahead of the log, if `apply` skips what it includes.
+    // Wait until this server has passed both the blocks that it may have applied before its start, and the block that
+    // admitted its disk. Before that, a state that the application keeps on disk may already include later blocks, so
+    // its digest would not belong to this height.
     return this.#host.height >= Math.max(this.#startGap.to, identity.since ?? Infinity);
   }
 
-  /** A server that may change outcomes gives no evidence until it has seen what the others have retracted. */
+  /**
+   * Whether this server was started with `acceptChangedOutcomes` and has not caught up yet. It adds no new evidence
+   * until then, because the blocks ahead may show that its peers have retracted their outcomes.
+   */
   get #awaitsRetractions(): boolean {
     return this.#machine.acceptChangedOutcomes === true && !this.#host.hasLatestLog;
   }

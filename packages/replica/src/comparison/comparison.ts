@@ -1,10 +1,13 @@
-// What one server knows about its own state and those of the others. It has no clock, and sends nothing.
+// Holds the data by which one server compares its state with those of its peers. This file has no clock and sends
+// nothing; `Comparer` drives it. The files of this folder use these terms:
 //
-// - Its *evidence* is the commands that threw, and its last digests. It keeps that until a majority has reported the same.
-// - A *gap* is a range of blocks in which `apply` may have skipped commands. A throw counts there, but the absence of one does not.
+// - A server's *evidence* is the commands that threw, and its last digests. The server keeps that until a majority has
+//   reported the same.
+// - A *gap* is a range of blocks in which `apply` may have skipped commands. A throw counts there, but the absence of
+//   one does not.
 // - A *witness* is a server with its latest report in the log.
-// - A *difference* is the first place where a witness contradicts this server. While no majority has decided it, it is a *dispute*,
-//   which `Standing` shows only once it has lasted.
+// - A *difference* is the first place where a witness contradicts this server. While no majority has decided it, it is
+//   a *dispute*, which `Standing` shows only once it has lasted.
 // - A *verdict* is a difference in which a majority of the voters agrees against this server.
 // - A *retraction* voids all evidence up to a height, because an operator has accepted other outcomes there.
 import { createHash } from 'node:crypto';
@@ -16,12 +19,15 @@ import type { VersionTag } from '../encoding/version-tag.js';
 import { above, withGap } from './evidence.js';
 import { judge } from './judge.js';
 
-/** Bounds of what is kept while no majority answers. The oldest goes first. */
+/** How many blocks with throws, digests and servers' reports are kept at most. The oldest entry is dropped first. */
 const limits = { throws: 1_024, digests: 8, witnesses: 32 };
-/** So many blocks with throws are reported without a pause, so that none is dropped before it has been compared. */
+/**
+ * Once this many blocks with throws are unreported, a report is sent at once, so that `limits.throws` drops none of
+ * them before it has been compared.
+ */
 const urgentThrows = limits.throws / 8;
 
-/** A difference that no majority has decided, and the members that it is known from. */
+/** A difference that no majority has decided, and the members whose reports show a difference. */
 export interface Dispute {
   readonly difference: Difference;
   readonly servers: readonly NodeId[];
@@ -36,7 +42,10 @@ export interface Self {
   readonly config: () => Config;
 }
 
-/** A comparison that begins after a height, with a state whose origin is unknown unless that height is 0. */
+/**
+ * Returns an empty comparison that covers only the blocks after `height`. The state up to `height` counts as copied,
+ * because it is not known who computed it.
+ */
 export function comparisonFrom(height: number): SavedComparison {
   const own = { from: height, to: 0, throws: [], gaps: [], digests: [], copiedUpTo: height };
   return { own, witnesses: [], matchedAt: 0, retractedUpTo: 0 };
@@ -44,14 +53,14 @@ export function comparisonFrom(height: number): SavedComparison {
 
 /** This server's evidence, and the latest report of each server. */
 export class Comparison {
-  /** A majority has contradicted this server. */
+  /** The blocks in which a majority of the voters has contradicted this server. Undefined if none has. */
   verdict: Difference | undefined;
-  /** The server has caught up without meeting a retraction of that evidence. */
+  /** Whether the verdict is final: the server has caught up with the log, and found no retraction of the evidence. */
   isFinal: boolean;
-  /** See `Report.retractedUpTo`. */
+  /** Evidence up to this height is void, because a server has changed outcomes with `acceptChangedOutcomes`. */
   retractedUpTo: number;
   readonly #self: Self;
-  /** Its `to` is out of date. */
+  /** This server's evidence. The field `to` is not kept current here; the getter `#own` fills it in from `#height`. */
   #evidence: Evidence;
   #height: number;
   #witnesses: readonly Witness[];
@@ -69,7 +78,10 @@ export class Comparison {
     if (!self.hasDigests) this.#withdrawDigests();
   }
 
-  /** The program has lost its `digest`. No later digest could end a difference that an earlier one has shown. */
+  /**
+   * Drops this server's digests and the differences that they have shown. This is for a server that starts without the
+   * option `digest`: only a later digest could end such a difference, so it would stay open forever.
+   */
   #withdrawDigests(): void {
     this.#evidence = { ...this.#evidence, digests: [] };
     this.#witnesses = this.#witnesses.map((witness) =>
@@ -94,29 +106,32 @@ export class Comparison {
     return this.#evidence.copiedUpTo;
   }
 
-  /** The server has caught up, so its verdict is final. */
+  /** Makes the verdict final. Call this once the server has caught up with the log. */
   confirmVerdict(): void {
     invariant(this.verdict, 'only a verdict can become final');
     this.isFinal = true;
   }
 
-  /** The state is a copy up to this height. */
+  /** Records that this server has copied its state up to this height from a peer, instead of computing it. */
   markAsCopied(copiedUpTo: number): void {
     this.#evidence = { ...this.#evidence, copiedUpTo };
   }
 
-  /** `apply` may have skipped commands of these blocks. */
+  /** Records that `apply` may have skipped commands in these blocks, so that a missing throw there proves nothing. */
   addGap(gap: Range): void {
     this.#evidence = withGap(this.#evidence, gap);
   }
 
-  /** Goes on after blocks that it cannot read any more. */
+  /** Moves forward to `height` without seeing the blocks in between. Their outcomes are unknown, so they form a gap. */
   skipTo(height: number): void {
     this.addGap({ from: this.#height, to: height });
     this.#height = height;
   }
 
-  /** Takes the next block, with the places of the commands that threw at their first application. */
+  /**
+   * Adds the next block to the evidence. `places` lists the positions, within the block, of the commands that threw
+   * when they were first applied.
+   */
   addBlock(height: number, places: readonly number[]): void {
     this.#height = height;
     if (places.length === 0 || height <= this.#evidence.from) return;
@@ -133,13 +148,15 @@ export class Comparison {
     this.#judge();
   }
 
-  /** Takes a report from the log, which may be this server's own. */
+  /** Stores a report from the log as the latest of its sender, which may be this server, and judges the state again. */
   hear(server: NodeId, report: Report): void {
     this.#retract(report.retractedUpTo);
     const before = this.#witnesses.find((witness) => witness.server === server && witness.report.disk === report.disk);
-    // A server that has diverged is proved wrong, and one that has copied a later state is no longer the same.
+    // An open difference with the sender ends if the sender admits that it has diverged, or if it has since replaced
+    // its state with a copy, so that the state which differed is gone.
     const isOver = report.verdict !== undefined || report.copiedUpTo !== before?.report.copiedUpTo;
-    // A report always has its sender's last digest, unless that has withdrawn them all.
+    // A report always includes its sender's last digest. So a report without digests means that the sender has
+    // withdrawn them all, which ends a difference that they had shown.
     const isWithdrawn = before?.difference?.kind === 'digest' && report.digests.length === 0;
     const witness = {
       server,
@@ -152,7 +169,10 @@ export class Comparison {
     this.#judge();
   }
 
-  /** A replay that reaches up to `lastHeight` has changed an outcome of a block, with the operator's consent. */
+  /**
+   * Called when a replay with `acceptChangedOutcomes` has changed an outcome of the block at `height`. Drops a verdict
+   * about that block, and retracts all evidence up to `lastHeight`, the last block that the old code may have applied.
+   */
   acceptChange(height: number, lastHeight: number): void {
     if (this.verdict?.to === height) this.#dropVerdict();
     this.#retract(lastHeight);
@@ -169,7 +189,8 @@ export class Comparison {
       report: { ...witness.report, digests: witness.report.digests.filter(isLater), dispute: undefined },
       difference: undefined,
     }));
-    // The next digest shows whether the states still differ. Nothing would show a wrong outcome again.
+    // A retraction drops a final verdict only if that rests on digests, because the next digest will show whether the
+    // states still differ. A final verdict about outcomes stays, since nothing would reveal the wrong outcome again.
     const isRevocable = !this.isFinal || this.verdict?.kind === 'digest';
     if (this.verdict && this.verdict.to <= height && isRevocable) this.#dropVerdict();
   }
@@ -179,7 +200,10 @@ export class Comparison {
     this.isFinal = false;
   }
 
-  /** The members that differ from this server, or say that they differ from another. */
+  /**
+   * An undecided difference, if any member differs from this server or reports that it differs from a third. Undefined
+   * once there is a verdict against this server.
+   */
   get dispute(): Dispute | undefined {
     const members = this.#otherMembers.filter(({ report }) => !report.verdict);
     const involved = members.filter(({ difference, report }) => difference ?? report.dispute);
@@ -201,9 +225,10 @@ export class Comparison {
   }
 
   /**
-   * The report that the log lacks, if any. Servers that have nothing to compare add nothing to the log.
+   * Returns the report that this server should append to the log, or undefined if it has nothing new to report.
    *
-   * @param isDisputeLasting - A difference has had the time to be decided, and is worth the others' attention.
+   * @param isDisputeLasting - Whether a difference has stayed undecided for long enough that the report should mention
+   *   it to the other servers.
    */
   reportDue(isDisputeLasting: boolean): Report | undefined {
     const { id, disk, config } = this.#self;
@@ -232,7 +257,8 @@ export class Comparison {
     const hasWithdrawnDigests = report.digests.length === 0 && Boolean(logged?.digests.length);
     if (hasWithdrawnDigests) return true;
 
-    // A report without a vote has answered nobody, so it must be repeated with one.
+    // Only the reports of voters count towards a majority. So a server that has become a voter since its last report
+    // must report the same evidence again.
     const hasGainedVote = report.isVoter && logged?.isVoter === false;
     const reportedUpTo = Math.max(report.from, hasGainedVote ? 0 : (logged?.to ?? 0));
     const isUnreported = ({ throws }: Evidence): boolean => throws.some(({ height }) => height > reportedUpTo);
@@ -243,7 +269,8 @@ export class Comparison {
     const latest = report.digests.at(-1);
     const lastLogged = hasGainedVote ? undefined : logged?.digests.at(-1);
     if (!latest || (latest.height === lastLogged?.height && latest.hash === lastLogged.hash)) return false;
-    // The others count a copy only once they have seen its digest.
+    // A server that has copied its state must report a digest of it. Until the peers have seen that digest match their
+    // own, they do not count this server towards a verdict.
     const isCopyUnproven = (lastLogged?.height ?? 0) < report.copiedUpTo;
     return latest.height > report.from || isCopyUnproven || lastLogged?.version !== latest.version;
   }
@@ -251,7 +278,8 @@ export class Comparison {
   #judge(): void {
     if (this.verdict) return;
     const { id: self, version, hasDigests } = this.#self;
-    // A difference from a disk that has left can never be decided, and must not keep evidence for ever.
+    // Forget differences with disks that are no longer members. Such a difference can never be decided, and would keep
+    // the evidence from being dropped.
     const witnesses = this.#witnesses.map((each) => (this.#isMember(each) ? each : { ...each, difference: undefined }));
     const own = this.#own;
     const matchedAt = this.#matchedAt;
@@ -282,7 +310,7 @@ export class Comparison {
 
   #isMember({ server, report }: Witness): boolean {
     const disk = memberOf(this.#self.config(), server)?.disk;
-    // The disk of a founder has no name in the membership until that first changes.
+    // Until the first change of membership, an initial member is listed with an empty disk id, which matches any disk.
     return disk === report.disk || disk === '';
   }
 }

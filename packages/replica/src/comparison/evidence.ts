@@ -1,18 +1,18 @@
-// What a server's evidence says about one block, and how it is trimmed.
+// Pure functions that look up, compare and trim a server's evidence: its record of throws, and its digests.
 import type { Evidence, Range } from '../encoding/report.js';
 import type { VersionTag } from '../encoding/version-tag.js';
 
-/** What is known about one block, or about the state after it. */
+/** One server's view of one block: either which of its commands threw, or the digest of the state after it. */
 export interface Observation {
-  /** Empty for a block without throws. */
+  /** The hash of the digest, or of the positions of the commands that threw. Empty for a block without throws. */
   readonly hash: string;
   /** How many commands threw. 0 for a digest. */
   readonly count: number;
-  /** False in a gap. */
+  /** False if `apply` may have skipped commands of the block, so that some throws may be missing. */
   readonly isComplete: boolean;
 }
 
-/** Undefined if the evidence does not cover the block. */
+/** Returns which commands threw in the block at `height`. Undefined if the evidence does not cover the block. */
 export function outcomesAt({ from, to, throws, gaps }: Evidence, height: number): Observation | undefined {
   if (!covers({ from, to }, height)) return undefined;
   const { hash = '', count = 0 } = throws.find((each) => each.height === height) ?? {};
@@ -26,14 +26,15 @@ export function digestAt({ digests }: Evidence, height: number, version: Version
 
 export function agree(a: Observation, b: Observation): boolean {
   if (a.hash !== b.hash) return false;
-  // A throw is certain even in a gap, but its absence is not.
+  // Equal throws always count as agreement. "Nothing threw" counts only if neither server may have skipped commands.
   return a.count > 0 || (a.isComplete && b.isComplete);
 }
 
 export function differ(a: Observation, b: Observation): boolean {
   if (a.hash === b.hash) return false;
   if (a.isComplete && b.isComplete) return true;
-  // Skipping commands can only hide throws.
+  // Skipping commands can only lower the number of throws. So an incomplete observation contradicts a complete one only
+  // if it has at least as many throws.
   if (a.isComplete) return b.count >= a.count;
   return b.isComplete && a.count >= b.count;
 }
@@ -46,10 +47,10 @@ export function above(evidence: Evidence, height: number): Evidence {
   return { ...evidence, from: height, throws, gaps };
 }
 
-/** Beyond this number, the oldest two gaps become one. */
+/** The most gaps that the evidence lists. If there are more, the oldest two are merged into one that spans both. */
 const maxGaps = 8;
 
-/** Adds a gap that begins no earlier than the others. */
+/** Returns the evidence with `gap` added, merged with the last gap if they touch. Gaps must come in order of `from`. */
 export function withGap(evidence: Evidence, gap: Range): Evidence {
   if (gap.to <= gap.from) return evidence;
   const gaps = [...evidence.gaps];

@@ -1,4 +1,4 @@
-// What a comparison has found, in words for the operator.
+// Builds the messages that tell an operator about a divergence or a dispute, and about the remedy.
 import type { NodeId } from '@synod/kernel';
 import type { Difference } from '../encoding/report.js';
 import type { Divergence } from '../status.js';
@@ -21,7 +21,7 @@ export function disputed({ difference, servers }: Dispute): Divergence {
   return { verdict: 'disputed', ...heightsOf(difference), message };
 }
 
-/** Why a removed instance does not join afresh by itself. */
+/** The message for a removed instance that refuses to rejoin automatically, because its state may be wrong. */
 export function doubtAtRejoin(server: NodeId): string {
   const problem = `${server} does not join afresh, because the servers differed and its state may be the wrong one`;
   return `${problem}. Move its data directory and any saved state aside, and start it again (${manual})`;

@@ -1,4 +1,8 @@
-// Decides from the reports in the log whether this server is right. It is a pure function.
+// Decides from the reports in the log whether this server has diverged. `judge` is a pure function.
+//
+// A server has diverged only if a majority of the voters agree with each other and differ from it, and each of them has
+// computed its answer independently. Say that the state of S1 is wrong, and S2 restores a snapshot of S1. The two then
+// agree, but S2 only repeats the error of S1, so they must not outvote the healthy S3.
 import type { NodeId } from '@synod/kernel';
 import type { Difference, Evidence, Witness } from '../encoding/report.js';
 import type { VersionTag } from '../encoding/version-tag.js';
@@ -9,7 +13,7 @@ export interface Case {
   readonly self: NodeId;
   readonly version: VersionTag;
   readonly own: Evidence;
-  /** They include this server, once a report of its own is in the log. */
+  /** The servers that have a report in the log. This server is among them once it has reported. */
   readonly witnesses: readonly Witness[];
   /** The size of a majority of the present voters. */
   readonly quorum: number;
@@ -20,7 +24,7 @@ export interface Case {
 }
 
 export interface Judgement {
-  /** A majority of the voters contradicts this server. */
+  /** The blocks in which a majority of the voters contradicts this server. Undefined if there are none. */
   readonly verdict: Difference | undefined;
   readonly witnesses: readonly Witness[];
   /** No outcome up to this height needs to be kept or reported any more. */
@@ -28,7 +32,7 @@ export interface Judgement {
   readonly matchedAt: number;
 }
 
-/** The outcomes of one block, or the state after it. */
+/** A point on which servers are compared: which commands of a block threw, or the digest of the state after it. */
 interface Question {
   readonly kind: Difference['kind'];
   readonly height: number;
@@ -39,7 +43,7 @@ interface Answer {
   readonly observation: Observation;
 }
 
-/** Goes through the questions in the order of the log, so that a verdict names the first difference. */
+/** Compares this server's evidence with the reports. Heights go in order, so a verdict names the first difference. */
 export function judge(given: Case): Judgement {
   return new Trial(given).run();
 }
@@ -66,7 +70,7 @@ class Trial {
       if (verdict) break;
     }
     const witnesses = [...this.#witnesses.values()];
-    // A voter that is down may still decide a difference, so the evidence for that is kept.
+    // Keep the evidence from the first undecided difference on, because a voter that is down may return and decide it.
     const undecided = this.#differences().map(({ to }) => to - 1);
     const settledUpTo = Math.min(this.#settledUpTo, ...undecided);
     return { verdict, witnesses, settledUpTo, matchedAt: this.#matchedAt };
@@ -85,7 +89,7 @@ class Trial {
     return questions.sort((a, b) => a.height - b.height);
   }
 
-  /** Returns the verdict, if this question brings one. */
+  /** Compares all servers' answers to one question. Returns a verdict if a majority contradicts this server. */
   #hear(question: Question): Difference | undefined {
     const { self, own } = this.#case;
     const answers = this.#answersTo(question);
@@ -94,7 +98,8 @@ class Trial {
     const others = answers.filter(({ witness }) => witness.server !== self);
     const against = others.filter(({ observation }) => mine && differ(mine, observation));
     const independent = against.filter((answer) => this.#isIndependent(answer, question));
-    // Servers that also contradict each other prove nothing about this one.
+    // A verdict needs a majority with one and the same answer. Servers that differ from this server, but also from each
+    // other, do not show who is right.
     if (sharedBy(quorum, independent)) return this.#differenceAt(question);
 
     const matching = others.filter(({ observation }) => mine && agree(mine, observation));
@@ -107,7 +112,7 @@ class Trial {
     return undefined;
   }
 
-  /** A server that knows itself to have diverged is not heard. */
+  /** Collects each server's answer to a question, leaving out the servers that have reported their own divergence. */
   #answersTo(question: Question): Answer[] {
     const answers: Answer[] = [];
     for (const witness of this.#witnesses.values()) {
@@ -125,10 +130,12 @@ class Trial {
   #isIndependent({ witness, observation }: Answer, { height }: Question): boolean {
     const { isVoter, copiedUpTo } = witness.report;
     if (!isVoter || !observation.isComplete || height <= copiedUpTo) return false;
-    // What it has copied may include an outcome that is still in question.
+    // The voter does not count if the state that it copied includes a block whose outcomes are still undecided, because
+    // it may have copied from the server that is wrong.
     const inQuestion = Math.min(this.#firstOpen, ...this.#differences('outcomes').map(({ to }) => to));
     if (inQuestion <= copiedUpTo) return false;
-    // A state can be wrong without any throw, so the copy must also have had this server's digest.
+    // A state can be wrong without any throw. So if digests are in use, a voter with a copied state counts only if its
+    // digest has matched this server's at or after the height of the copy.
     return !this.#case.hasDigests || witness.agreedAt >= copiedUpTo;
   }
 
@@ -138,7 +145,10 @@ class Trial {
     this.#witnesses.set(witness.server, { ...witness, agreedAt, difference });
   }
 
-  /** A majority agrees, and this server does not differ. A server that does will find that out by itself. */
+  /**
+   * Marks a question as settled: a majority agrees on it, and this server does not differ from them. If this server has
+   * an answer, its differences with peers on that question end. A peer that is wrong reaches its own verdict.
+   */
   #settle(question: Question, hasOwnAnswer: boolean): void {
     const { kind, height } = question;
     this.#settledUpTo = Math.max(this.#settledUpTo, height);
@@ -152,7 +162,8 @@ class Trial {
 
   #leaveOpen(question: Question, against: readonly Answer[]): void {
     if (question.kind === 'outcomes') this.#firstOpen = Math.min(this.#firstOpen, question.height);
-    // The reports that settled an old digest may have been replaced since.
+    // Do not reopen a digest at or below the height where a majority has matched this server. It may look undecided
+    // only because newer reports have replaced those that settled it.
     if (question.kind === 'digest' && question.height <= this.#matchedAt) return;
     for (const { witness } of against) {
       const difference = witness.difference ?? this.#differenceAt(question);
@@ -171,13 +182,17 @@ class Trial {
   }
 }
 
-/** The observation that at least so many of the answers have in common. */
+/** Returns an observation on which at least `count` of the answers agree, if there is one. */
 function sharedBy(count: number, answers: readonly Answer[]): Observation | undefined {
   const observations = answers.map(({ observation }) => observation);
   return observations.find((one) => observations.filter((other) => agree(one, other)).length >= count);
 }
 
-/** A later digest supersedes an earlier one. It need not cover the whole state, so it says nothing about outcomes. */
+/**
+ * Whether agreement on this question ends an open difference. Equal digests end a difference of digests at the same or
+ * an earlier height. A difference of outcomes ends only by agreement on that very block, because a digest need not
+ * cover the whole state.
+ */
 function isEndedBy({ kind, height }: Question, difference: Difference | undefined): boolean {
   if (difference?.kind !== kind) return false;
   return kind === 'digest' ? height >= difference.to : height === difference.to;

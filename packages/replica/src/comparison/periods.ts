@@ -18,7 +18,7 @@ export class Periods {
   /** The last block with commands. A digest of the present state is named by its height. */
   lastChange: LastChange;
   readonly #clock: Ports['clock'];
-  /** When this server applied that block. */
+  /** When this server applied the block `lastChange`, by its own clock. */
   #changedAt: Time = -Infinity;
   /** The first block of the present period that this process has applied, and when. */
   #beginning: { readonly height: number; readonly at: Time } | undefined;
@@ -28,12 +28,18 @@ export class Periods {
     this.lastChange = lastChange;
   }
 
-  /** Whether no command has come for a whole period. Idle servers have the same state, so they need no agreed height. */
+  /**
+   * Whether no command has been applied for a whole period. A digest can then be taken without waiting for the next
+   * period to begin, because all idle servers rest at the same last command.
+   */
   get isIdle(): boolean {
     return this.#clock.now() - this.#changedAt >= periodMs;
   }
 
-  /** Takes the next block, before it is applied. Returns whether it begins a period, so that the present state is compared. */
+  /**
+   * Call this before a block is applied. Returns whether the block begins a new period, in which case a digest of the
+   * state before it is due.
+   */
   approach(block: Block): boolean {
     if (!hasCommandsIn(block)) return false;
     const { height, time } = block;
@@ -43,14 +49,14 @@ export class Periods {
     return beginsPeriod;
   }
 
-  /** Takes the next block, once it is applied. */
+  /** Call this after a block is applied. A block with commands becomes the new `lastChange`. */
   add(block: Block): void {
     if (!hasCommandsIn(block)) return;
     this.lastChange = { height: block.height, time: block.time };
     this.#changedAt = this.#clock.now();
   }
 
-  /** Goes on after a snapshot. `lastChange` is undefined if an earlier release took it. */
+  /** Continues from a snapshot. `lastChange` is undefined if an earlier release took the snapshot. */
   skipTo(lastChange: LastChange = { height: 0, time: 0 }): void {
     this.lastChange = lastChange;
     this.#beginning = undefined;
@@ -62,7 +68,9 @@ export class Periods {
     if (!beginning) return false;
     const periods = (this.#clock.now() - beginning.at) / periodMs;
     if (periods < 1) return false;
-    // A stride takes at least two periods, so its end never falls within the first one, where this server would miss it.
+    // The period ends at the next multiple of `stride`, a power of two that covers at least two periods' worth of
+    // blocks at the present rate. So one multiple never follows another within `periodMs`, during which the check above
+    // would make this server miss it.
     const leastStride = (2 * (height - beginning.height)) / periods;
     const stride = 2 ** Math.max(0, Math.ceil(Math.log2(leastStride)));
     return Math.floor(height / stride) > Math.floor(this.lastChange.height / stride);

@@ -1,4 +1,4 @@
-// Where a server stands in the comparison of states, and what its operator is told about that.
+// Tracks whether this server agrees with its peers, is in dispute or has diverged, and logs that for the operator.
 import { invariant, type NodeId, type Time } from '@synod/kernel';
 import { checkTransition } from '@synod/kernel/internal/transitions';
 import type { Ports } from '../ports/ports.js';
@@ -10,12 +10,15 @@ import { disputed, diverged } from './findings.js';
 const disputeMs = 3_000;
 
 /**
- * - `agreeing`: it knows of no difference.
- * - `differing`: it differs from a member, or a member says that it differs from another, and no majority has decided that. The
- *   reports that will are usually on their way, so nobody is alarmed yet. The log is kept from now on.
- * - `disputed`: that has lasted for `disputeMs`. The server warns, and goes on serving.
- * - `suspected`: a majority has contradicted it, but it has not confirmed since its start that it has the latest blocks. A later
- *   one may retract that evidence, so it asks the leader, and does not show or report the verdict yet.
+ * The states of a server in the comparison with its peers.
+ *
+ * - `agreeing`: the server knows of no difference.
+ * - `differing`: it differs from a member, or a member says that it differs from another, and no majority has decided
+ *   that. The deciding reports are usually on their way, so nobody is alarmed yet. Automatic snapshots are put off from
+ *   here on, so that the log is kept.
+ * - `disputed`: the difference has lasted for `disputeMs`. The server warns, and goes on serving.
+ * - `suspected`: a majority has contradicted it, but it has not confirmed since its start that it has the latest
+ *   blocks. A later one may retract that evidence, so it asks the leader, and does not show or report the verdict yet.
  * - `diverged`: the verdict is final. Unless `onDivergence` is `warn`, the server refuses calls, snapshots and backups.
  */
 export type StandingName = 'agreeing' | 'differing' | 'disputed' | 'suspected' | 'diverged';
@@ -39,17 +42,20 @@ const successors: Readonly<Record<StandingName, readonly StandingName[]>> = {
   diverged: ['agreeing', 'differing', 'suspected'],
 };
 
-/** Follows a {@link Comparison}, which has no clock. */
+/** Derives the server's state from a {@link Comparison}, and measures how long a difference has lasted. */
 export class Standing {
-  /** What the status shows. There is one only while the server is `disputed` or `diverged`. */
+  /** The value of `status().divergence`. It is set only while the server is `disputed` or `diverged`. */
   finding: Divergence | undefined;
   readonly #ports: Ports;
   #name: StandingName;
-  /** When it entered the present state. */
+  /** When the server entered its present state. */
   #since: Time;
   #divergedPeers = new Set<NodeId>();
 
-  /** @param wasDisputed - An earlier start has waited for a decision already. */
+  /**
+   * @param wasDisputed - Whether the server was `disputed` before its restart. If the difference is still open, the
+   *   server does not wait for `disputeMs` again.
+   */
   constructor(ports: Ports, comparison: Comparison, wasDisputed: boolean) {
     const name = nameFor(comparison);
     this.#ports = ports;
@@ -75,7 +81,9 @@ export class Standing {
     this.#since = now;
   }
 
-  /** Brings the finding up to the state that `follow` has just entered, and logs that. Returns whether it has changed. */
+  /**
+   * Updates `finding` to match the state that `follow` has entered, and logs a change. Returns whether there was one.
+   */
   announce(comparison: Comparison): boolean {
     const finding = this.#findingIn(comparison);
     if (finding?.verdict === this.finding?.verdict) return false;

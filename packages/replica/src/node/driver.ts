@@ -27,58 +27,64 @@ import type { StatusOwner } from './status-tracker.js';
 const resignMs = 20_000;
 /** How long a stop waits for the snapshot that keeps the results of commands. */
 const saveResultsMs = 20_000;
-/** A longer wait for either causes a warning. */
+/** A warning is logged if handing over the vote, or saving the results, takes longer than this. */
 const quietWaitMs = 5_000;
 /** How long a stop waits for another server to take the leadership. */
 const handOverMs = 500;
 
-/** What a driver asks of whatever runs its servers. */
+/** The callbacks of the host, which owns the disk, the network and the loop of each server that the driver runs. */
 export interface ServerHost {
   /** The state cannot follow the log any further. The host must end the server at once, with this cause. */
   fail(error: Error): void;
   /** The instance was removed. The host must replace its store with an empty one, and start another server. */
   rejoin?(): void;
-  /** A server has replayed its disk. */
+  /** Called when a server has replayed the log on its disk. */
   onReplayed?(): void;
-  /** The last server has ended. The error is undefined if the program has asked for that. */
+  /** Called when the replica has ended permanently. `error` is undefined if the program asked it to stop or leave. */
   onEnded?(error: Error | undefined): void;
 }
 
 /** Takes the nodes of one replica through their phases, one node after another. */
 export class ReplicaDriver<Command, Result> {
-  /** Receives the events of whichever node runs. */
+  /** Receives the status events of the current node, and of any node that replaces it after a rejoin. */
   onChange: StatusOwner['onChange'] | undefined;
   readonly #host: ServerHost;
   /** The options of the latest server. */
   #options: ReplicaNodeOptions<Command> | undefined;
-  /** The latest node. It stays after its end, so that it can answer the program. */
+  /** The latest node. It is kept after it has ended, so that the program can still call methods such as `status`. */
   #node: ReplicaNode<Command, Result> | undefined;
-  /** Leaving is no phase, because the node serves as before, and a stop usually follows before the removal arrives. */
+  /**
+   * Whether this server has asked for its own removal. This is a flag and not a `Phase`, because the node keeps serving
+   * meanwhile, and usually enters `stopping` before it learns of the removal.
+   */
   #isLeaving = false;
-  /** Each of these ends one wait for the cluster. */
+  /** For each running `#waitAtMost`, the function that ends the wait. All are called when the loop ends. */
   readonly #waits = new Set<() => void>();
 
   constructor(host: ServerHost) {
     this.#host = host;
   }
 
-  /** Throws `SynodError` `not_ready` until the first server has recovered. */
+  /** The latest node. Throws `SynodError` `not_ready` until the first server has recovered. */
   get node(): ReplicaNode<Command, Result> {
     if (!this.#node) throw nothingDone('not_ready', `${this.#options?.log.self} is starting`);
     return this.#node;
   }
 
-  /** Whether it has asked for its own removal, after which it must not join again. */
+  /** Whether this server has asked for its own removal, after which it must not join again. */
   get isLeaving(): boolean {
     return this.#isLeaving;
   }
 
-  /** Whether the program has begun to stop it. */
+  /** Whether the program has begun to stop this replica. */
   get isStopRequested(): boolean {
     return this.#node?.phase === 'stopping' || this.#node?.phase === 'stopped';
   }
 
-  /** The machine for the loop of the next server. That loop must pass what it releases to {@link ReplicaDriver.released}. */
+  /**
+   * Defines the protocol's state machine for the next server. The loop that runs it must pass the output of each step
+   * to {@link ReplicaDriver.released}.
+   */
   define(options: ReplicaNodeOptions<Command>): MachineDefinition<MultiProtocol> {
     const previous = this.#node;
     const machine = previous ? { ...options.machine, after: previous.included } : options.machine;
@@ -95,10 +101,10 @@ export class ReplicaDriver<Command, Result> {
     this.node.released(output, input);
   };
 
-  /** The loop takes commands now. */
+  /** Begins the replay, after which the node goes live. The host calls this once its loop accepts commands. */
   serverStarted(): void {
     const { node } = this;
-    // It may have failed or been stopped while its server was starting.
+    // The node may have failed or been stopped while its server was starting.
     if (node.phase !== 'recovered') return;
     node.replay(() => {
       this.#host.onReplayed?.();
@@ -112,8 +118,11 @@ export class ReplicaDriver<Command, Result> {
   }
 
   /**
-   * Gives the open calls some time, while an instance hands over its vote. Only then does it hand over the leadership, because the
-   * change of voters needs a leader. Last, it saves the results. The host may stop its loop after `done`.
+   * Performs an orderly stop, after which `done` tells the host that it may stop its loop:
+   *
+   * 1. Open calls get up to `callsMs` to finish, while an instance hands over its vote.
+   * 2. The leadership is handed over. This comes second, because the change of voters needs a leader.
+   * 3. The results of commands are saved in a snapshot, if the next start needs that.
    */
   finishWork(callsMs: number, done: () => void): void {
     const { node } = this;
@@ -131,16 +140,16 @@ export class ReplicaDriver<Command, Result> {
     this.#resign(resignMs, undefined, stepDone);
   }
 
-  /** Hands over the vote, and removes this server from the cluster. If that fails, it stays a member like before. */
+  /** Hands over the vote, and removes this server from the cluster. If that fails, the server stays a member. */
   leave(options: CallOptions, settle: Settle<void>): void {
     const { node } = this;
     const { timeoutMs = Infinity, signal } = options;
     const startedAt = node.clock.now();
     const resolve = (): void => settle.resolve();
     const failed = (error: unknown): void => {
-      // Somebody else may have removed it first.
+      // If another call has removed this server first, the goal is reached despite the error.
       if (node.isRemoved) return resolve();
-      // A stop has resigned too, and that must stand.
+      // Revoke the offer to give up the vote, unless the server is stopping: a stop makes the same offer.
       if (!node.isStopping) {
         this.#isLeaving = false;
         node.stay();
@@ -148,7 +157,7 @@ export class ReplicaDriver<Command, Result> {
       settle.reject(error);
     };
     this.#isLeaving = true;
-    // Half of the caller's time is kept for the removal, which does not need a successor.
+    // Wait for a successor for at most half of the caller's time. The rest is for the removal, which works without one.
     this.#resign(Math.min(resignMs, timeoutMs / 2), signal, () => {
       try {
         const remaining = afterSpending(options, node.clock.now() - startedAt);
@@ -159,7 +168,10 @@ export class ReplicaDriver<Command, Result> {
     });
   }
 
-  /** The loop no longer runs. A host that has more to close calls this first, so that no call waits for that. */
+  /**
+   * Tells the node that its loop has stopped, which ends its open calls or keeps them for a rejoin. A host calls this
+   * before it closes its other resources, so that callers need not wait for that.
+   */
   loopEnded(cause?: Error): void {
     const node = this.#node;
     if (!node || node.hasEnded) return;
@@ -169,11 +181,14 @@ export class ReplicaDriver<Command, Result> {
     for (const end of this.#waits) end();
   }
 
-  /** The server has ended, or has failed to start. `cause` is undefined after a stop. */
+  /**
+   * Called when the server has ended or failed to start. Rejoins or ends the replica. `cause` is undefined after a
+   * stop.
+   */
   serverEnded(cause?: Error): void {
     this.loopEnded(cause);
     if (this.#rejoinsAfter(cause)) return this.#host.rejoin?.();
-    // The node of a removed server may still be keeping calls for this one.
+    // If a rejoin has failed or was stopped, the removed server's node still holds calls for its successor. End them.
     this.#node?.end(cause);
     this.#host.onEnded?.(this.#errorFor(cause));
   }
@@ -187,21 +202,23 @@ export class ReplicaDriver<Command, Result> {
     const previous = this.#node;
     this.#node = node;
     if (!previous) return;
-    // A stop may have come while this server was opening its disk.
+    // The new node takes over the calls of the removed one, unless the program has stopped the replica while the new
+    // server was opening its disk. The new node then stops too.
     if (previous.phase === 'rejoining') node.takeOver(previous);
     else node.beginStop();
   }
 
   #rejoinsAfter(cause: Error | undefined): boolean {
     if (!isRemoval(cause) || !this.#options?.log.instance || this.#isLeaving) return false;
-    // A disk that has stored its removal fails its recovery, and then there is no node.
+    // There is no node if the disk had recorded its removal before this start, because the recovery then fails.
     const node = this.#node;
     if (!node) return true;
-    // The evidence against a state stays on the old disk, so a state in doubt would pass for a sound one on the next.
+    // Do not rejoin with a state that may be wrong. The evidence against it would stay behind on the old disk, so the
+    // state would look healthy on the new one.
     return !node.isStopping && !node.mismatch && !node.isStateInDoubt;
   }
 
-  /** What the program is told about the end of the last server. */
+  /** The error with which `replica.ended` resolves, or undefined if the end is not a failure. */
   #errorFor(cause: Error | undefined): Error | undefined {
     if (!cause || !isRemoval(cause)) return cause;
     // A removal is no failure for a server that has asked for it, or for an instance that stops anyway.
@@ -224,7 +241,9 @@ export class ReplicaDriver<Command, Result> {
     this.#waitAtMost(saveResultsMs, (end) => node.saveResults(end), this.#warnUntil(done, message));
   }
 
-  /** Logs the message unless the returned function is called soon. That calls `done`. */
+  /**
+   * Returns a wrapper of `done`. If the wrapper is not called within `quietWaitMs`, `message` is logged as a warning.
+   */
   #warnUntil(done: () => void, message: string): () => void {
     const { clock, report } = this.node;
     const cancelWarning = clock.at(clock.now() + quietWaitMs, () => report('warn', 'stop-waiting', message));
@@ -234,7 +253,10 @@ export class ReplicaDriver<Command, Result> {
     };
   }
 
-  /** Calls `done` once: when what `begin` has begun is done, the time is up, the signal fires, or the loop has ended. */
+  /**
+   * Runs `begin`, and calls `done` exactly once: when `begin` calls back, `ms` have passed, the signal aborts or the
+   * loop ends, whichever comes first.
+   */
   #waitAtMost(ms: number, begin: (end: () => void) => void, done: () => void, signal?: AbortSignal): void {
     const { clock, hasEnded } = this.node;
     if (hasEnded || signal?.aborted) return done();

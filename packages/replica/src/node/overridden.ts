@@ -1,6 +1,6 @@
 import type { Context } from '@synod/paxos/multi';
 
-/** Where the role that a disk has stored differs from what the options ask for, one sentence each. */
+/** Returns a warning for each option that has no effect, because the membership stored on this disk overrides it. */
 export function overridden({ self, options, identity }: Context): string[] {
   const { founders, join, replacement } = options;
   if (options.instance) return [];

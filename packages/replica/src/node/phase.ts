@@ -12,7 +12,9 @@
  */
 export type Phase = 'recovered' | 'replaying' | 'live' | 'stopping' | 'rejoining' | 'stopped' | 'ended';
 
-/** What may happen to a running server at any time: its program stops it, its cluster removes it, or it fails. */
+/**
+ * The phases that a running server may enter at any time: its program stops it, its cluster removes it, or it fails.
+ */
 const ends: readonly Phase[] = ['stopping', 'rejoining', 'ended'];
 
 /** The phases that may follow each one. A stop is never revoked, so a server that is removed while it stops does not rejoin. */

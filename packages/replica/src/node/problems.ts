@@ -1,4 +1,4 @@
-// What is wrong with a replica, in words for its operator.
+// Builds the messages that tell an operator why a replica cannot serve, and what to do about it.
 import { compareNatural } from '@synod/kernel';
 import { isMajority, type Context, type MultiPaxos } from '@synod/paxos/multi';
 import type { ReplicaStatus } from '../status.js';
@@ -35,13 +35,18 @@ export function whyNotAdmitted({ self, options, identity }: Context): string[] {
   return [`${self} has not registered with a majority of its peers yet: ${advice}`, ...refusals];
 }
 
-/** Why a call of a member has run out of time. A server is one block behind most of the time, so only more is the cause. */
+/**
+ * Explains why a member's call has timed out. A lag of one block is normal, so only a larger lag is named as the cause.
+ */
 export function whyNoAnswer({ id, leader, lag }: ReplicaStatus): string {
   const isCatchingUp = leader !== undefined && lag > 1;
   return isCatchingUp ? `${id} is ${lag} blocks behind, and did not catch up in time` : 'no majority answered in time';
 }
 
-/** A recovery may lose writes, and the absent voters usually still have their disks. So they come first. */
+/**
+ * Explains the lack of a majority. The message advises first to bring back the absent voters, which usually still have
+ * their disks. It names `synod recover` last, because a recovery may lose writes.
+ */
 export function whyNoMajority({ self, identity, linked }: Context): string {
   const absent = identity.config.members.filter(({ id, role }) => role === 'voter' && id !== self && !linked.has(id));
   if (absent.length === 0) return `${noLeader}. Check that the voters respond and have their disks. ${recovery}`;
@@ -70,10 +75,10 @@ export function neededVoteWarning({ self, options, roles, identity }: Context): 
   return `${what}. ${advice}. ${needed}; without them, see docs/operating/backups.md`;
 }
 
-/** Whether this disk commits blocks without any peer. */
+/** Whether this server is the only voter, and so commits blocks without any peer. */
 export function isSoleVoter({ self, log, identity }: Context): boolean {
   const { config } = log.head;
-  // A restored founder is admitted only in its first step.
+  // An initial member that was restored from a backup is admitted only in its first step, so a new disk counts too.
   const isMember = identity.isNew || identity.selfIn(config) !== undefined;
   return isMember && isMajority(config.members, (id) => id === self);
 }

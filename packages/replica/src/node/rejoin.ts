@@ -1,4 +1,4 @@
-// What the hosts of an instance share when it is removed and joins afresh.
+// Helpers for an instance that is removed and rejoins on an empty store. The real server and the simulator share them.
 import { ByteWriter, SynodError } from '@synod/kernel';
 import { multiKeys, multiRecordCodec } from '@synod/paxos/multi';
 
@@ -6,7 +6,7 @@ export function isRemoval(error: unknown): boolean {
   return error instanceof SynodError && error.code === 'removed';
 }
 
-/** The record that keeps an empty store from founding a cluster. */
+/** The record that tells an empty store that a cluster exists, so that it joins and never bootstraps a second one. */
 export function rejoinRecord(): { key: string; value: Uint8Array } {
   const writer = new ByteWriter();
   const pledge = { type: 'pledge', round: 0, plan: undefined, vote: undefined, knowsCluster: true } as const;

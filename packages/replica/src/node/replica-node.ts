@@ -37,36 +37,41 @@ import { StatusTracker, type StatusOwner } from './status-tracker.js';
 
 const maxIdLength = 256;
 
-/** What a node gets from its server. */
+/** The configuration and the callbacks that a server gives to its `ReplicaNode`. */
 export interface ReplicaNodeOptions<Command> extends Pick<StatusOwner, 'clock' | 'report' | 'onMembership'> {
   readonly log: MultiOptions;
   readonly machine: StateMachine<Command>;
   readonly quorumTimeoutMs: number;
   /** Passes a command to the loop that runs the log's machine. It may throw once that has stopped. */
   readonly invoke: (command: MultiProtocol['command'], done: (result: MultiProtocol['result']) => void) => void;
-  /** Why peers refuse this server, beside what the machine knows. */
+  /**
+   * Returns the reasons for which peers refuse links to this server. They are added to the error of a timed-out call.
+   */
   readonly refusals?: () => string[];
   /** Turns a refusal of the application's state into the error that the recovery throws. */
   readonly startError?: (error: SynodError) => Error;
   /** Called when a `submit` ends. */
   readonly onSubmitted?: CallListener;
-  /** Default: every peer has every version. */
+  /** Tells whether a linked peer can run a version of the application. Default: every peer can run every version. */
   readonly peerVersions?: PeerVersions;
   /** Receives {@link ReplicaNode.runnableVersions} at the recovery, and whenever they may have changed. */
   readonly onVersions?: (versions: readonly VersionTag[]) => void;
 }
 
-/** What a node gets from its driver. */
+/** The callbacks that `ReplicaDriver` gives to each of its nodes. */
 export interface NodeOwner<Command, Result> extends Pick<StatusOwner, 'onChange'> {
-  /** The loop has read the log from the disk, which has brought this node about. */
+  /** Receives the new node, which is created once the log has been read from the disk. */
   readonly onRecovered: (node: ReplicaNode<Command, Result>) => void;
   /** The state cannot follow the log any further, so the server must end. */
   readonly onFatal: (error: Error) => void;
-  /** Whether another server would follow if this one ended with that error. */
+  /** Whether the replica would rejoin on an empty store if its server ended with this error. */
   readonly rejoinsAfter: (error: Error | undefined) => boolean;
 }
 
-/** The log's machine for a loop. Its recovery makes a {@link ReplicaNode}, which the machine asks about the state from then on. */
+/**
+ * Defines the Multi-Paxos state machine for a loop to run. When it has recovered the log from the disk, it creates a
+ * {@link ReplicaNode}, and from then on asks that node about the application's state.
+ */
 export function defineNode<Command, Result>(
   options: ReplicaNodeOptions<Command>,
   owner: NodeOwner<Command, Result>,
@@ -74,12 +79,12 @@ export function defineNode<Command, Result>(
   let node: ReplicaNode<Command, Result> | undefined;
   const logOptions: MultiOptions = {
     ...options.log,
-    // A state that is refused must never earn its server a vote.
+    // A server gets its vote once this height has caught up. Report 0 for a state that belongs to another log.
     applied: () => (node!.mismatch ? 0 : node!.appliedHeight),
     storeNote: () => node!.storeNote,
     hasDiverged: () => node!.whyDiverged !== undefined,
     mayStop: () => !node!.mustFinishRestore,
-    // The node's first status asks this while the node is being made.
+    // `node` is still undefined when its own constructor computes the first status, which calls this function.
     mayServe: () => node?.mayServe === true,
   };
   return multiPaxos(logOptions, (log) => {
@@ -160,7 +165,7 @@ export class ReplicaNode<Command, Result> {
     });
   }
 
-  // What it knows.
+  // The state of the node, for reading.
 
   get id(): NodeId {
     return this.#options.log.self;
@@ -174,12 +179,14 @@ export class ReplicaNode<Command, Result> {
     return this.#phase;
   }
 
-  /** Whether it refuses new calls, because it is stopping or has ended. */
+  /** Whether the node refuses new calls, because it is stopping or has ended. */
   get isStopping(): boolean {
     return refusesCalls(this.#phase);
   }
 
-  /** Whether its loop no longer runs. In the phase `rejoining` it takes calls all the same. */
+  /**
+   * Whether the protocol's loop has stopped. In the phase `rejoining`, the node still accepts calls for its successor.
+   */
   get hasEnded(): boolean {
     return hasLoopEnded(this.#phase);
   }
@@ -189,12 +196,15 @@ export class ReplicaNode<Command, Result> {
     return this.#log.context.identity.isAdmitted;
   }
 
-  /** Whether it has learned that it is no longer a member. Its loop runs on until that is written, and a restore has ended. */
+  /**
+   * Whether this server has learned of its removal from the cluster. Its loop keeps running until the removal is on
+   * disk, and a restore that is needed for a rejoin has finished.
+   */
   get isRemoved(): boolean {
     return this.#log.context.identity.end?.code === 'removed';
   }
 
-  /** Whether the state includes all that was committed before its admission. */
+  /** Whether the state includes all that was committed before the cluster admitted this disk. */
   get hasCaughtUp(): boolean {
     if (this.#phase === 'rejoining') return false;
     return this.#applier.height >= (this.#log.context.identity.since ?? Infinity);
@@ -205,55 +215,65 @@ export class ReplicaNode<Command, Result> {
     return this.#log.isReady;
   }
 
-  /** See `Findings.mayServe`. */
+  /** False until an instance has checked that no other process serves from a copy of its disk (`Findings.mayServe`). */
   get mayServe(): boolean {
     return this.#mayServe;
   }
 
-  /** The round of the newest leader that it knows of. */
+  /** The ballot round of the newest leader that this node knows of. */
   get term(): number {
     this.#term = Math.max(this.#term, this.#tracker.head.ballot.round, this.#log.route?.ballot.round ?? 0);
     return this.#term;
   }
 
-  /** The last block that has been applied or passed. */
+  /** The height of the last block that was applied, or skipped because the state already included it. */
   get appliedHeight(): number {
     return this.#applier.height;
   }
 
-  /** The last block that the state includes, with those that it was started with. Undefined unless the state is whole. */
+  /**
+   * The height of the last block that the state includes, counting those that the option `after` declares. Undefined
+   * during a restore or after a failure, when the state may be partial.
+   */
   get included(): number | undefined {
     return this.#applier.included;
   }
 
-  /** Whether it was removed in the middle of a restore. The next server needs a whole state, and the restore needs this store. */
+  /**
+   * Whether this instance was removed during a restore, and must keep running until that has finished. It needs a
+   * complete state to rejoin with, and the restore reads its chunks from the present store.
+   */
   get mustFinishRestore(): boolean {
     return this.#applier.isRestoring && this.#owner.rejoinsAfter(this.#log.context.identity.end);
   }
 
-  /** Whether the comparison has found that its state may be wrong. */
+  /** Whether the comparison with its peers has shown that this server's state may be wrong. */
   get isStateInDoubt(): boolean {
     return this.#library.comparer.isInDoubt;
   }
 
-  /** Why the state that the application brought must not be used. */
+  /** The error to report if the application's saved state (the option `after`) does not belong to this log. */
   get mismatch(): SynodError | undefined {
     return this.#provenance.mismatch;
   }
 
-  /** Why it refuses calls, snapshots and backups, if a majority has contradicted its state. */
+  /** Why this server refuses calls, snapshots and backups, if a majority has contradicted its state. */
   get whyDiverged(): string | undefined {
     return this.#library.comparer.whyDiverged;
   }
 
-  /** Why other initial members do not record this disk, and what to do about it. */
+  /**
+   * The reasons for which other initial members refuse to register this disk, followed by advice. Empty if none does.
+   */
   get refusals(): string[] {
     const reasons = [...this.#log.context.identity.refusals.values()];
     if (reasons.length === 0) return [];
     return [...reasons, 'correct the wrong list, and restart that server on an empty directory'];
   }
 
-  /** The versions with whose servers this one may link. The first is the one that it runs now. */
+  /**
+   * The versions that this server offers its peers; a link needs one in common. The first is the one that it runs now.
+   */
   get runnableVersions(): readonly VersionTag[] {
     return this.#library.versions.runnable;
   }
@@ -262,7 +282,7 @@ export class ReplicaNode<Command, Result> {
     return this.#library.versions.overview;
   }
 
-  /** See `MultiOptions.storeNote`. */
+  /** The store's metadata as JSON, which the log's first step stores (see `MultiOptions.storeNote`). */
   get storeNote(): string {
     return this.#note.text;
   }
@@ -311,7 +331,7 @@ export class ReplicaNode<Command, Result> {
     this.#call({ type: 'snapshot' }, settle, { signal, timeoutMs });
   }
 
-  /** Resolves to the height at which the server concerned was admitted. */
+  /** Requests a change of membership. Resolves to the height at which the server that it names was admitted. */
   change(change: Change, options: CallOptions, settle: Settle<number>): void {
     this.#call({ type: 'change', change }, settle, options);
   }
@@ -322,14 +342,16 @@ export class ReplicaNode<Command, Result> {
 
   // The discovery of instances.
 
-  /** Whether an instance is not ready, or misses a member. */
+  /**
+   * Whether this instance must keep looking for peers: it is not ready, or members are too few or not all connected.
+   */
   get needsDiscovery(): boolean {
     const { ready, members } = this.status();
     const { voters } = this.#options.log.instance!;
     return !ready || members.length < voters || members.some(({ connected }) => !connected);
   }
 
-  /** What the discovery must know about the log. */
+  /** The facts about this server's log that the discovery of instances needs. */
   get logState(): LogState {
     const { context, pledge, route } = this.#log;
     const { plan, knowsCluster } = pledge;
@@ -343,7 +365,7 @@ export class ReplicaNode<Command, Result> {
     };
   }
 
-  /** Takes the servers at all addresses that `discover` has returned, or what is wrong. */
+  /** Passes a round of discovery to the log. `result` lists the servers at all addresses, or describes the problem. */
   discovered(result: readonly NodeId[] | string, findings?: Findings): void {
     const hasFailed = typeof result === 'string';
     const { mayServe = true, ...news } = findings ?? {};
@@ -354,14 +376,14 @@ export class ReplicaNode<Command, Result> {
 
   // The life cycle, in the order in which the driver calls it.
 
-  /** Tells the server what the disk holds. */
+  /** Reports the recovered versions and membership to the server, and warns of options that the disk overrides. */
   announceRecovery(): void {
     this.#options.onVersions?.(this.runnableVersions);
     for (const message of overridden(this.#log.context)) this.report('warn', 'option-overridden', message);
     this.#tracker.announceMembership();
   }
 
-  /** Continues the calls that a removed node has kept. That comes before any other call, so they keep their order. */
+  /** Takes over the unsent calls of the removed node. This happens before any new call, so calls keep their order. */
   takeOver(previous: ReplicaNode<Command, Result>): void {
     invariant(this.#phase === 'recovered' && previous.#phase === 'rejoining', 'a new node follows a removed one');
     for (const call of this.#calls.takeOver(previous.#calls)) this.#held.add(call);
@@ -375,13 +397,15 @@ export class ReplicaNode<Command, Result> {
     this.#applier.replay(() => this.#invoke({ type: 'flush' }, () => done()));
   }
 
-  /** A server that is stopping by now applies new blocks all the same, because its open calls wait for them. */
+  /**
+   * Begins to apply new blocks. A server that is already stopping does so too, because its open calls wait for them.
+   */
   goLive(): void {
     if (this.#phase === 'replaying') this.#enter('live');
     this.#applier.goLive();
   }
 
-  /** The loop has released the output of a step. */
+  /** Called after each step of the protocol, once its writes are done. Applies new blocks and updates the status. */
   released(output: Output<MultiProtocol>, { kind }: Input<MultiProtocol>): void {
     const { head } = output as MultiOutput;
     if (head !== this.#tracker.head) {
@@ -391,7 +415,7 @@ export class ReplicaNode<Command, Result> {
     this.#tracker.released(kind);
   }
 
-  /** Refuses new calls. Between two servers there is nothing to wait for, so the calls that were kept end too. */
+  /** Refuses new calls. During a rejoin, no server runs that could finish the open calls, so they fail at once. */
   beginStop(): void {
     if (this.isStopping) return;
     if (this.#phase === 'rejoining') {
@@ -407,7 +431,10 @@ export class ReplicaNode<Command, Result> {
     this.#calls.whenEmpty(done);
   }
 
-  /** Hands an instance's vote to a learner, if there is one. It takes no other until `stay`. `done` may never be called. */
+  /**
+   * Hands this instance's vote to a learner, if there is one. The instance accepts no new vote until `stay` is called.
+   * `done` may never be called, so the caller needs a time limit.
+   */
   resign(done: () => void): void {
     // The loop of a server that has learned of its removal no longer answers.
     if (!this.#options.log.instance || this.#log.context.identity.end) return done();
@@ -433,17 +460,20 @@ export class ReplicaNode<Command, Result> {
     this.#applier.saveResults(done);
   }
 
-  /** The loop has ended with the removal of this instance, and another server will follow. */
+  /**
+   * Enters `rejoining` after this instance was removed. Unsent calls stay open for the node on the next, empty store.
+   */
   awaitRejoin(removal: Error | undefined): void {
     this.#enter('rejoining');
     this.#applier.end();
     this.#held.end();
-    // The log cannot tell that a new disk repeats a write of the old one, so a call that was sent must end here.
+    // Fail the calls that were already sent. If the new disk sent them again, the log could not recognise them as
+    // repeats from the old disk, and might apply them twice.
     this.#calls.endSent(`${this.id} was removed before it answered`, removal);
     this.#tracker.announceStatus();
   }
 
-  /** Ends all open calls and timers, unless that has happened. `cause`: what ended the server, unless it was stopped. */
+  /** Ends the node with its open calls and timers. A second call does nothing. `cause` is undefined after a stop. */
   end(cause?: Error): void {
     if (this.#phase === 'stopped' || this.#phase === 'ended') return;
     const wasRunning = !this.hasEnded;
@@ -470,7 +500,7 @@ export class ReplicaNode<Command, Result> {
     const { whyDiverged } = this;
     if (whyDiverged !== undefined && !this.isStopping) throw nothingDone('diverged', whyDiverged);
     const call = this.#calls.open(request, settle, options);
-    // Between two servers a call only waits. The next node will pass it on.
+    // During a rejoin no server runs, so the call only stays open. The next node sends it in `takeOver`.
     if (this.#phase !== 'rejoining') this.#held.add(call);
   }
 
@@ -479,30 +509,30 @@ export class ReplicaNode<Command, Result> {
     try {
       this.#options.invoke(command, done);
     } catch (error) {
-      // The loop has stopped, and `end` follows.
+      // `unavailable` means that the loop has stopped. It can be ignored, because the driver is about to end this node.
       if (!(error instanceof SynodError && error.code === 'unavailable')) throw error;
     }
   }
 
   #canSend(): boolean {
-    // Between its removal and its end, a server would only make the outcome of a call unknown.
+    // A removed instance keeps its calls until it has rejoined. Sent now, they could only fail with an unknown outcome.
     if (this.hasEnded || this.#owner.rejoinsAfter(this.#log.context.identity.end)) return false;
     return this.#log.route !== undefined && this.#log.isReady;
   }
 
-  /** The active version or a finding of the comparison has changed. */
+  /** Updates the calls and the status after a change of the active version or of the divergence status. */
   #libraryChanged(): void {
     const { whyDiverged } = this;
     if (whyDiverged !== undefined) this.#calls.failAll('diverged', whyDiverged);
     this.#held.release();
     this.#options.onVersions?.(this.runnableVersions);
-    // The applier is in the middle of a block.
+    // Announce the status in a later task, because the applier may be in the middle of a block.
     this.clock.soon(() => {
       if (!this.hasEnded) this.#tracker.announceStatus();
     });
   }
 
-  /** Why a call has not ended in time. Undefined if that is for want of a majority. */
+  /** Explains why a call has timed out. Undefined if the only known reason is that the cluster has not answered. */
   #whyWaiting(call: Call): string | undefined {
     if (call.request.type === 'snapshot') return 'the snapshot is not stored yet';
     if (this.#phase === 'rejoining') return this.status().problem;

@@ -5,11 +5,14 @@ import type { Ports } from '../ports/ports.js';
 import type { ReplicaStatus } from '../status.js';
 import { whyNoMajority } from './problems.js';
 
-/** A start that has found no majority after this time is logged. */
+/** A warning is logged if a server has found no majority this long after its start. */
 const awaitedMs = 3_000;
 /** A replica that lacks more blocks than this is not ready. Under load a healthy one lacks a few. */
 export const maxReadyLag = 100;
-/** Catching up ends well below the lag at which it begins, so that a server near that lag logs it once. */
+/**
+ * The lag at which `caught-up` is logged. It is far below `maxReadyLag`, so that a server whose lag hovers around that
+ * limit does not log `catching-up` again and again.
+ */
 const caughtUpLag = 10;
 
 type Loss = NonNullable<MultiPaxos['leaderLoss']>;
@@ -23,7 +26,7 @@ export class ServiceLog {
   readonly #owner: Owner;
   readonly #startedAt: Time;
   #hadMajority = false;
-  /** Since when the logged lack of a majority has lasted, and the logged lag. Undefined while there is none. */
+  /** When the server lost its majority, and when it fell behind. Each is set only while that logged problem lasts. */
   #withoutMajoritySince: Time | undefined;
   #behindSince: Time | undefined;
   #seenLoss: Loss | undefined;
@@ -41,7 +44,7 @@ export class ServiceLog {
     this.#followLag(status);
   }
 
-  /** `leader-changed` is the end of it. */
+  /** Logs `leader-lost` with its cause. `StatusTracker` logs `leader-changed` once there is a new leader. */
   #followLeader({ leader }: ReplicaStatus, status: ReplicaStatus): void {
     const { leaderLoss, context } = this.#log;
     const loss = leaderLoss === this.#seenLoss ? undefined : leaderLoss;
@@ -73,7 +76,7 @@ export class ServiceLog {
       return;
     }
     if (since !== undefined) return;
-    // An instance that starts logs `instance-not-ready`.
+    // A starting instance needs no `majority-awaited` warning, because it already logs `instance-not-ready`.
     const isInstance = this.#log.context.options.instance !== undefined;
     if (this.#hadMajority) {
       this.#withoutMajoritySince = clock.now();
@@ -93,7 +96,7 @@ export class ServiceLog {
   #followLag({ id, lag, hasMajority }: ReplicaStatus): void {
     const { clock, report } = this.#owner;
     const since = this.#behindSince;
-    // Without a majority the lag may only be unknown.
+    // Without a majority, a small lag may only mean that this server has not heard of the newer blocks.
     const hasCaughtUp = hasMajority && lag <= caughtUpLag;
     if (since === undefined && lag > maxReadyLag) {
       this.#behindSince = clock.now();

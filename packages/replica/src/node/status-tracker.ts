@@ -19,7 +19,7 @@ export interface StatusOwner extends Pick<Ports, 'clock' | 'report'> {
   readonly hasEnded: () => boolean;
   /** Whether the state that the application has brought belongs to another log. */
   readonly isStateRefused: () => boolean;
-  /** Called when the leader or the way to it changes. */
+  /** Called when the leader or the route to it changes, and when an instance becomes ready. */
   readonly onRoute: () => void;
   /** Receives the events of each change of status. */
   readonly onChange: (events: readonly ReplicaEventName[], status: ReplicaStatus) => void;
@@ -31,11 +31,11 @@ export interface StatusOwner extends Pick<Ports, 'clock' | 'report'> {
 }
 
 export class StatusTracker {
-  /** The head of the last step that was released. */
+  /** The head of the committed log, as of the last step of the protocol whose writes are done. */
   head: Head;
   /** For metrics: elections that this server started, changes of leader that it saw, and snapshots that it stored. */
   readonly counts = { rounds: 0, leaderChanges: 0, snapshots: 0 };
-  /** What was wrong when `discover` was last asked. */
+  /** The problem that the last round of discovery has met, if any. */
   discoveryProblem: string | undefined;
   /** When the present problem is to be logged. */
   #problemDueAt: Time;
@@ -47,7 +47,7 @@ export class StatusTracker {
   readonly #library: LibraryState;
   readonly #owner: StatusOwner;
   readonly #serviceLog: ServiceLog;
-  /** What the last check for changes saw. */
+  /** The membership, this disk's height of admission and the status as last announced, to detect changes against. */
   #seen: { config: Config; since: number | undefined; status: ReplicaStatus };
   #announcedRoute: MultiPaxos['route'];
   /** When this server last lost its leader. */
@@ -86,7 +86,8 @@ export class StatusTracker {
       const lag = leader === self && reached !== undefined ? Math.max(0, height - reached) : undefined;
       return { id, address, role, connected: isConnected(id), lag };
     });
-    // The log loses its leader in a step, but that is announced only once the step is on disk.
+    // `hasMajority` stays true for a moment after the leader is lost. `route` is cleared during a step, but
+    // `#leaderLostAt` is set only once that step is on disk, so the time in between counts as a recent loss too.
     const isLossUnannounced = this.#announcedRoute !== undefined && route === undefined;
     const isLossRecent = isLossUnannounced || this.#owner.clock.now() - this.#leaderLostAt < tuning.electionMs;
     const isElecting = !this.#owner.hasEnded() && isLossRecent;
@@ -163,7 +164,7 @@ export class StatusTracker {
       this.#owner.onChange([...events, 'status'], status);
   }
 
-  /** What `/readyz` demands beyond a majority and a state that has not diverged. */
+  /** Checks the conditions of `/readyz` other than having a majority and not having diverged. */
   #passesProbe(lag: number): boolean {
     const refusesCalls = this.#owner.isStopping() || this.#owner.isStateRefused();
     return this.#log.context.identity.isAdmitted && !refusesCalls && lag <= maxReadyLag;

@@ -14,13 +14,17 @@ import { SnapshotTurns } from './snapshot-turns.js';
 import { SnapshotWriter, type SnapshotFunction } from './snapshot-writer.js';
 
 const defaultLeastLogBytes = 4 << 20;
-/** A peer whose snapshot hangs must not fill this disk. After so long, and so many times the usual log, it is passed. */
+/**
+ * Limits the wait for a turn to take a snapshot, so that a peer whose snapshot hangs cannot fill this disk. Once the
+ * log is `logs` times its usual size, this server overtakes one peer in the queue for each `ms` that it has waited.
+ */
 const patience = { ms: 60_000, logs: 4 };
-/** A snapshot that takes longer is reported. */
+/** A warning is logged if a snapshot takes longer than this. */
 const slowMs = 60_000;
 /**
- * While states differ, the log is kept up to this size. A peer that was down can then go on with its own state, which may be
- * the only right one, where it would otherwise have to take a snapshot.
+ * While servers' states differ, automatic snapshots are put off until the log has grown by this much. A peer that was
+ * down can then catch up from the log and keep its own state, which may be the only right one. Otherwise it would have
+ * to replace that state with a snapshot.
  */
 const disputedLogBytes = 256 << 20;
 
@@ -28,7 +32,7 @@ type Machine = Pick<StateMachine<never>, 'snapshot' | 'snapshotEvery' | 'chunkBy
   readonly earlierVersions?: readonly Pick<StateMachine<never>, 'version' | 'snapshot'>[] | undefined;
 };
 
-/** What it needs of the library's state. */
+/** The part of `LibraryState` that the `SnapshotTaker` uses. */
 interface Library extends Pick<Host, 'announce'> {
   readonly versions: Versions;
   readonly comparer: Pick<Comparer, 'whyDiverged' | 'hasOpenDifference'>;
@@ -37,9 +41,9 @@ interface Library extends Pick<Host, 'announce'> {
 interface Owner {
   /** The library's part of a snapshot of the present state. */
   prelude(version: VersionTag): Uint8Array;
-  /** The state may change again. */
+  /** Called once the snapshot has captured the state, so that blocks may be applied again. */
   onRead(): void;
-  /** A snapshot may be due. */
+  /** Called when a snapshot may have become due, so that the owner asks `isDue` again. */
   onChange(): void;
 }
 
@@ -49,7 +53,7 @@ interface Request {
   readonly done: (outcome: Outcome) => void;
 }
 
-/** Takes one snapshot at a time. It counts the log from the last one, which is never ahead of the state. */
+/** Takes one snapshot at a time, and measures how much the log has grown since the last one. */
 export class SnapshotTaker {
   readonly turns: SnapshotTurns;
   readonly #ports: Ports;
@@ -58,8 +62,9 @@ export class SnapshotTaker {
   readonly #comparer: Library['comparer'];
   readonly #owner: Owner;
   /**
-   * A block is applied before its commit is written. A durable state whose `apply` skips may therefore include the block that
-   * was only accepted at the start, and a snapshot before that block would hold more than it says.
+   * No automatic snapshot is taken below this height, that of the block which was accepted but not committed at the
+   * start. A block is applied before its commit is written, so a state that the application keeps on disk may already
+   * include it. A snapshot of a lower height would then contain more than it claims.
    */
   readonly #mayIncludeUpTo: number;
   readonly #slowAlarm: Alarm;
@@ -80,7 +85,7 @@ export class SnapshotTaker {
     this.#mayIncludeUpTo = ports.context.log.accepted?.block.height ?? 0;
   }
 
-  /** Whether it must be told of every block since the last snapshot, also of those that the state includes at its start. */
+  /** Whether `addBytes` must be called for every block since the last snapshot, even for those that `after` skips. */
   get countsLog(): boolean {
     return this.#machine.snapshot !== undefined;
   }
@@ -89,7 +94,7 @@ export class SnapshotTaker {
     this.#logBytes += bytes;
   }
 
-  /** The log is counted anew from this head, at which a snapshot was begun or restored. */
+  /** Resets the measure of the log's growth to this head, at which a snapshot was begun or restored. */
   countFrom({ index }: Head): void {
     this.#index = index;
     this.#logBytes = 0;
@@ -99,7 +104,10 @@ export class SnapshotTaker {
     this.#requests.push({ height, done });
   }
 
-  /** Also answers the requests that need no snapshot, or cannot get one. */
+  /**
+   * Whether a snapshot should begin now. As side effects, this joins or leaves the voters' queue for snapshots, and
+   * answers the requests that the stored snapshot satisfies or that cannot be met.
+   */
   isDue(head: Head): boolean {
     // A wrong state must not be stored, where a peer could copy it.
     if (this.#comparer.whyDiverged !== undefined) {
@@ -121,7 +129,7 @@ export class SnapshotTaker {
     return this.turns.ask(head, logs >= patience.logs ? patience.ms : Infinity);
   }
 
-  /** Nothing may be applied until `onRead`. */
+  /** Begins a snapshot of the state at `head`. No block may be applied until the owner's `onRead` is called. */
   take(head: Head): void {
     invariant(!this.#writer, 'one snapshot is taken at a time');
     invariant(head.index >= this.#index, 'a snapshot includes the one before it');
@@ -160,7 +168,10 @@ export class SnapshotTaker {
     this.#ports.report('warn', 'snapshot-slow', `${problem}. Check the load on this process and on its disk`);
   }
 
-  /** Until the switch, older servers must be able to restore every snapshot, and so must this one after a rollback. */
+  /**
+   * The `snapshot` function to use. While an earlier version is active, it is that version's function, because older
+   * servers must be able to restore every snapshot, and so must this server after a rollback.
+   */
   get #function(): SnapshotFunction | undefined {
     if (!this.#versions.isWaiting) return this.#machine.snapshot;
     const { inForce } = this.#versions.history;

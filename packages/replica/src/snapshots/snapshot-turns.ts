@@ -6,19 +6,24 @@ import type { Ports } from '../ports/ports.js';
 
 /** A server repeats its notice this often, for as long as it waits for its turn or takes its snapshot. */
 const repeatMs = 3_000;
-/** A server that has not repeated it for so long is taken to have stopped, and loses its place. */
+/**
+ * A server that has not repeated its notice for this long is assumed to have stopped, and loses its place in the queue.
+ */
 const silenceMs = 10_000;
 
 interface Place {
-  /** The height that orders the queue. Each repetition names it, so that a server which has missed notices gets the same order. */
+  /**
+   * The height at which the server joined the queue; the lowest goes first. Each repeated notice includes it, so that a
+   * server which has missed the first notice computes the same order.
+   */
   readonly since: number;
   readonly heardAt: Time;
 }
 
 /**
- * Keeps a majority of the voters from taking snapshots at once, so that one which commits at full speed always remains.
- * They queue through notices in the log. No safety depends on it: a server that has just started does not know the queue,
- * and a server of 0.4.0 does not wait.
+ * Keeps a majority of the voters from taking snapshots at once, so that the other voters can keep committing at full
+ * speed. The voters queue through notices in the log. No safety depends on the queue: a server that has just started
+ * does not know the queue, and a server of 0.4.0 does not wait.
  */
 export class SnapshotTurns {
   readonly #ports: Ports;
@@ -27,11 +32,11 @@ export class SnapshotTurns {
   /** The servers that wait or take a snapshot. */
   readonly #queue = new Map<NodeId, Place>();
   readonly #alarm: Alarm;
-  /** Since when this server has wanted a turn, until it gives that up. */
+  /** When this server began to wait for its turn. Undefined while it neither waits for a turn nor has one. */
   #wantedSince: Time | undefined;
   #isAnnouncing = false;
 
-  /** `onChange`: the turn may have come by the passing of time. */
+  /** `onChange` is called periodically during the wait, because this server's turn can also come through a timeout. */
   constructor(ports: Ports, host: Pick<Host, 'announce'>, onChange: () => void) {
     this.#ports = ports;
     this.#host = host;
@@ -40,8 +45,9 @@ export class SnapshotTurns {
   }
 
   /**
-   * Takes a place in the queue, unless this server has one. Returns whether it may begin. Each `patienceMs` of waiting passes
-   * one server ahead, so those behind a snapshot that hangs still go one at a time.
+   * Joins the queue, unless this server is in it, and returns whether it may begin its snapshot. For each `patienceMs`
+   * that it has waited, it ignores one server ahead of it. So the servers behind a hanging snapshot still go one by
+   * one.
    */
   ask({ config }: Head, patienceMs: number): boolean {
     const { clock, context } = this.#ports;
@@ -52,7 +58,8 @@ export class SnapshotTurns {
       this.#wantedSince = clock.now();
       this.#announceWish();
     }
-    // Of two voters, both are needed. They take turns all the same, because they may share a machine.
+    // A minority may take snapshots at once, but at least one voter. With two voters, every snapshot slows the commits.
+    // They take turns anyway, because they may share a machine.
     const mostAtOnce = Math.max(1, Math.floor((voters.length - 1) / 2));
     const passed = Math.floor((clock.now() - this.#wantedSince) / patienceMs);
     const ahead = this.#countAhead() ?? voters.length - 1;
@@ -87,7 +94,7 @@ export class SnapshotTurns {
     return isSilent ? undefined : place;
   }
 
-  /** Undefined while this server has no place. */
+  /** The number of servers ahead of this one in the queue. Undefined while this server is not in the queue. */
   #countAhead(): number | undefined {
     const { self } = this.#ports.context;
     const own = this.#placeOf(self);
@@ -104,7 +111,7 @@ export class SnapshotTurns {
     this.#onChange();
   }
 
-  /** One that finds no leader, or fails, is made up for by the next. */
+  /** Appends a notice that this server wants a turn. Failures are ignored, because it is repeated every `repeatMs`. */
   #announceWish(): void {
     this.#alarm.set(this.#ports.clock.now() + repeatMs);
     if (this.#isAnnouncing) return;

@@ -11,18 +11,24 @@ type Step = IteratorResult<unknown>;
 interface Job {
   readonly snapshot: SnapshotFunction;
   readonly head: Head;
-  /** The library's own part of the state. */
+  /** The library's part of the snapshot, which is stored before the application's bytes. */
   readonly prelude: Uint8Array;
   readonly chunkBytes: number;
-  /** Called once, when the state may change again. Possibly before the constructor returns. */
+  /** Called once, when blocks may be applied to the state again. That may happen before `start` returns. */
   readonly onRead: () => void;
   /** Called once, when the snapshot is stored or discarded. `failure`: what the application threw. */
   readonly onEnd: (failure: { readonly error: unknown } | undefined) => void;
 }
 
-/** Nothing is applied while a synchronous source is read, so that runs ahead of the disk by up to this much. */
+/**
+ * How many bytes of a synchronous snapshot may be buffered ahead of the disk. No block is applied while such a snapshot
+ * is read, so the reading should not wait for each write.
+ */
 const readAheadBytes = 64 << 20;
-/** While blocks are committed, a rest follows each chunk. It is so many times as long as the chunk took, within a bound. */
+/**
+ * While blocks are being committed, the writer pauses after each chunk: `factor` times as long as the chunk took, but
+ * at most `mostMs`.
+ */
 const rest = { factor: 3, mostMs: 50 };
 
 /** Takes one snapshot: reads the application's bytes and stores them in chunks, one write at a time. */
@@ -31,7 +37,10 @@ export class SnapshotWriter {
   readonly #job: Job;
   readonly #reserved: number;
   #source: Iterator<unknown> | AsyncIterator<unknown> | undefined;
-  /** `idle`: it waits for the disk. `exhausted`: all its bytes are in chunks. */
+  /**
+   * The state of reading the source. `filling`: a chunk is being filled. `idle`: reading waits for the disk.
+   * `exhausted`: the source has ended, and all its bytes are in chunks.
+   */
   #reading: 'filling' | 'idle' | 'exhausted' = 'filling';
   /** The bytes from the source that are not in a chunk yet. */
   #unused: Uint8Array = new Uint8Array();
@@ -39,7 +48,7 @@ export class SnapshotWriter {
   #filled = 0;
   /** The chunks that wait for the disk. */
   readonly #full: Buffer[] = [];
-  /** A chunk is being written, or the rest after it goes on. */
+  /** True while a chunk is being written, and during the pause that follows the write. */
   #isStoring = false;
   #cancelRest = (): void => {};
   /** When the work on the present chunk began, and the height of the log when the one before was stored. */
@@ -78,7 +87,7 @@ export class SnapshotWriter {
       const closing = this.#source?.return?.();
       if (isPromise(closing)) closing.then(undefined, () => {});
     } catch {
-      // The snapshot is discarded anyway.
+      // An error from closing the source does not matter, because the snapshot is discarded anyway.
     }
   }
 
@@ -112,7 +121,7 @@ export class SnapshotWriter {
     this.#proceed();
   }
 
-  /** Returns false at the end of the source. */
+  /** Consumes one result of the source's iterator. Returns false at the end of the source. */
   #take({ done, value }: Step): boolean {
     if (done) {
       if (this.#filled > 0) this.#full.push(this.#chunk.subarray(0, this.#filled));
@@ -126,7 +135,7 @@ export class SnapshotWriter {
     return true;
   }
 
-  /** Begins whatever can begin: a write, the filling of the next chunk, or the seal. */
+  /** Starts the next possible work: writing a full chunk, filling another, or finishing the snapshot after the last. */
   #proceed(): void {
     if (!this.#isStoring) this.#storeNext();
     if (this.#reading === 'exhausted' && this.#full.length === 0) return this.#seal(this.#job.head);
@@ -134,7 +143,8 @@ export class SnapshotWriter {
     const mayFill = mayReadAhead || !this.#isStoring;
     if (this.#reading !== 'idle' || !mayFill) return;
     this.#reading = 'filling';
-    // On a busy event loop a chunk is stored within the turn that filled it, so going on at once would starve all else.
+    // Fill the next chunk in a later turn. On a busy event loop, a chunk is stored within the turn that filled it, so
+    // continuing at once would starve all other work.
     this.#ports.clock.soon(() => this.#guard(() => this.#fill()));
   }
 
@@ -145,7 +155,10 @@ export class SnapshotWriter {
     this.#ports.invoke({ type: 'store', data }, () => this.#guard(() => this.#stored()));
   }
 
-  /** Chunks share the event loop and the journal with blocks, so they take only a part of the time while there are any. */
+  /**
+   * Called when a chunk is stored. Pauses before the next one if blocks are being committed, because chunks compete
+   * with them for the event loop and the journal.
+   */
   #stored(): void {
     const { clock, context } = this.#ports;
     const now = clock.now();
@@ -157,7 +170,7 @@ export class SnapshotWriter {
       this.#beganAt = clock.now();
       this.#guard(() => this.#proceed());
     };
-    // Until a synchronous source has been read, commands are served best by an early end.
+    // Do not pause while a synchronous source is still being read: no command is applied until it has ended.
     if (hasCommands && this.#isRead && restMs > 0) this.#cancelRest = clock.at(now + restMs, goOn);
     else goOn();
   }
@@ -195,7 +208,7 @@ export function isPromise(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as PromiseLike<unknown> | undefined)?.then === 'function';
 }
 
-/** An `async` function that returns bytes is accepted too. */
+/** Turns the return value of `snapshot` into an iterator. It may be bytes, any iterable, or a promise of either. */
 export function iteratorOf(source: unknown): Iterator<unknown> | AsyncIterator<unknown> {
   if (isPromise(source)) {
     return (async function* () {

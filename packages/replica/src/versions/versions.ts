@@ -13,9 +13,14 @@ import type { Host } from '../ports/library-host.js';
 import type { Ports } from '../ports/ports.js';
 import type { StateMachine } from '../ports/state-machine.js';
 
-/** A server that waits for its version looks this often whether it leads, and may switch. */
+/**
+ * While its own version is not active, a server checks at this interval whether it leads and may propose the switch.
+ */
 const pollMs = 100;
-/** A member counts as absent only after this time, because links take a moment after a start or an election. */
+/**
+ * How long the leader waits for members without a link before it switches versions without them. Links take a moment to
+ * come up after a start or an election.
+ */
 const absentMs = 1_000;
 /** So many earlier versions are remembered, so that a late command of one does not make it active again. */
 const maxPast = 16;
@@ -40,7 +45,7 @@ export class Versions {
   readonly #machine: VersionedMachine;
   readonly #host: Host;
   readonly #peerHas: PeerVersions;
-  /** Oldest first. */
+  /** The versions in the option `earlierVersions`, oldest first. */
   readonly #earlier: readonly VersionTag[];
   readonly #alarm: Alarm;
   /** Since when this server has led, with no linked member that lacks its version. */
@@ -60,12 +65,15 @@ export class Versions {
     this.#alarm = new Alarm(ports.clock, () => this.#poll());
   }
 
-  /** This server's version as the options spell it. */
+  /** This server's `version` as it was given in the options, so a number stays a number. */
   get ownShown(): string | number | undefined {
     return this.#machine.version;
   }
 
-  /** The active version as the options spell it. Undefined if that is none, or if the log has none yet. */
+  /**
+   * The active version as it was given in the options, so a number stays a number. Undefined if the active code has no
+   * `version`, or if no version is active yet.
+   */
   get shown(): string | number | undefined {
     const { inForce } = this.history;
     if (inForce === undefined || inForce === null) return undefined;
@@ -78,7 +86,8 @@ export class Versions {
     const { inForce } = this.history;
     if (inForce === this.own || this.#earlier.length === 0) return false;
     if (inForce === undefined || !this.#host.hasLatestLog) return true;
-    // A server that cannot run the active version has no links to its servers.
+    // Wait only if the active version is one of `earlierVersions`. Otherwise this server has no links to servers of the
+    // active version, so there is nobody to wait for.
     return this.#earlier.includes(inForce);
   }
 
@@ -89,7 +98,9 @@ export class Versions {
     return inForce === undefined ? this.#earlier.at(-1)! : inForce;
   }
 
-  /** The versions with whose servers this one may link. The first is the one that it runs now. */
+  /**
+   * The versions that this server offers its peers; a link needs one in common. The first is the one that it runs now.
+   */
   get runnable(): VersionTag[] {
     const { inForce } = this.history;
     if (inForce === this.own) return [this.own];
@@ -98,10 +109,13 @@ export class Versions {
     return [...this.#earlier.slice(place), this.own];
   }
 
-  /** The version under which a command can be sent now, although the own one is waiting. Undefined if there is none. */
+  /**
+   * Returns the version under which a command with this `sufficientVersion` can be sent while this server's own version
+   * is not active yet. Undefined if the command must wait.
+   */
   satisfying(sufficient: VersionTag): VersionTag | undefined {
     const { inForce } = this.history;
-    // The version that a server knows before it has caught up may be gone from the others.
+    // Until this server has caught up, the version that it takes for active may be one that its peers no longer have.
     if (!this.#host.hasLatestLog) return undefined;
     const place = this.#earlier.indexOf(sufficient);
     if (place < 0) return this.#wasDropped(sufficient) ? this.common : undefined;
@@ -110,8 +124,9 @@ export class Versions {
   }
 
   /**
-   * Whether a version that the options do not list is older than the one that all servers run. It might also be a later one which
-   * this cluster has skipped, so that must be known: from the numbers of the versions, or else from the log.
+   * Whether a version that `earlierVersions` does not list is older than the one that all servers run. An unlisted
+   * version could also be a newer one that this cluster has skipped. So this needs proof: the order of the versions if
+   * they are rising integers, and otherwise the list of past versions from the log.
    */
   #wasDropped(version: VersionTag): boolean {
     if (version === this.own) return false;
@@ -122,12 +137,12 @@ export class Versions {
     return areNumbered ? Number(version) < common : this.history.past.includes(version);
   }
 
-  /** Why the own version is not active. */
+  /** A message that explains why this server's own version is not active yet. */
   get problem(): string {
     return `${this.#ports.context.self} waits for version ${show(this.own)} to become active: ${this.#obstacle}`;
   }
 
-  /** What an operator sees of the versions. Undefined for an application that has never had one. */
+  /** The own and the active version, as shown to operators. Undefined if the options name no version at all. */
   get overview(): VersionOverview | undefined {
     const { inForce } = this.history;
     if (this.own === null && this.#earlier.length === 0) return undefined;
@@ -146,11 +161,14 @@ export class Versions {
     const reachesMajority = isMajority(members, (id) => this.#isLinked(id));
     const unlinked = members.map(({ id }) => id).filter((id) => !this.#isLinked(id));
     if (!reachesMajority || unlinked.length === 0) return 'a majority of the voters must run it';
-    // The leader may have a link that this server lacks.
+    // A member that this server does not reach may still be linked to the leader, and hold up the switch there.
     return `it may be missing on ${unlinked.join(', ')}, which this server does not reach`;
   }
 
-  /** Releases up to 0.4.0 log no switch, so the first command of a new version is one. */
+  /**
+   * Called for each batch of commands. A version that the log has not had before becomes active with its first command,
+   * because releases up to 0.4.0 log no explicit switch.
+   */
   seeCommands(version: VersionTag): void {
     const { inForce, past } = this.history;
     if (version !== inForce && !past.includes(version)) this.#switchTo(version, []);
@@ -166,7 +184,7 @@ export class Versions {
     this.#poll();
   }
 
-  /** The active version has changed, or the server has caught up. */
+  /** Checks again whether a switch is needed. Called when the active version changes, or the server has caught up. */
   review(): void {
     if (!this.#host.isLive || !this.#needsSwitch) return;
     this.#host.catchUp();
@@ -216,20 +234,26 @@ export class Versions {
     this.#stopSwitch = this.#host.announce(notice, () => (this.#stopSwitch = undefined), this.own);
   }
 
-  /** A version without predecessors becomes active with its first command. */
+  /**
+   * Whether a switch in the log is needed to activate this server's version. None is needed if no version is active yet
+   * and there are no `earlierVersions`, because the first command then activates it.
+   */
   get #needsSwitch(): boolean {
     const { inForce } = this.history;
     return inForce === undefined ? this.#earlier.length > 0 : inForce !== this.own;
   }
 
-  /** Only the leader decides, because every member keeps a link to it. */
+  /**
+   * Whether this server may propose the switch: it leads, reaches a majority, and no linked member lacks its version.
+   * Only the leader decides, because every member keeps a link to it.
+   */
   get #maySwitch(): boolean {
     const { members } = this.#ports.context.log.head.config;
     if (!this.#ports.isLeader() || this.#lacking.length > 0) return false;
     return isMajority(members, (id) => this.#isLinked(id));
   }
 
-  /** The linked members that cannot run the own version. */
+  /** The linked members that cannot run this server's version. */
   get #lacking(): NodeId[] {
     const { self, linked, log } = this.#ports.context;
     const peers = log.head.config.members.map(({ id }) => id).filter((id) => id !== self && linked.has(id));
