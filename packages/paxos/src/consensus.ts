@@ -400,7 +400,7 @@ export class Consensus<T> {
   }
 
   #nack(from: NodeId, message: Nack<T>, effects: PaxosEffects<T>, now: Time): void {
-    this.#proposer.ballots.saw(message.promised); // first: adopted blocks may start the next attempt
+    this.#proposer.ballots.saw(message.promised); // before `adopt`, which may start an attempt with a new ballot
     this.#learner.adopt(message.blocks, effects, now);
     if (message.committed > this.#chain.height) {
       this.#catchUp.fetch(from, message.committed, message.promised, effects, now);

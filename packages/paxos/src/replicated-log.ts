@@ -153,7 +153,7 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
       case 'wake':
         this.#consensus.wake(effects, now);
         break;
-      case 'turn': // it gathers nothing
+      case 'turn': // this machine defers no work to the end of a turn
         break;
     }
     return effects;

@@ -42,6 +42,6 @@ export function recoverRecord<T>(key: string, record: PaxosRecord<T>, parts: Dur
     case 'member':
       return parts.membership.recover(nodeOfKey(key), record);
     case 'block':
-      return; // stays in storage until somebody asks for it
+      return; // blocks are read from storage on demand
   }
 }

@@ -68,7 +68,8 @@ export class Learner<T> {
     // the same name and sequence numbers, and this server would mistake them for its own.
     const { replaced } = this.#registration;
     if (replaced) {
-      const error = new SynodError('replaced', replaced.message, { definite: false }); // a block that was skipped may hold it
+      // The error is not definite, because a skipped block may hold the entry of a waiting caller.
+      const error = new SynodError('replaced', replaced.message, { definite: false });
       return this.ended({ kind: 'replaced', error }, effects, now);
     }
     const { accepted } = this.#acceptor;

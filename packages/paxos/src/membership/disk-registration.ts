@@ -218,7 +218,7 @@ export class DiskRegistration<T> {
     }
     this.#acquainted.add(from);
     if (this.#state !== 'new') return;
-    for (const peer of unproven) this.#acquainted.delete(peer); // they are asked again
+    for (const peer of unproven) this.#acquainted.delete(peer); // these peers must confirm again
     if (height > 0) return this.#save('replacement', effects);
     if (this.#acquainted.size >= this.#needed) this.#save('established', effects);
   }

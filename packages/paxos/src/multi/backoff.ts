@@ -6,7 +6,10 @@ import { isMajority } from './model.js';
 const longest = 16;
 /** A timeout is set to this multiple of the delay that it must allow for. */
 const margin = 3;
-/** After this many timeouts, it shrinks to what the delays in that time needed. */
+/**
+ * After this many election timeouts without a change, the timeout shrinks to what the longest delay in that period
+ * required.
+ */
 const remembered = 5;
 
 /**
@@ -15,12 +18,15 @@ const remembered = 5;
  */
 export class Backoff {
   readonly #context: Context;
-  /** The `at` of the last probe that each peer has answered. */
+  /** For each peer, the time at which this server sent the last probe whose answer was counted. */
   readonly #answered = new Map<NodeId, Time>();
   /** When the timeout was last set, and the longest delay since then. */
   #setAt: Time;
   #peakMs = 0;
-  /** A delay that began before this time is no evidence. */
+  /**
+   * Delays that began before this time are ignored: they span a pause of this process, or a stall that has already
+   * raised the timeout.
+   */
   #validFrom: Time;
   #awakeAt: Time;
   #resumedAt: Time = -Infinity;
@@ -36,7 +42,10 @@ export class Backoff {
     if (now - this.#setAt > remembered * timeoutMs) this.#set(Math.min(timeoutMs, margin * this.#peakMs));
   }
 
-  /** Only the answer that completes a majority is measured, and not those that a frozen server sends later. */
+  /**
+   * Notes a peer's answer to the probe that was sent at `at`. Only the answer that completes a majority is measured, so
+   * the late answers of a frozen server do not raise the timeout.
+   */
   answered(peer: NodeId, at: Time): void {
     const { self, now, log } = this.#context;
     const hasAnswered = (id: NodeId): boolean => id === self || (this.#answered.get(id) ?? 0) >= at;
@@ -45,7 +54,10 @@ export class Backoff {
     if (isMajority(log.head.config.members, hasAnswered)) this.measure(at);
   }
 
-  /** A write or a round trip that began at `since` has ended. */
+  /**
+   * Measures a write or round trip that began at `since` and has just ended. One that took more than half the election
+   * timeout raises it.
+   */
   measure(since: Time): void {
     const { now, timeoutMs } = this.#context;
     this.#noticePause();
@@ -54,7 +66,10 @@ export class Backoff {
     if (now - since > timeoutMs / 2) this.allowFor(now - since);
   }
 
-  /** One stall at most doubles the timeout, however long it was and however many answers it held up. */
+  /**
+   * Raises the election timeout to allow for a delay. One stall at most doubles it, however long the stall was and
+   * however many answers it held up.
+   */
   allowFor(delayMs: number): void {
     this.#set(Math.min(2 * this.#context.timeoutMs, margin * delayMs));
     this.#validFrom = this.#context.now;
@@ -67,7 +82,10 @@ export class Backoff {
     this.#peakMs = 0;
   }
 
-  /** One pause of this process says nothing about disk or network. Pauses in close succession do count as slowness. */
+  /**
+   * Detects that this process was paused, and then ignores the delays that span the pause, because they say nothing
+   * about the disk or the network. Pauses in close succession do count as slowness.
+   */
   #noticePause(): void {
     const { now, timeoutMs, tuning } = this.#context;
     if (now - this.#awakeAt > tuning.heartbeatMs + tuning.electionMs / 4) {

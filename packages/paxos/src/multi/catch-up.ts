@@ -15,7 +15,7 @@ const leastPageBlocks = 4;
 
 interface Request {
   readonly to: NodeId;
-  /** When it was sent. */
+  /** When the request was sent. */
   readonly at: Time;
   /** When the timeout for its answer begins. That is later than `at` if the answer takes time to cross the link. */
   waitsFrom: Time;
@@ -36,7 +36,10 @@ export class CatchUp {
   readonly #context: Context;
   #request: Request | undefined;
   #download: Download | undefined;
-  /** The head at which this server learned that it is behind, and when. */
+  /**
+   * This server's committed height when it learned that it is behind, and the time. `tick` uses it to notice that
+   * fetching makes no progress.
+   */
   #behind: { readonly height: number; readonly at: Time } | undefined;
 
   constructor(context: Context) {
@@ -70,12 +73,16 @@ export class CatchUp {
     if (this.#request?.to === peer && !this.#download) this.#request = undefined;
   }
 
-  /** A long message from this peer is arriving. It may be the answer, whose size this server cannot know if it is a page. */
+  /**
+   * Extends the timeout of the pending request while a long message from the asked peer is arriving. That may be the
+   * answer, and the size of a page of blocks is not known in advance.
+   */
   arriving(peer: NodeId): void {
     const { now, timeoutMs, peers, tuning } = this.#context;
     const request = this.#request;
     if (request?.to !== peer) return;
-    // A block may have been ahead of the answer. If other messages still come after that time, the request was lost.
+    // Allow for one full block that was queued on the link before the answer. If the peer has completed other messages
+    // after even that time, the request was probably lost, so let it time out.
     const overtakenAt = request.at + timeoutMs + transferMs(tuning.blockBytes);
     if ((peers.get(peer)?.heardAt ?? -Infinity) > overtakenAt) return;
     request.waitsFrom = Math.max(request.waitsFrom, now);
@@ -90,7 +97,8 @@ export class CatchUp {
       this.#behind?.height === log.head.height &&
       now - this.#behind.at > 2 * timeoutMs
     ) {
-      // The peer that is ahead does not get the requests. The answers to a probe show who else has the blocks.
+      // Fetching has made no progress for two timeouts, so the peer that is ahead may not be receiving the requests.
+      // Probe all peers: the heights in their answers show who else has the blocks.
       this.#behind = this.#request = undefined;
       this.#context.send(linked, { type: 'probe', at: notForElection });
     }
@@ -108,7 +116,10 @@ export class CatchUp {
     return request !== undefined && request.waitsFrom > request.at && now - request.waitsFrom < timeoutMs;
   }
 
-  /** Whether the link to this peer is down, while a linked one is ahead too. Without such a peer, the chunks so far are worth a wait. */
+  /**
+   * Whether the link to the snapshot's source is down, while a connected peer is also ahead of this server. Without
+   * such a peer it is better to wait for the source, and keep the chunks received so far.
+   */
   #hasBetterSourceThan(source: NodeId): boolean {
     const { log, linked, peers } = this.#context;
     if (linked.has(source)) return false;
@@ -142,7 +153,8 @@ export class CatchUp {
   #offer(to: NodeId): void {
     const { snapshots, peers, options } = this.#context;
     const manifest = snapshots.current;
-    // Without an answer, the peer asks another server.
+    // A server whose state has diverged must not spread it. With no snapshot to offer, stay silent: the peer times out,
+    // and can ask another server.
     if (!manifest || options.hasDiverged?.()) return;
     snapshots.lease(manifest.id);
     peers.get(to)!.offered = manifest.head.height;

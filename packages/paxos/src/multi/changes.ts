@@ -4,7 +4,7 @@ import type { Change } from './protocol.js';
 
 export const maxMembers = 1_000;
 
-/** What a new disk asks of the leader. */
+/** A new disk's request to the leader to be admitted as a member. */
 export interface Join {
   readonly type: 'join';
   readonly id: NodeId;

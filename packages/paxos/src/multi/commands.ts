@@ -20,7 +20,7 @@ interface Parts {
 export class Commands {
   readonly #context: Context;
   readonly #parts: Parts;
-  /** The snapshot that this server is taking. */
+  /** The unfinished snapshot to which `store` commands add chunks. */
   #draft: Draft | undefined;
   /** The `retire` commands that wait for the end of a handover. */
   readonly #retiring: OperationId[] = [];
@@ -34,7 +34,7 @@ export class Commands {
     const { log, snapshots } = this.#context;
     const { election, requests, presence } = this.#parts;
     switch (command.type) {
-      // These may wait for other servers, so their handlers answer them.
+      // These commands may wait for other servers, so their handlers send the result.
       case 'append':
         return requests.append(id, command);
       case 'change':
@@ -45,7 +45,7 @@ export class Commands {
         return presence.resign(id, command.isRevoked);
       case 'retire':
         return this.#retire(id);
-      // The rest are done within this step.
+      // The remaining commands finish within this step, and are answered after the switch.
       case 'handOver':
         election.leader?.handOver(command.to);
         break;

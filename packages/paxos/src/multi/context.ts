@@ -27,7 +27,10 @@ export class Context implements Step {
   readonly linked = new Set<NodeId>();
   /** A peer is forgotten when its link goes down. */
   readonly peers = new Map<NodeId, Peer>();
-  /** Disks that this process saw leave. A request to join that was already on its way must not bring one back. */
+  /**
+   * The disks that this process has seen leave the membership. A delayed request to join must not bring one of them
+   * back.
+   */
   readonly formerDisks = new Set<string>();
   now: Time;
   effects = new MultiOutput();
@@ -57,7 +60,10 @@ export class Context implements Step {
     this.effects.toAll(typeof to === 'string' ? [to] : to, { ...body, sender: { disk, since, height, ballot } });
   }
 
-  /** The log's membership has changed from `before`. */
+  /**
+   * Called when the log's membership has changed from `before`. Notes the disks that have left, and forgets their
+   * progress.
+   */
   membersChanged(before: Config): void {
     const { formerDisks, peers } = this;
     const { config } = this.log.head;

@@ -37,12 +37,16 @@ export function multiPaxos(
   };
 }
 
-/** The options, with the founders that a restore has written in place of a wish to join or to replace a server. */
+/**
+ * The options that apply to this start. A disk that was restored from a backup bootstraps the cluster with the initial
+ * members (`founders`) that the restore has written, even if the options tell it to join or to replace a server.
+ */
 function optionsAtStart(options: MultiOptions, reader: RecordReader<MultiRecord>): MultiOptions {
   if (options.instance) return { ...options, founders: restoredFounders(reader) };
   const wouldApply = options.join !== undefined || options.replacement === true;
   if (!wouldApply || !options.isRestored?.()) return options;
-  // No leader could admit this disk, because the other restored servers wait for it before they elect one.
+  // A restored disk must bootstrap instead of joining. No leader could admit it, because the other restored servers
+  // wait for it before they elect one.
   const founders = restoredFounders(reader);
   return founders.length > 0 ? { ...options, founders, replacement: false } : options;
 }

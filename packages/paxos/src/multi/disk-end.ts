@@ -9,10 +9,13 @@ export type DiskEnd = NonNullable<MultiRecord<'identity'>['end']>;
 
 const keepData = 'Keep this one until the server is back';
 
-/** The end of a disk that was admitted, and that a settled membership leaves out. */
+/**
+ * The error code and message with which a formerly admitted disk stops, when the membership `config` does not include
+ * it.
+ */
 export function endOfMember({ self, instance }: MultiOptions, disk: string, config: Config): DiskEnd {
   const successor = memberOf(config, self);
-  // The cluster was founded with another disk under this id.
+  // The cluster was bootstrapped with another disk under this server's id.
   if (successor?.since === 0) return { code: 'disk_lost', reason: unknownDisk(self, 'the cluster').message };
   if (successor?.replaces) {
     const reason = `${self} was replaced in block ${successor.since} by disk ${successor.disk} at ${successor.address}`;
@@ -24,13 +27,13 @@ export function endOfMember({ self, instance }: MultiOptions, disk: string, conf
   return { code: 'removed', reason: `${self} was removed from the cluster. ${advice}. ${keepData}` };
 }
 
-/** For a disk that was never admitted, under an id that the membership does not list. */
+/** The error for a disk that was never admitted, and whose server id is not in the membership. */
 export function notAMember(self: NodeId): SynodError {
   const advice = 'To add it, start it with `join` and an empty data directory';
   return new SynodError('removed', `${self} is not a member of the cluster. ${advice}. ${keepData}`);
 }
 
-/** For a disk under an id of which `witness` knows another disk. */
+/** The error for a server that starts on a different disk than the one that `witness` has recorded for it. */
 export function unknownDisk(self: NodeId, witness: string): SynodError {
   return new SynodError(
     'disk_lost',

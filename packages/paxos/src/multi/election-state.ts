@@ -17,7 +17,7 @@ export interface Route {
 export interface PreVote {
   /** An answer to a probe from before this time is out of date. */
   readonly since: Time;
-  /** When each peer last said that it would. */
+  /** When each peer last said that it would vote for this server. */
   readonly willing: Map<NodeId, Time>;
 }
 

@@ -13,7 +13,7 @@ import { Leader } from './leader.js';
 import { isMajority } from './model.js';
 import { notForElection, type Body, type Message, type Vote } from './protocol.js';
 
-/** Why a server has given up its leader. It serves only the log. */
+/** Why a server has given up its leader. This is used only for log messages. */
 export interface LeaderLoss {
   readonly cause: 'silent' | 'unreachable' | 'no-majority' | 'handed-over' | 'members-changed' | 'outvoted';
 }
@@ -26,9 +26,12 @@ export class Election {
   readonly backoff: Backoff;
   readonly #context: Context;
   #state: ElectionState = { name: 'awaitingWinner' };
-  /** When it gives up waiting for the leader, for a winner or for promises. A leader goes by its majority instead. */
+  /**
+   * When this server gives up waiting for the leader, for the winner of an election, or for promises. A leader ignores
+   * this time, and checks instead that a majority still answers it.
+   */
   #suspectAt: Time;
-  /** The election timeout that `#suspectAt` allows for. */
+  /** The election timeout from which `#suspectAt` was computed. */
   #waitMs = Infinity;
   /** The highest ballot that a peer has named. The next ballot of this server must exceed it, or it would be refused. */
   #highest: Ballot = noBallot;
@@ -41,12 +44,12 @@ export class Election {
     this.#suspectAt = context.now;
   }
 
-  /** The way to the leader, which may be this server. */
+  /** The current leader's ballot, and the server through which to reach it. The leader may be this server. */
   get route(): Route | undefined {
     return 'route' in this.#state ? this.#state.route : undefined;
   }
 
-  /** The work of the leader, while that is this server. */
+  /** The `Leader` that proposes blocks; undefined unless this server leads. */
   get leader(): Leader | undefined {
     return 'leader' in this.#state ? this.#state.leader : undefined;
   }
@@ -56,12 +59,12 @@ export class Election {
     return this.#directBallot !== undefined;
   }
 
-  /** Whether it neither has a leader nor expects one. */
+  /** Whether this server neither has a leader nor expects one, and so holds a pre-vote. */
   get isProbing(): boolean {
     return this.#state.name === 'probing';
   }
 
-  /** When it gives up waiting for the leader or for an election. Undefined while it leads or probes. */
+  /** When this server gives up waiting for the leader or for an election. Undefined while it leads or probes. */
   get timeoutAt(): Time | undefined {
     const isWaiting = !this.leader && this.#suspectAt < Infinity;
     return isWaiting ? this.#suspectAt : undefined;
@@ -71,7 +74,10 @@ export class Election {
     return this.#context.identity.selfIn(this.#context.log.head.config)?.role === 'voter';
   }
 
-  /** A leader was heard. Returns false, and informs it, if its ballot is outdated. */
+  /**
+   * Follows the leader that has sent a heartbeat or proposal under `ballot`. Returns false if this server knows a
+   * higher ballot, and then sends that leader a nack.
+   */
   follow(ballot: Ballot): boolean {
     const { log, self } = this.#context;
     const known = [log.promised, this.#directBallot ?? noBallot];
@@ -86,7 +92,10 @@ export class Election {
     return true;
   }
 
-  /** `isMember`: whether the sender's vote counts. */
+  /**
+   * Handles a message of the election. `isMember` is true if the sender's disk is in this server's membership, so that
+   * its answers may count.
+   */
   receive(
     from: NodeId,
     message: Message<'probe' | 'stance' | 'prepare' | 'promise' | 'nack'>,
@@ -94,7 +103,8 @@ export class Election {
   ): void {
     switch (message.type) {
       case 'probe':
-        // The sender does not hear the leader, and will learn from the answer that this server does.
+        // A peer that probes may not hear the leader. It can then use this server as its relay, so remember to tell it
+        // of commits.
         if (this.#state.name === 'following') this.#dependents.set(from, this.#context.now);
         return this.#answerProbe(from, message.at);
       case 'stance':
@@ -127,7 +137,8 @@ export class Election {
     this.#preVote?.willing.delete(peer);
     this.#dependents.delete(peer);
     leader?.linkDown(peer);
-    // A closed link is certain, so there is no need to wait for the timeout.
+    // Start a pre-vote at once if the closed link led to the leader or to the expected winner, or if this leader has
+    // lost its majority with it. Unlike silence, a closed link needs no timeout.
     const awaited = this.route?.via ?? this.#context.log.promised.server;
     if (peer === awaited || leader?.hasMajority === false) {
       this.#noteLoss(leader ? 'no-majority' : 'unreachable');
@@ -139,7 +150,8 @@ export class Election {
   excuse(ms: number): void {
     if (ms === 0) return;
     const { timeoutMs } = this.#context;
-    // A pause counts as a share of the present timeout, which may have grown since the wait began.
+    // `Pauses` counts a share of the current timeout as silence. If the timeout has grown since this wait began, the
+    // wait must grow with it, or that share would use up too much of it.
     const growthMs = Math.max(0, timeoutMs - this.#waitMs);
     this.#waitMs += growthMs;
     if (this.route) this.#suspectAt += ms + growthMs;
@@ -153,13 +165,15 @@ export class Election {
     const { leader } = this;
     const hasWaitEnded = leader ? !leader.hasMajority : now >= this.#suspectAt;
     if (hasWaitEnded) {
-      // A majority was willing just before, so its promises take longer than this.
+      // A candidacy that times out has usually just won a pre-vote, so a majority is alive, and its promises need
+      // longer. Raise the timeout.
       if (this.#candidacy) this.backoff.allowFor(timeoutMs);
       this.#noteLoss(leader ? 'no-majority' : 'silent');
       return this.#beginProbing();
     }
     leader?.tick();
-    // Probes also measure the round trip, for as long as it may be slow.
+    // Besides serving the pre-vote, probes measure the round trip for `Backoff`. So send them also while a block is
+    // overdue or the timeout is raised.
     if (this.#preVote || leader?.isOverdue || timeoutMs > tuning.electionMs) this.#sendProbe();
     // A prepare or its answer may have been lost.
     const candidacy = this.#candidacy;
@@ -174,15 +188,19 @@ export class Election {
     }
   }
 
-  /** Acts on all that this step has changed. */
+  /**
+   * Makes the transitions that this step has made due: after a change of members, a handover, a won pre-vote or a
+   * majority of promises.
+   */
   review(): void {
     const { log, identity } = this.#context;
-    // A new disk may stand in for a lost one, whose promises it does not know.
+    // An initial member takes no part in elections until its disk is admitted, because it may have lost an earlier disk
+    // with its promises.
     if (identity.isNew) return;
     const config = (this.leader ?? this.#candidacy)?.config;
     if (config && config !== log.head.config) {
       this.#noteLoss('members-changed');
-      // The majorities of the new members need not overlap with the one that promised.
+      // Run phase 1 again, because a majority of the new members need not overlap with the majority that has promised.
       if (this.isVoter && !this.isRetired) this.#becomeCandidate();
       else this.#beginProbing();
     }
@@ -204,7 +222,7 @@ export class Election {
     return this.#state.name === 'candidate' ? this.#state.candidacy : undefined;
   }
 
-  /** The ballot of the leader, if this server is that or hears it without a relay. */
+  /** The leader's ballot, if this server is the leader or hears it without a relay. */
   get #directBallot(): Ballot | undefined {
     return this.#state.name === 'relayed' ? undefined : this.route?.ballot;
   }
@@ -230,11 +248,14 @@ export class Election {
     if (this.#state.name !== 'contested') this.#considerRelay(from, leader, preVote);
   }
 
-  /** `heard`: the ballot of the leader that the peer hears. */
+  /**
+   * Decides from a peer's answer to a probe whether to reach the leader through that peer. `heard` is the ballot of the
+   * leader that the peer hears directly.
+   */
   #considerRelay(peer: NodeId, heard: Ballot | undefined, preVote: PreVote): void {
     const { self, now, timeoutMs } = this.#context;
     const { route } = this;
-    // A peer that names this server has yet to notice that it no longer leads.
+    // The peer is of no use as a relay if it hears no leader, or if it still takes this server for the leader.
     if (!heard || heard.server === self) {
       if (route?.via === peer) this.#enter({ name: 'probing', preVote });
       return;
@@ -263,21 +284,21 @@ export class Election {
     if (candidacy && sameBallot(promise.ballot, candidacy.ballot)) candidacy.promises.set(from, promise);
   }
 
-  /** A peer has promised this ballot, and refuses lower ones. */
+  /** Handles a nack, in which a peer reports that it refuses ballots below `promised`. */
   #takeRefusal(promised: Ballot): void {
     this.#see(promised);
     const own = (this.leader ?? this.#candidacy)?.ballot;
     if (!own || compareBallots(promised, own) <= 0) return;
     const state = this.#state;
     if (state.name === 'candidate') return this.#awaitWinner();
-    // A leader stays one. If the majority still follows it, the pre-vote lets it take a higher ballot.
+    // One refusal does not depose a leader. If a majority still follows it, a pre-vote lets it take a higher ballot.
     if (state.name === 'leading') {
       this.#enter({ ...state, name: 'contested', preVote: this.#newPreVote() });
       this.#sendProbe();
     }
   }
 
-  /** Notes the cause, in case this step ends the route. */
+  /** Records why the current leader is being given up, for log messages. Does nothing if there is no leader. */
   #noteLoss(cause: LeaderLoss['cause']): void {
     if (this.route) this.loss = { cause };
   }
@@ -293,9 +314,11 @@ export class Election {
   }
 
   #becomeFollower(ballot: Ballot): void {
-    // Ticks come at random, which is enough to keep followers from suspecting the leader all at once.
+    // This wait needs no random part: ticks come at random intervals, so the followers do not all suspect the leader at
+    // once.
     this.#waitFor(1);
-    // Those who watch the route take another object for another leader.
+    // Keep the same `route` object while the ballot is unchanged. `Requests` compares routes by identity, and resends
+    // everything for a new one.
     const state = this.#state;
     if (state.name === 'following' && sameBallot(ballot, state.route.ballot)) return;
     this.#enter({ name: 'following', route: { ballot, via: ballot.server } });
@@ -314,7 +337,9 @@ export class Election {
     this.#suspectAt = now + timeoutMs * timeouts;
   }
 
-  /** A pre-vote that is under way keeps its answers. */
+  /**
+   * Gives up on the leader or the election, and holds a pre-vote. If one is already under way, its answers are kept.
+   */
   #beginProbing(): void {
     this.#enter({ name: 'probing', preVote: this.#preVote ?? this.#newPreVote() });
     this.#suspectAt = Infinity;
@@ -330,7 +355,10 @@ export class Election {
     if (!identity.isNew) this.#context.send(linked, { type: 'probe', at: Math.floor(now) });
   }
 
-  /** A willing peer counts once this server has all its blocks, because only then would its promise count. */
+  /**
+   * Whether a majority has recently said that it would vote for this server. A peer counts only once this server has
+   * all of that peer's committed blocks, because only then would its promise count.
+   */
   #hasWonPreVote(): boolean {
     const preVote = this.#preVote;
     if (!preVote || this.isRetired || !this.isVoter) return false;
@@ -348,7 +376,8 @@ export class Election {
     const { self, log, now } = this.#context;
     const ballot = { round: Math.max(log.promised.round, this.#highest.round, above.round) + 1, server: self };
     log.promise(ballot); // durable before it is sent, so that no later start uses it again
-    // Its own promise ends what it was before, like a promise to any other candidate.
+    // Promising its own ballot takes this server out of its previous state, just as a promise to another candidate
+    // would.
     this.#awaitWinner();
     const candidacy: Candidacy = { ballot, config: log.head.config, at: now, promises: new Map() };
     this.#enter({ name: 'candidate', candidacy });
@@ -365,7 +394,10 @@ export class Election {
     this.#context.send(voters, { type: 'prepare', ballot });
   }
 
-  /** A promise counts once this server has every block that its sender had committed. */
+  /**
+   * Makes this server the leader if a majority has promised. A promise counts only once this server has every block
+   * that its sender had committed, or the new leader could propose another block for a height that is already decided.
+   */
   #countPromises({ ballot, config, promises }: Candidacy): void {
     const { self, log } = this.#context;
     const { height } = log.head;

@@ -6,9 +6,14 @@ import { isMajority, type Head } from './model.js';
 import type { Presence } from './instances/presence.js';
 import { divergedDelayMs, type Body } from './protocol.js';
 
-/** The weight of one measurement in `Context.delayMs`, and the most that it counts for, so that one pause fades quickly. */
+/**
+ * `weight` is the share of one sample in the moving average `Context.delayMs`. `mostMs` caps a sample, so that one long
+ * pause fades quickly.
+ */
 const delaySample = { weight: 0.3, mostMs: 200 };
-/** A longer wait without a missed tick cannot be due to the event loop. */
+/**
+ * A wait that is longer than this, and in which no tick was missed, is blamed on the disk and not on the event loop.
+ */
 const slowWriteMs = 125;
 
 /** Answers a leader's proposals and heartbeats, and measures how quickly this server can. */
@@ -36,7 +41,8 @@ export class Follower {
       this.#early = message;
       return;
     }
-    // For a block that is committed here, the header of this answer informs the leader.
+    // The proposed height is already committed here. The nack's header carries this server's height, from which the
+    // leader can catch up.
     if (block.height <= log.head.height) return context.send(ballot.server, { type: 'nack', promised: log.promised });
     if (log.accept({ ballot, block })) context.send(ballot.server, { type: 'accepted', ballot, height: block.height });
   }
@@ -56,7 +62,8 @@ export class Follower {
     this.#lastHeartbeat = heartbeat;
     const { ballot, round } = heartbeat;
     const { self, linked, log, snapshots, options } = this.#context;
-    // Between two writes even a very slow disk seems quick, and the leadership would go round in circles.
+    // A server with a slow disk reports the maximum delay. Between two writes it would measure a short one, so slow
+    // servers would keep handing the leadership to each other.
     const measuredMs = this.#hasSlowDisk ? delaySample.mostMs : this.#context.delayMs;
     const hasDiverged = options.hasDiverged?.() === true;
     const delayMs = hasDiverged ? divergedDelayMs : measuredMs;
@@ -75,7 +82,10 @@ export class Follower {
     this.#context.delayMs += delaySample.weight * (sample - this.#context.delayMs);
   }
 
-  /** A disk counts as slow until the timeout has shrunk again. A blocked event loop lengthens that too, but ends at once. */
+  /**
+   * Marks the disk as slow after a long write, until the election timeout is back to normal. Time in which the event
+   * loop was blocked is left out: it raises the timeout too, but the server is fit to lead as soon as it runs again.
+   */
   #judgeDisk(since: Time): void {
     const { now, pauses, timeoutMs, tuning } = this.#context;
     const waitedMs = now - Math.max(since, pauses.resumedAt);
@@ -83,7 +93,10 @@ export class Follower {
     else if (waitedMs > slowWriteMs) this.#hasSlowDisk = true;
   }
 
-  /** The head has moved. */
+  /**
+   * Called when the committed height has risen. Votes on the proposal that came too early if its height is next, and
+   * drops it if that height is committed.
+   */
   advanced(head: Head): void {
     const early = this.#early;
     if (!early || early.block.height > head.height + 1) return;

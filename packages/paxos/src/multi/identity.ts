@@ -1,8 +1,10 @@
 // Decides which disk may act under a server's id (docs/internals/disks.md).
 //
-// Paxos relies on an acceptor to remember its promises. A server that returns on an empty disk has forgotten them, so a vote must
-// be tied to a disk, and not only to an id. A founder's disk is admitted once a majority of the other founders has recorded it, so
-// that a second disk meets one that knows the first. Every other disk is admitted by a block that names it.
+// Paxos relies on an acceptor to remember its promises. A server that returns on an empty disk has forgotten them, so a
+// vote must be tied to a disk, and not only to an id. A *founder* is one of the cluster's initial members. Its disk is
+// admitted once a majority of the other founders has recorded it. If S1 later returns on an empty disk, any such
+// majority includes a server that knows the first disk, and S1 stops. Every other disk is admitted by a block that
+// names it.
 import { invariant, quorumSize, SynodError, type ClusterView, type NodeId } from '@synod/kernel';
 import { checkTransition } from '@synod/kernel/internal/transitions';
 import { newIdentity } from '../membership/disk-registration.js';
@@ -15,12 +17,15 @@ import type { Step } from './step.js';
 
 type Context = Step & { readonly log: Log };
 
-/** The `founders` of a disk that is none of them, and that a block must admit. It is stored. */
+/**
+ * The value of `Identity.founders` on a disk that is not a configured initial member. It is part of the stored format.
+ */
 const noFounders = '';
 
 /**
- * What the sender of a message is, by this server's log. Only a `member` can vote. `newer`: it was admitted after the
- * last change known here. `unadmitted`: a new disk. `former`: it was removed or replaced.
+ * The status of a message's sender, according to this server's log. `member`: its disk is in the membership, and only
+ * then can its vote count. `newer`: it was admitted after the last change known here. `unadmitted`: it is a new disk.
+ * `former`: it was removed or replaced.
  */
 export type Trust = 'member' | 'newer' | 'unadmitted' | 'former';
 
@@ -55,7 +60,10 @@ const successors: Readonly<Record<Admission, readonly Admission[]>> = {
 /** This disk's place in the cluster, and what this server has recorded about the disks of the other founders. */
 export class Identity {
   readonly disk: string;
-  /** The ids of the founders. Empty on a disk that a block must admit. */
+  /**
+   * The ids of the cluster's initial members, separated by spaces. Empty on a disk that is not configured as one of
+   * them.
+   */
   founders: string;
   /** Counts the starts on this disk. */
   readonly session: number;
@@ -65,14 +73,17 @@ export class Identity {
   reported: Config | undefined;
   /** Whether this process has stored blocks or chunks of a peer. */
   hasFetched = false;
-  /** Why peers do not record this disk. */
+  /** For each peer that has refused to record this disk, the reason. */
   readonly refusals = new Map<NodeId, string>();
   readonly #context: Context;
-  /** The disk that this founder has recorded for each other one. */
+  /** The disk that this server has recorded for each of the other initial members. */
   readonly #recorded = new Map<NodeId, string>();
-  /** The founders that have confirmed their record of this disk since its start. */
+  /** The initial members that have confirmed, since this process started, that they have this disk on record. */
   readonly #confirmedBy = new Set<NodeId>();
-  /** The disks of the instances with which this process has founded the cluster. */
+  /**
+   * The disks of the initial members, if this process has bootstrapped the cluster as one of several identical
+   * instances.
+   */
   #founding: readonly string[] | undefined;
   #end: DiskEnd | undefined;
 
@@ -101,7 +112,7 @@ export class Identity {
     throw new SynodError('config', `servers ${this.founders}, not ${given}`);
   }
 
-  /** Why this server must stop. */
+  /** The error with which this server must stop, if its disk has permanently lost its place in the cluster. */
   get end(): SynodError | undefined {
     return this.#end && new SynodError(this.#end.code, this.#end.reason);
   }
@@ -117,7 +128,10 @@ export class Identity {
     return this.since !== undefined;
   }
 
-  /** A founder that too few others have recorded. It may be an empty disk in place of a lost one, so it must not vote. */
+  /**
+   * Whether this is an initial member whose disk too few of the others have recorded. It may be an empty disk in place
+   * of a lost one, so it must not vote.
+   */
   get isNew(): boolean {
     return this.admission === 'newFounder';
   }
@@ -147,15 +161,15 @@ export class Identity {
     };
   }
 
-  /** This server in a membership, if that includes this disk. */
+  /** This server's entry in a membership. Undefined if there is none, or if the entry is for another disk. */
   selfIn(config: Config): Member | undefined {
     const member = memberOf(config, this.#context.self);
     return member && isOn(member, this) ? member : undefined;
   }
 
   /**
-   * Whether it handles a message about the log. A disk that asks to join waits for a leader's answer, so that a
-   * lone disk with another cluster id cannot fill it.
+   * Whether this disk may handle a message of the log protocol. A disk that asks to join handles none until it is
+   * admitted. Otherwise a stray server from another cluster could fill it with that cluster's blocks.
    */
   takes({ type }: Message): boolean {
     switch (this.admission) {
@@ -181,9 +195,9 @@ export class Identity {
     return sender.since > config.height ? 'newer' : 'former';
   }
 
-  /** Records this start. */
+  /** Stores the identity with the new session number. Called in the first step after each start. */
   begin(): void {
-    // A sole founder has nobody to record its disk.
+    // A cluster's only initial member admits itself, because there is no peer to record its disk.
     if (this.isNew && this.founders === this.#context.self) this.#admit(0);
     else this.#save();
   }
@@ -205,14 +219,17 @@ export class Identity {
   introduced(from: NodeId, { founders, sender }: Message<'introduce'>): void {
     const context = this.#context;
     const { config } = context.log.head;
-    // A block has named the disk of this id, or removed the id. The membership shows a new disk where it stands.
+    // If a block has named a disk for the sender's id, or removed the id, the log decides and not this server's record.
+    // Send an unadmitted disk the membership, from which it learns whether it is admitted or must stop.
     const isDecidedByLog = config.height > 0 && !isUnnamedFounder(memberOf(config, from));
     if (isDecidedByLog && sender.since === undefined) {
       return context.send(from, { type: 'members', disk: sender.disk, config });
     }
-    // Another disk does not know which disks the founder of its name has recorded.
+    // Only an initial member's original disk may confirm others. A later disk lacks the records, and could confirm a
+    // server that has lost its disk.
     if (!this.#isFounder) return;
-    // The majorities of two lists of founders need not overlap.
+    // Record the disk only if both servers list the same initial members, because majorities of two different lists
+    // need not overlap.
     const disk = founders === this.founders ? this.#record(from, sender) : notRecorded;
     context.send(from, { type: 'acquainted', founders: this.founders, disk });
   }
@@ -229,13 +246,15 @@ export class Identity {
       this.refusals.set(from, `${from} was started with the servers ${founders}, not ${this.founders}`);
       return;
     }
-    // A new disk records an admitted one as soon as that asks, so this is its late answer to an empty stand-in.
+    // An admitted disk ignores a mismatch that an unadmitted peer reports. Such a peer corrects its record as soon as
+    // the admitted disk introduces itself, so this is a late answer to an empty disk that ran under this server's id
+    // before.
     if (disk !== this.disk && !this.isNew && sender.since === undefined) return;
     if (disk !== this.disk) throw unknownDisk(self, from);
     this.refusals.delete(from);
     this.#confirmedBy.add(from);
     if (!this.isNew) return;
-    for (const peer of unproven) this.#confirmedBy.delete(peer); // they are asked again
+    for (const peer of unproven) this.#confirmedBy.delete(peer); // these peers must confirm again
     const otherFounders = log.head.config.members.length - 1;
     if (this.#confirmedBy.size >= quorumSize(otherFounders)) this.#admit(0);
   }
@@ -252,17 +271,21 @@ export class Identity {
     this.membersReported(from, config);
   }
 
-  /** Follows a membership that admits this disk, or that has settled without it. */
+  /**
+   * Admits this disk if `config` names it, or ends its membership if `config` has dropped it. `settled` is true once a
+   * later block has been committed under `config`.
+   */
   review(config: Config, settled: boolean): void {
-    // The step that has ended this disk may still bring a membership.
+    // The end of a disk's membership is final, even if the same step goes on to deliver another membership.
     if (this.#end) return;
     const own = this.selfIn(config);
     if (own) return this.#followAdmission(own);
-    // Until a removal has settled, this disk may be needed to choose it again.
+    // A removed disk keeps running until the new members have committed a further block. Before that, a new leader may
+    // need its vote to choose the removal again.
     if (settled) this.#followRemoval(config);
   }
 
-  /** @internal Ends this disk permanently. */
+  /** @internal Ends this disk's membership permanently, and stops the server once that is stored. */
   endWith(end: DiskEnd): void {
     this.#end = end;
     this.#save();
@@ -284,10 +307,11 @@ export class Identity {
   #introduce(): void {
     const { linked, log } = this.#context;
     const { config } = log.head;
-    // Once a block has named this disk, the log is its record.
+    // Once a block has named this disk, peers know it from the log, and it needs no introduction.
     if (!this.isNew && !isUnnamedFounder(this.selfIn(config))) return;
     const unconfirmed = [...linked].filter((id) => !this.#confirmedBy.has(id));
-    // A new disk also asks servers that joined: if no other founder is left, only they can refuse it.
+    // An unadmitted disk also asks the servers that joined later. If no other initial member is left, only they can
+    // tell it to stop.
     const asked = this.isNew ? unconfirmed : unconfirmed.filter((id) => memberOf(config, id)?.since === 0);
     if (asked.length > 0) this.#context.send(asked, { type: 'introduce', founders: this.founders });
   }
@@ -296,7 +320,8 @@ export class Identity {
   #record(id: NodeId, { disk, since }: Sender): string {
     const recorded = this.#recorded.get(id);
     if (recorded === disk) return disk;
-    // The first disk that a new one recorded for this peer may have been empty too. It must not keep the admitted one out.
+    // A record is normally final. But a server that is not admitted yet may have recorded an empty disk on which the
+    // peer was started by mistake. It corrects the record when the peer's admitted disk introduces itself.
     const mayCorrect = this.isNew && since === 0;
     if (recorded !== undefined && !mayCorrect) return recorded;
     this.#recorded.set(id, disk);
@@ -313,15 +338,18 @@ export class Identity {
   }
 
   #followAdmission(own: Member): void {
-    // The admission is known already, or it is that of a founder, which no block makes.
+    // There is nothing to do if this admission is known already, or if it is that of an initial member (`since` 0),
+    // which does not come from a block.
     if (own.since <= (this.since ?? 0)) return;
-    // A block has put it in a founder's place, but it does not know which disks that founder has recorded.
+    // A block has admitted this disk in place of an initial member's. It lacks that member's records of the other
+    // disks, so it must stop acting as an initial member.
     if (this.isNew) this.founders = noFounders;
     this.#admit(own.since);
   }
 
   #followRemoval(config: Config): void {
-    // While it catches up, a disk passes the memberships from before its admission.
+    // A membership from before this disk's admission does not list it, but is no removal. The disk sees such
+    // memberships while it catches up.
     if (this.since === undefined || config.height <= this.since) return;
     this.endWith(endOfMember(this.#context.options, this.disk, config));
   }
@@ -342,12 +370,18 @@ export class Identity {
   }
 }
 
-/** No block has the height 0, so that stands for the founding. */
+/**
+ * The state of a disk that was admitted at the height `since`. No block has the height 0, so 0 stands for the
+ * bootstrap.
+ */
 function admissionAt(since: number): Admission {
   return since === 0 ? 'founder' : 'laterMember';
 }
 
-/** Whether a member runs on this disk. A founder that no block has named runs on the one that the founders admitted. */
+/**
+ * Whether the given disk is that of `member`. If no block has named an initial member's disk, the one that was admitted
+ * at the bootstrap (`since` 0) matches.
+ */
 function isOn(member: Member, { disk, since }: Pick<Sender, 'disk' | 'since'>): boolean {
   return member.disk === disk || (isUnnamedFounder(member) && since === 0);
 }
@@ -366,17 +400,22 @@ function foundersAtStart(context: Step, stored: MultiRecord<'identity'> | undefi
   const { founders, replacement } = context.options;
   const wanted = replacement ? noFounders : idsOf(founders).join(' ');
   if (!stored) return wanted;
-  // An admitted disk stays what it is, whatever the options say.
+  // An admitted disk keeps its stored list, whatever the options say.
   if (stored.since !== undefined) return stored.founders;
   // A disk that was never admitted has promised nothing, so it may still join or replace a server.
   if (wanted === noFounders) return noFounders;
-  // It may have recorded other disks for its list of founders. `recovered` refuses another list.
+  // Keep the stored list, because this disk may have recorded its peers' disks under it. `recovered` throws if the
+  // options give another list.
   if (stored.founders !== noFounders) return stored.founders;
-  // It was to join and is now to found, but a founding cannot begin with a peer's log.
+  // The disk was first started to join or replace, and the options make it an initial member. Allow that only if it has
+  // fetched no blocks, because a cluster must not be bootstrapped on a peer's log.
   return holdsPeersLog(context) ? noFounders : wanted;
 }
 
-/** Whether a disk that is not admitted holds blocks from a peer. Those of a restored founder come with the founders' list. */
+/**
+ * Whether an unadmitted disk holds blocks that it has fetched from a peer. A log that was restored from a backup does
+ * not count; it is recognised by a non-empty membership of height 0.
+ */
 function holdsPeersLog({ reader }: Step): boolean {
   const head = (reader.get(multiKeys.log) as MultiRecord<'log'> | undefined)?.head;
   if (head === undefined || head.height === 0) return false;

@@ -1,3 +1,6 @@
+// The entry point for all messages of Multi-Paxos. It ensures that only the disks in this server's membership count
+// towards a quorum. If S1 returns on an empty disk, which has forgotten its promises, only its messages about admission
+// get through. `identity.ts` decides which disk belongs to a server's id.
 import type { NodeId } from '@synod/kernel';
 import { sameBallot } from '../ballot.js';
 import type { CatchUp } from './catch-up.js';
@@ -21,7 +24,10 @@ interface Parts {
   readonly review: () => void;
 }
 
-/** Judges the sender of each message by its disk, and passes what it may send to the part that handles it. */
+/**
+ * Checks the disk of each message's sender, drops the messages that this disk may not send, and passes the others to
+ * their handlers.
+ */
 export class Inbox {
   readonly #context: Context;
   readonly #parts: Parts;
@@ -49,20 +55,22 @@ export class Inbox {
     if (trust === 'unadmitted') return;
 
     if (message.type === 'members') return this.#membersReported(from, message);
-    // This disk may be new itself, and then knows nothing of what an earlier one has promised.
+    // This server's own disk may not be admitted yet. It must then not vote, because it does not know what an earlier
+    // disk has promised.
     if (!identity.takes(message)) return;
     this.#deliverToLog(from, message, trust === 'member');
   }
 
-  /** Answers a disk that was removed or replaced with the membership, which ends it. */
+  /** Sends the current membership to a disk that was removed or replaced, which makes its server stop. */
   #informFormerMember(from: NodeId, message: Message): void {
     const { head } = this.#context.log;
     const { config } = head;
-    // Two servers must not answer each other's reports for ever.
+    // Never answer a `members` message with another, or two servers could exchange them for ever.
     if (message.type === 'members') return;
     // No block has changed the founding membership, so there is no removal to report.
     if (config.height === 0) return;
-    // Until the change has settled, that disk may be needed to choose it again.
+    // Wait until a further block is committed. Before that, the removed disk's vote may be needed to choose its removal
+    // again.
     if (!isSettled(head)) return;
     this.#context.send(from, { type: 'members', disk: message.sender.disk, config });
   }
@@ -74,11 +82,15 @@ export class Inbox {
     if (message.disk !== identity.disk) return;
     founding.membersReported(message.config);
     identity.membersReported(from, message.config);
-    // No more blocks will arrive, so only the report can answer the changes that this server has asked for.
+    // A removed server gets no more blocks, so its pending membership changes must be answered from the reported
+    // membership.
     if (identity.end) requests.settleChanges(message.config, true);
   }
 
-  /** Reads the header first, because it may commit the block that the body builds on. */
+  /**
+   * Handles a message of the log protocol. Its header (`sender`) is read first, because that may commit the block on
+   * which the body builds.
+   */
   #deliverToLog(from: NodeId, message: Message, isMember: boolean): void {
     const { identity, log } = this.#context;
     const { catchUp, review } = this.#parts;
@@ -103,7 +115,10 @@ export class Inbox {
     if (block?.height === height && sameBallot(block.ballot, ballot)) log.commit(block);
   }
 
-  /** A sender that this log does not name yet may lead and send blocks, but only a member counts towards a quorum. */
+  /**
+   * Passes a message to its handler. A sender that this server's log does not list yet may lead and send blocks, but
+   * only a member counts towards a quorum.
+   */
   #dispatch(from: NodeId, message: Message, isMember: boolean): void {
     const { election, requests, catchUp, follower, presence } = this.#parts;
     switch (message.type) {

@@ -17,7 +17,7 @@ import type { NodeId } from '@synod/kernel';
 import type { Log } from './log.js';
 import { isMajority, type Config } from './model.js';
 
-/** What reads need to know of one leadership. Its heartbeats are numbered from 1. */
+/** The leader's state on which reads depend. A leader numbers its heartbeats from 1. */
 interface Leadership {
   readonly config: Config;
   /** The last height that an earlier leader may have chosen. */
@@ -28,7 +28,9 @@ interface Leadership {
 }
 
 interface Read {
-  /** The first heartbeat that is sent after its arrival. */
+  /**
+   * The number of the first heartbeat that is sent after the read arrived. A majority must confirm it, or a later one.
+   */
   readonly heartbeat: number;
   readonly done: (height: number) => void;
 }
@@ -59,9 +61,11 @@ export class LeaderReads {
     if (this.#waiting.length === 0) return;
     const { head } = this.#log;
     const { config, inheritedHeight } = this.#leadership;
-    // An earlier leader may have acknowledged the inherited block to its client.
+    // Wait until the block that was taken over from an earlier leader is committed. That leader may have acknowledged
+    // it to a client, so reads must see it.
     if (head.height < inheritedHeight) return;
-    // The new members can choose blocks without a majority of the old ones.
+    // Answer no reads after a change of membership, because the new members can choose blocks without a majority of the
+    // old ones.
     if (head.config !== config) return;
     const firstUnconfirmed = this.#waiting.findIndex((read) => !this.#isConfirmed(read));
     const count = firstUnconfirmed === -1 ? this.#waiting.length : firstUnconfirmed;

@@ -18,9 +18,9 @@ const announceMs = 5;
 const slow = { factor: 3, marginMs: 10, ticks: 8 };
 
 interface Follower {
-  /** When it last confirmed this ballot. */
+  /** When the follower last confirmed this leader's ballot. */
   at: Time;
-  /** The number of the last heartbeat that it has confirmed. */
+  /** The number of the last heartbeat that the follower has confirmed. */
   readonly heartbeat: number;
   readonly delayMs: number | undefined;
 }
@@ -40,7 +40,7 @@ export class Leader {
   readonly ballot: Ballot;
   readonly config: Config;
   readonly reconfiguration: Reconfiguration;
-  /** Set when this leader should step down in favour of that server. */
+  /** The server to which this leader hands over. Once it is set, `Election` makes the leader step down. */
   successor: NodeId | undefined;
   /** When the followers must hear of the last commit. */
   announceAt: Time | undefined;
@@ -49,14 +49,19 @@ export class Leader {
   readonly #followers = new Map<NodeId, Follower>();
   readonly #reads: LeaderReads;
   #queue: Body<'forward'>[] = [];
-  /** The batches that have overtaken their predecessor, by its key. */
+  /** Batches that arrived before the preceding batch of the same server, keyed by that missing predecessor. */
   readonly #early = new Map<string, { readonly message: Body<'forward'>; readonly at: Time }>();
   #proposal: Proposal | undefined;
-  /** How many heartbeats it has sent. Messages carry that number as `round`, which has nothing to do with a ballot's. */
+  /**
+   * The number of this leader's last heartbeat. Messages carry it as `round`, which is unrelated to a ballot's round.
+   */
   #lastHeartbeat = 0;
-  /** The last height whose commit each follower was sent. */
+  /** The highest committed height that a heartbeat or proposal has announced to the followers. */
   #announced = 0;
-  /** The origins of the last committed block, which wait for that news. */
+  /**
+   * The peers whose batches have just been committed. Their callers are waiting, so they are told at the end of this
+   * turn.
+   */
   #waiting: NodeId[] = [];
   #slowTicks = 0;
 
@@ -123,7 +128,7 @@ export class Leader {
     this.#reads.answer();
   }
 
-  /** See `Election.excuse`. */
+  /** Keeps a pause of this process, of `ms` milliseconds, from counting as silence of the followers. */
   excuse(ms: number): void {
     for (const follower of this.#followers.values()) follower.at += ms;
   }
@@ -133,7 +138,7 @@ export class Leader {
     this.#progress.linkDown(peer);
   }
 
-  /** The head has moved: by this leader's commit, or by a block that a peer had. */
+  /** Called when the committed height has risen, by this leader's own commit or by a block from a peer. */
   advanced(): void {
     if (this.#proposal && this.#proposal.block.height <= this.#context.log.head.height) this.#proposal = undefined;
     this.#reads.answer();
@@ -144,7 +149,10 @@ export class Leader {
     this.successor = this.#quickest(to)?.id;
   }
 
-  /** Ends a turn, so that all which arrived in it shares one block and one heartbeat. */
+  /**
+   * Called at the end of each turn of the kernel's loop, so that the batches that arrived in it share one block, and
+   * the reads one heartbeat.
+   */
   turn(): void {
     if (!this.#proposal) this.#proposeNext();
     const { ballot } = this;
@@ -187,13 +195,20 @@ export class Leader {
     this.#context.send(to, { type: 'accept', ballot: this.ballot, block: proposal.block });
   }
 
-  /** Without such a voter it goes on leading, because its log is as good as any. */
+  /**
+   * Hands over to a voter whose application state has not diverged, as this leader's has. If there is none, this server
+   * goes on leading, because its log is still correct.
+   */
   #handOverToSoundVoter(): void {
     const quickest = this.#quickest();
     if (quickest && quickest.delayMs < divergedDelayMs) this.successor = quickest.id;
   }
 
-  /** Voters that report no delay come last: they are stopping, poorly connected, or have not answered yet. */
+  /**
+   * Finds the live voter with the shortest reported delay, considering just `only` if that is given. Voters that are
+   * behind come last, as do those that report no delay because they are stopping, are poorly connected or have not
+   * answered yet.
+   */
   #quickest(only?: NodeId): { readonly id: NodeId; readonly delayMs: number } | undefined {
     const context = this.#context;
     return this.config.members
@@ -211,7 +226,8 @@ export class Leader {
     const { self, log, options } = this.#context;
     const { head } = log;
     const members = isSettled(head) ? this.reconfiguration.next() : undefined;
-    // The next leader makes this change, so that the cluster never waits for one that has left.
+    // A leader does not propose a change that takes its own vote. It hands over and lets the next leader make the
+    // change, so that the change does not leave the cluster without a leader.
     if (members && !this.#keepsVote(members, self)) return this.handOver();
     const batches = members ? [] : this.#takeBatches();
     if (!members && batches.length === 0 && isSettled(head)) return;
@@ -233,7 +249,11 @@ export class Leader {
     return members.some((member) => member.id === self && member.role === 'voter' && member.since === since);
   }
 
-  /** Takes each batch at most once, and those of one server in their order. The origin sends again what is dropped. */
+  /**
+   * Takes the batches for the next block from the queue. It drops duplicates and batches from before their server's
+   * restart, and sets aside one whose predecessor is missing. So each batch is committed at most once, and in its
+   * server's order.
+   */
   #takeBatches(): Batch[] {
     const { log, now, tuning } = this.#context;
     const batches: Batch[] = [];
@@ -261,7 +281,10 @@ export class Leader {
     return batches;
   }
 
-  /** Without this, each batch that the network has reordered would cost its origin a timeout. */
+  /**
+   * Queues the batch that was set aside to wait for `batch`, if any. Otherwise a batch that the network has reordered
+   * would have to be resent after a timeout.
+   */
   #queueSuccessorOf(batch: Batch): void {
     const key = keyOf(batch, batch.sequence);
     const successor = this.#early.get(key);
@@ -269,7 +292,10 @@ export class Leader {
     if (successor) this.forward(successor.message);
   }
 
-  /** After a timeout, the origin has sent them again, or has given them up. */
+  /**
+   * Drops the batches that have waited a whole timeout for their predecessor. Their server resends them unless it has
+   * abandoned them.
+   */
   #dropEarlyBatches(): void {
     const { now, timeoutMs } = this.#context;
     for (const [key, { at }] of this.#early) {
@@ -283,9 +309,10 @@ export class Leader {
     invariant(!this.#proposal, 'a ballot proposes one block for a height');
     invariant(block.height === log.head.height + 1, 'a proposal follows the last committed block');
     invariant(log.head.config === this.config, 'a leader proposes only to the members that have elected it');
-    // A sole voter chooses in one write.
+    // The only voter is a majority by itself, so it commits the block at once, without a separate write for its vote.
     const isSole = isMajority(members, (id) => id === self);
-    // The leader's own vote is a message too. So the followers get the block before its write begins, and all sync at once.
+    // The leader votes by sending the proposal to itself too. The block thus leaves for the followers before the
+    // leader's own write begins, and all disks sync in parallel.
     const recipients = members.map(({ id }) => id).filter((id) => (id === self ? !isSole : this.#context.isLive(id)));
     this.#context.send(recipients, { type: 'accept', ballot: this.ballot, block });
     this.#announced = log.head.height;
@@ -307,7 +334,10 @@ export class Leader {
     }
   }
 
-  /** It also goes to linked servers that are no members: their answer shows that they have yet to learn it. */
+  /**
+   * Sends a heartbeat to all connected servers, including those that were removed. If a removed server answers, `Inbox`
+   * tells it of its removal.
+   */
   #heartbeat(): void {
     const { linked, log } = this.#context;
     this.#announced = log.head.height;

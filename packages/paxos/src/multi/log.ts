@@ -8,7 +8,9 @@ import type { Step } from './step.js';
 
 /** How many of the last blocks stay in memory. */
 const cached = 8;
-/** Sizes are tracked for runs of blocks of about this many bytes. */
+/**
+ * The log's size is tracked for groups of consecutive blocks (runs) of about this many bytes, and not for each block.
+ */
 const runBytes = 64 << 10;
 
 /**
@@ -22,20 +24,26 @@ export class Log {
   head: Head;
   promised: Ballot = noBallot;
   accepted: Vote | undefined;
-  /** The application has recorded the notes of all blocks up to this height. */
+  /** The height up to which the application has applied the blocks and recorded its notes on them (see `setNote`). */
   applied = 0;
   /** @internal */
   readonly mostVoters: MostVoters;
   readonly #context: Step;
   readonly #recent: (Block | undefined)[] = [];
   readonly #notes = new Map<number, string | undefined>();
-  /** The recent runs of committed blocks, their size together, and the height below them. */
+  /**
+   * The recently committed blocks in groups, each with its last height and its size. `#bytes` is their total size, and
+   * `#floor` is the last height of the group that was dropped last.
+   */
   readonly #runs: { last: number; bytes: number }[] = [];
   #bytes = 0;
   #floor = 0;
-  /** `later`: with the next write or flush. `now`: in this step. */
+  /** When the unsaved changes must be stored: `now` in this step, and `later` with the next write or flush. */
   #write: 'later' | 'now' | undefined;
-  /** What the disk has. Peers rely on it, so neither may ever fall. */
+  /**
+   * The promise and the committed height that were last stored. Peers rely on both, so `save` asserts that neither
+   * falls.
+   */
   #saved = { promised: noBallot, height: 0 };
 
   constructor(context: Step, founders: MultiOptions['founders']) {
@@ -45,7 +53,8 @@ export class Log {
   }
 
   recover({ head, promised, accepted, applied }: MultiRecord<'log'>): void {
-    // Until the membership first changes, the options say where the founders are.
+    // Until the membership first changes, the initial members and their addresses come from the options, and not from
+    // the disk.
     const config = head.config.height === 0 && this.head.config.members.length > 0 ? this.head.config : head.config;
     this.head = { ...head, config };
     this.promised = promised;
@@ -54,7 +63,7 @@ export class Log {
     this.#saved = { promised, height: head.height };
   }
 
-  /** A stored block. */
+  /** Returns the block at `height`, from the cache or from storage. The block must exist. */
   block(height: number): Block {
     const recent = this.#recent[height % cached];
     if (recent?.height === height) return recent;
@@ -96,7 +105,10 @@ export class Log {
     this.#bytes += bytes;
   }
 
-  /** The height after which this process has committed at most so many bytes. It never falls. */
+  /**
+   * Returns a height above which the blocks that this process has committed take at most `bytes`. The result never
+   * decreases from one call to the next.
+   */
   heightWithin(bytes: number): number {
     while (this.#bytes > bytes) {
       const run = this.#runs.shift()!;
@@ -114,7 +126,7 @@ export class Log {
     this.#write = 'now';
   }
 
-  /** What the application noted about a block. */
+  /** The text that the application has attached to a block with `setNote`, if any. */
   note(height: number): string | undefined {
     if (this.#notes.has(height)) return this.#notes.get(height);
     const record = this.#context.reader.get(multiKeys.note(height));
@@ -134,12 +146,15 @@ export class Log {
     this.#write ??= 'later';
   }
 
-  /** Makes this step write whatever is waiting. */
+  /** Makes this step store the changes that were deferred to the next write. */
   flush(): void {
     if (this.#write) this.#write = 'now';
   }
 
-  /** Ends a step. Whatever else the step writes may rest on the head, so the head goes with it. */
+  /**
+   * Called at the end of each step. Stores the log's state if that is urgent, or if the step writes anything else,
+   * because such a record (a block or a snapshot) may depend on the current head.
+   */
   save(): void {
     const { effects } = this.#context;
     if (this.#write !== 'now' && effects.persist.length === 0) return;

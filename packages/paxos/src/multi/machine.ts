@@ -14,7 +14,7 @@ import { stopEchoAt, type MultiProtocol } from './protocol.js';
 import { Requests } from './requests.js';
 import { MultiOutput } from './step.js';
 
-/** A server that has nobody to hear from and nothing to do ticks after so many heartbeats. */
+/** The idle only member of a cluster ticks just once in this many heartbeat intervals. */
 const idleHeartbeats = 10;
 
 /** One server of the log. It passes each input to the part that handles it, and then lets all parts act on the result. */
@@ -33,9 +33,9 @@ export class MultiPaxos implements Machine<MultiProtocol> {
   /** Whether the end of this disk's membership has been written. */
   #isEndDurable = false;
   #tickAt: Time;
-  /** Whether anything but the timer has reached it since the last tick. */
+  /** Whether the machine has had any input other than its timer since the last tick. */
   #hasHadInput = true;
-  /** The head that the parts last acted on. */
+  /** The log's head when the components were last told that it had moved. */
   #head: Head;
 
   constructor(context: Context) {
@@ -76,17 +76,20 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     return this.#election.timeoutAt;
   }
 
-  /** False until an instance has caught up and taken any vacant vote. */
+  /**
+   * False until an instance has caught up, and has become a voter if one was lacking. Always true with a fixed
+   * configuration.
+   */
   get isReady(): boolean {
     return this.#presence.isReady;
   }
 
-  /** Why an empty instance that knows of no cluster has founded none. */
+  /** Explains why this empty instance, which knows of no cluster, has not bootstrapped one yet. */
   get whyNotFounded(): string | undefined {
     return this.#founding.problem;
   }
 
-  /** @internal What an empty instance has promised about a founding. */
+  /** @internal The bootstrap plan that this instance backs, and its vote on that plan. */
   get pledge(): Pledge {
     return this.#founding.pledge;
   }
@@ -144,14 +147,20 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     if (hasTicked) this.#restIfIdle();
   }
 
-  /** What an input begins may need the next tick, such as the write of a commit. So a rest ends here. */
+  /**
+   * Returns an idle server to the normal tick interval, because an input may start work that the next tick must finish,
+   * such as storing a commit.
+   */
   #noteInput(): void {
     const { now, tuning } = this.context;
     this.#hasHadInput = true;
     this.#tickAt = Math.min(this.#tickAt, now + tuning.heartbeatMs);
   }
 
-  /** The ticks of the only member send no heartbeat and time no peer, so they need not keep its process awake. */
+  /**
+   * Postpones the next tick if this server is the only member and is idle. It has no heartbeats to send and no peers to
+   * watch, so frequent ticks would wake the process for nothing.
+   */
   #restIfIdle(): void {
     const { now, tuning, log, linked, effects } = this.context;
     const isAlone = log.head.config.members.length === 1 && linked.size === 0;
@@ -213,9 +222,11 @@ export class MultiPaxos implements Machine<MultiProtocol> {
   #tick(): void {
     const { context } = this;
     const { now, self, tuning, options } = context;
-    // The echo measures how late the event loop and the disk let this server respond.
+    // A message to this server itself arrives once the earlier writes are durable, so its delay measures both the event
+    // loop and the disk.
     if (context.linked.size > 0) context.send(self, { type: 'echo', at: this.#tickAt + 1 });
-    // At random intervals, or an event loop that is blocked at the same rhythm would seem punctual.
+    // Tick at random intervals. With a fixed one, an event loop that is blocked periodically between the ticks would
+    // never seem late.
     this.#tickAt = now + (tuning.heartbeatMs * (1 + options.random())) / 2;
     context.identity.announce();
     this.#founding.tick();
@@ -265,7 +276,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     this.#requests.advanced();
     this.#election.leader?.advanced();
     this.#election.committed();
-    // A retired server is about to stop, so nothing may wait for a later write.
+    // A retired server is about to stop, so store the commit at once instead of with a later write.
     if (this.#election.isRetired) log.flush();
     this.#follower.advanced(head);
   }

@@ -4,13 +4,13 @@ import { noBallot, type Ballot } from '../ballot.js';
 /** Commands that one server submitted together. The log does not look into them. */
 export interface Batch {
   readonly origin: NodeId;
-  /** Counts the starts of the origin's disk. */
+  /** How often the server `origin` had started on its disk when it made the batch. */
   readonly session: number;
   /** Increases with each batch of a session. */
   readonly sequence: number;
   /** The number of commands in `data`. */
   readonly count: number;
-  /** Whether any of them has an id. */
+  /** Whether any command in the batch has an id, by which repeats of it are recognised. */
   readonly hasIds: boolean;
   readonly data: Uint8Array;
 }
@@ -23,11 +23,11 @@ export interface Member {
   readonly id: NodeId;
   readonly address: string;
   readonly role: Role;
-  /** The identity of its disk. Empty until a block names it. */
+  /** The identity of the member's disk. Empty while the log does not name it. */
   readonly disk: string;
-  /** The height of the block that admitted it. 0 for a founder. */
+  /** The height of the block that admitted the member; 0 for an initial member. */
   readonly since: number;
-  /** Whether its disk replaced another one under the same id. */
+  /** Whether the member's disk was admitted by a `replace` change, in place of another disk under the same id. */
   readonly replaces: boolean;
 }
 
@@ -72,7 +72,7 @@ export interface Head {
 
 /** Describes a stored snapshot. */
 export interface Manifest {
-  /** Names it on the server that stores it. From 1. */
+  /** The snapshot's number on the server that stores it, counted from 1. */
   readonly id: number;
   readonly head: Head;
   readonly chunks: number;
@@ -83,22 +83,24 @@ export interface Manifest {
   readonly checksum: string;
 }
 
-/** A proposal to found a cluster. */
+/** A proposal to bootstrap a cluster from empty instances (see `instances/founding.ts`). */
 export interface Plan {
   /** How many servers at the start of the group become its first voters. */
   readonly founders: number;
-  /** All servers that must agree, each in one round. */
+  /**
+   * All servers that must agree to the plan. Each can do so only while its `Pledge.round` is the `round` given here.
+   */
   readonly group: readonly (Pick<Member, 'id' | 'address' | 'disk'> & { readonly round: number })[];
 }
 
-/** What an empty server has promised about a founding. */
+/** An empty server's durable state in the bootstrap of a cluster: the plan that it backs, and its vote. */
 export interface Pledge {
-  /** It backs at most one plan in each round. */
+  /** Counts the plans that the server has refused or seen fail. It backs at most one plan in each round. */
   readonly round: number;
   readonly plan: Plan | undefined;
-  /** A founder's vote on that plan. */
+  /** The server's vote on `plan`. Only the plan's initial members vote. */
   readonly vote: boolean | undefined;
-  /** It has met a member of a cluster, and backs no further plan. */
+  /** Whether the server has met a member of an existing cluster. It then backs no further plan. */
   readonly knowsCluster: boolean;
 }
 
@@ -123,7 +125,8 @@ export function advance(head: Head, { height, ballot, time, batches, members }: 
   }
   if (members) {
     config = { height, members };
-    // A new disk counts its sessions from the start.
+    // Forget the last batch of each server that this block removes or gives a new disk. A new disk counts its sessions
+    // from 1 again, so its batches would seem outdated.
     watermarks = watermarks.filter(({ origin }) => members.some(({ id, since }) => id === origin && since < height));
   }
   return { height, ballot, index, time, hasIds, config, watermarks };
@@ -150,8 +153,9 @@ export function isMajority(members: readonly Member[], holds: (id: NodeId) => bo
 }
 
 /**
- * Whether a majority of the current members knows that they are the members, because it has voted since. Until then
- * a removed server may be needed to choose the change again.
+ * Whether the membership has *settled*: it is the initial one, or a further block has been committed under it, which
+ * shows that a majority of its voters knows it. Until then, a new leader may need a removed server's vote to choose the
+ * change again.
  */
 export function isSettled({ height, config }: Head): boolean {
   return config.height === 0 || height > config.height;

@@ -3,9 +3,15 @@ import type { Step } from './step.js';
 
 /** A tick that is later than this shows that the event loop was blocked. */
 const lateMs = 20;
-/** A pause counts for at most this share of the election timeout, so a timeout lasts several turns of a busy process. */
+/**
+ * A pause of this process counts as silence of its peers for at most this share of the election timeout. A busy process
+ * thus gets several chances to read their messages before it suspects them.
+ */
 const countedShare = 1 / 4;
-/** A longer pause is an outage, and counts in full: the peers may have closed their links and gone on. */
+/**
+ * A pause longer than this counts in full as silence of the peers, because they may have closed their links and gone on
+ * without this server.
+ */
 const outageMs = 5_000;
 
 /** Notices when this server's own process did not run, so that neither its peers nor its disk are blamed for that time. */

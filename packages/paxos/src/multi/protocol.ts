@@ -10,13 +10,16 @@ export type Change =
   | { readonly type: 'remove'; readonly id: NodeId }
   | { readonly type: 'replace'; readonly id: NodeId; readonly address: string; readonly disk: string };
 
-/** Goes with every message, so that any message can commit a block or start a catch-up. */
+/**
+ * The header of every message. It names the sender's last committed block, so any message can make its recipient commit
+ * that block or start to catch up.
+ */
 export interface Sender {
   /** The identity of the sender's disk. */
   readonly disk: string;
   /** See {@link Member.since}. Undefined while the disk is not admitted. */
   readonly since: number | undefined;
-  /** Its last committed block. */
+  /** `height` and `ballot` identify the sender's last committed block. */
   readonly height: number;
   readonly ballot: Ballot;
 }
@@ -33,41 +36,59 @@ export interface Vote {
 export const commitNoticeRound = 0;
 /** The `at` of the echo that stops a server, once the end of its membership is durable. */
 export const stopEchoAt = 0;
-/** The `at` of a probe or stance that is sent only for the height in its header. It is older than any later election. */
+/**
+ * The `at` of a probe, or of its answer (`stance`), that is sent only for the sake of the message headers. A pre-vote
+ * ignores it, because it ignores answers from before its own start.
+ */
 export const notForElection = 0;
 /** The `previous` of a forwarded batch that waits for no other. Sequences count from 1. */
 export const noPreviousBatch = 0;
 /** The `disk` in the answer to a founder whose disk was not recorded. */
 export const notRecorded = '';
 
-/** The `delayMs` of a voter whose state has diverged. It keeps its vote, but any other voter is the better leader. */
+/**
+ * The delay that a voter reports if its application state has diverged. It is so high that healthy voters are preferred
+ * as leader, but the server keeps its vote.
+ */
 export const divergedDelayMs = 60_000;
 
 type Phase = 'starting' | 'serving' | 'stopping';
 
 interface Bodies {
-  /** Pre-vote: would the recipient vote for the sender? It changes nothing there. `at`: a time, or {@link notForElection}. */
+  /**
+   * Asks in a pre-vote whether the recipient would vote for the sender, without binding it. `at` is the time of
+   * sending, or {@link notForElection}.
+   */
   probe: { at: number };
   /** The answer to a probe, with its `at`. `leader`: the ballot of the leader that the sender hears directly. */
   stance: { at: number; willing: boolean; promised: Ballot; leader: Ballot | undefined };
   /** Phase 1a, for all heights that the recipient has not committed. */
   prepare: { ballot: Ballot };
   promise: { ballot: Ballot; accepted: Vote | undefined };
-  /** Phase 2a. */
+  /** Phase 2a: the leader asks the recipient to vote for `block`. */
   accept: { ballot: Ballot; block: Block };
   accepted: { ballot: Ballot; height: number };
   nack: { promised: Ballot };
-  /** `round` counts from 1, or is {@link commitNoticeRound}. */
+  /** The leader's sign of life. `round` numbers its heartbeats from 1, or is {@link commitNoticeRound}. */
   heartbeat: { ballot: Ballot; round: number };
-  /** The sender has promised no higher ballot. `delayMs`: how slowly it responds; undefined if it is unfit to lead. */
+  /**
+   * Answers a heartbeat, and confirms that the sender has promised no higher ballot. `delayMs` is how slowly the sender
+   * responds, or undefined if it is unfit to lead.
+   */
   ack: { ballot: Ballot; round: number; delayMs: number | undefined };
   /** The leader has stepped down and asks the recipient to prepare at once. */
   takeover: { ballot: Ballot };
-  /** A batch for the leader. It may be committed only after the batch `previous` of its session, or {@link noPreviousBatch}. */
+  /**
+   * Sends a batch to the leader. `previous` is the sequence number of the same session's batch that must be committed
+   * first, or {@link noPreviousBatch}.
+   */
   forward: { batch: Batch; since: number; previous: number };
   sync: { id: number };
   synced: { id: number; height: number };
-  /** Only the leader of `ballot` may propose it, and only while the membership is that of height `base`. */
+  /**
+   * Requests a change of membership. Only the leader of `ballot` may propose it, and only while the membership is that
+   * of height `base`, so a delayed copy has no effect.
+   */
   change: { origin: NodeId; id: number; ballot: Ballot; base: number; change: Change };
   declined: { origin: NodeId; id: number; ballot: Ballot; code: ErrorCode; reason: string };
   fetch: { from: number };
@@ -78,18 +99,30 @@ interface Bodies {
   chunk: { id: number; index: number; data: Uint8Array };
   /** A founder asks the others to record its disk. */
   introduce: { founders: string };
-  /** `disk`: the one on record for the recipient. {@link notRecorded} if the two do not agree on the founders. */
+  /**
+   * Answers `introduce`. `disk` is the disk that the sender has recorded for the recipient, or {@link notRecorded} if
+   * their lists of initial members differ.
+   */
   acquainted: { founders: string; disk: string };
   join: { address: string; learner: boolean };
   /** Informs the holder of `disk` that it was admitted, or that it is no member. */
   members: { disk: string; config: Config };
   /** Sent by a server to itself only. It returns once all earlier writes are durable. `at`: a time plus 1, or {@link stopEchoAt}. */
   echo: { at: number };
-  /** From an empty instance. `consents`: it agrees to a founding, but only by others. */
+  /**
+   * An empty instance's state in the bootstrap. Its `stance` is `waits` while a cluster may already exist, `consents`
+   * if it lets others bootstrap one, and `founds` if it is willing to be an initial member.
+   */
   pledge: Pledge & { address: string; stance: 'waits' | 'consents' | 'founds' };
-  /** From an instance to the leader, while it starts or stops, or its address is not on record. */
+  /**
+   * An instance reports its phase and address to the leader, while it starts or stops, or while the membership has
+   * another address for it.
+   */
   presence: { session: number; address: string; phase: Phase };
-  /** The leader lets that run of the recipient become ready, or stop. */
+  /**
+   * Answers `presence`: the leader lets the recipient become ready, or stop. `since` and `session` identify the disk
+   * and the process that asked.
+   */
   cleared: { since: number; session: number; phase: Phase };
 }
 
@@ -97,50 +130,70 @@ interface Bodies {
 export type Body<T extends keyof Bodies = keyof Bodies> = { [K in T]: Readonly<{ type: K } & Bodies[K]> }[T];
 export type Message<T extends keyof Bodies = keyof Bodies> = Body<T> & { readonly sender: Sender };
 
-/** The vocabularies of a Multi-Paxos log. Callers number their appends and changes with increasing tickets. */
+/**
+ * The commands, results, messages and stored records of a Multi-Paxos log. Callers give their appends and changes
+ * increasing numbers, called tickets.
+ */
 export interface MultiProtocol {
   command:
-    /** Retried until it is committed or abandoned. The ticket becomes the batch's sequence. */
+    /**
+     * Appends a batch, and retries until it is committed or abandoned. The ticket becomes the batch's sequence number.
+     */
     | ({ readonly type: 'append'; readonly ticket: number } & Pick<Batch, 'count' | 'hasIds' | 'data'>)
     | { readonly type: 'change'; readonly ticket: number; readonly change: Change }
-    /** Stops retrying. What was sent may still be committed. */
+    /** Stops retrying the append or change with this ticket. If it was already sent, it may still be committed. */
     | { readonly type: 'abandon'; readonly ticket: number }
     /** Finds a height that includes every block that was committed anywhere before the call. */
     | { readonly type: 'sync' }
     /** Adds a chunk to the snapshot that this server is taking. */
     | { readonly type: 'store'; readonly data: Uint8Array }
-    /** Completes that snapshot, or without `head` discards it. */
+    /** Completes the snapshot that `store` has filled, or discards it if `head` is undefined. */
     | { readonly type: 'seal'; readonly head: Head | undefined; readonly reserved: number }
     /** Keeps a snapshot until the next `pin`, even if a newer one arrives. */
     | { readonly type: 'pin'; readonly snapshot: number | undefined }
     /** Sets or removes the application's note on a block. It is stored with the next write, so `done` may come first. */
     | { readonly type: 'note'; readonly height: number; readonly text: string | undefined }
-    /** The notes of all blocks up to this height are complete. It is stored with the next write, like a note. */
+    /**
+     * Records that the application has set its notes on all blocks up to this height. Like a note, this is stored with
+     * the next write.
+     */
     | { readonly type: 'applied'; readonly height: number }
-    /** Writes what would otherwise wait for the next write. */
+    /** Stores the commits and notes that would otherwise wait for the next write. */
     | { readonly type: 'flush' }
     /** What an instance has learned from the servers that it has discovered. */
     | {
         readonly type: 'discovered';
-        /** The servers at all addresses, or undefined if something there forbids a founding. */
+        /**
+         * The ids of the servers at all discovered addresses. Undefined if a bootstrap must wait, for example because
+         * an address has not answered.
+         */
         readonly ids: readonly NodeId[] | undefined;
-        /** @internal One of them belongs to a cluster. */
+        /** @internal Whether a discovered server belongs to a cluster. */
         readonly hasMetMember?: boolean | undefined;
-        /** @internal The most voters that one of them has known this server's cluster to have. */
+        /** @internal The most voters that any discovered server has known this server's cluster to have. */
         readonly mostVoters?: number | undefined;
         /** @internal The members at whose address no process listens. */
         readonly notListening?: readonly NodeId[] | undefined;
-        /** @internal Another copy of this disk has taken its place, which ends this server for good. */
+        /**
+         * @internal Set if another copy of this disk has taken its place. The server then stops permanently, with this
+         * reason.
+         */
         readonly whySuperseded?: string | undefined;
       }
-    /** An instance hands its vote to a learner, if there is one, and takes no other until that is revoked. */
+    /**
+     * Announces that this instance is stopping, so that the leader moves its vote to a learner, if there is one, and
+     * gives it no new vote. `isRevoked` takes the announcement back.
+     */
     | { readonly type: 'resign'; readonly isRevoked: boolean }
     /** Hands the leadership to a voter. Does nothing unless this server leads and reaches it. */
     | { readonly type: 'handOver'; readonly to: NodeId }
     /** Hands the leadership over, and never seeks it again. */
     | { readonly type: 'retire' };
   result:
-    /** `height`: committed here. For an append it is at least that of its block; for a sync, the height it found. */
+    /**
+     * The command has succeeded. For an append, `height` is at least that of its block. For a sync, it is the height
+     * that the caller must apply before it reads.
+     */
     { readonly type: 'done'; readonly height: number } | { readonly type: 'error'; readonly error: SynodError };
   message: Message;
   record: MultiRecord;
@@ -149,13 +202,19 @@ export interface MultiProtocol {
 export interface Tuning {
   /** The longest time between two heartbeats. */
   readonly heartbeatMs: number;
-  /** A leader that is silent for this long, plus up to a heartbeat, is suspected. It grows while network or disks are slow. */
+  /**
+   * The initial election timeout. A follower seeks a new leader after this much silence, plus up to one heartbeat
+   * interval. The timeout grows while the network or the disks are slow.
+   */
   readonly electionMs: number;
   /** A block is full at this size. */
   readonly blockBytes: number;
   /** How many blocks before a snapshot are kept, so that a server which is slightly behind does not need it. */
   readonly keptBlocks: number;
-  /** For a peer that is further behind, the log is kept up to this size or twice that of the snapshot. Default 64 MiB. */
+  /**
+   * How many bytes of blocks are kept for a live peer that needs more than `keptBlocks`. Twice the snapshot's size
+   * applies if that is more. Default 64 MiB.
+   */
   readonly keptBytes?: number;
 }
 
@@ -173,7 +232,10 @@ export interface MultiOptions {
   readonly mayServe?: (() => boolean) | undefined;
   /** @internal While this is true, the server gives no peer its snapshot, and leads only if no other voter can. */
   readonly hasDiverged?: (() => boolean) | undefined;
-  /** @internal While this is false, a disk whose membership has ended does not stop its server yet. Each command asks again. */
+  /**
+   * @internal While this returns false, a server whose membership has ended fails commands, but does not stop yet. It
+   * is called again for each input.
+   */
   readonly mayStop?: (() => boolean) | undefined;
   /** @internal The bytes that have arrived of a peer's incomplete message; 0 if there is none. */
   readonly partialBytesFrom?: ((peer: NodeId) => number) | undefined;
@@ -184,9 +246,15 @@ export interface MultiOptions {
   readonly random: Random;
   /** Unix time in milliseconds. It is only stamped on blocks; no decision depends on it. */
   readonly wallClock: () => number;
-  /** The last block that the application's state includes. A server gets its vote only when that has caught up. */
+  /**
+   * Returns the height of the last block that the application has applied. A server is made a voter only once its
+   * application has caught up.
+   */
   readonly applied?: (() => number) | undefined;
-  /** The application's note on the store as a whole. The first step reads it, and stores it as the note of block 0. */
+  /**
+   * Returns a text that the application attaches to the whole store. The first step stores it as the note of height 0,
+   * where no block exists.
+   */
   readonly storeNote?: (() => string) | undefined;
   readonly tuning?: Partial<Tuning> | undefined;
 }

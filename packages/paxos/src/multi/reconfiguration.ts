@@ -5,17 +5,20 @@ import type { Context } from './context.js';
 import { isMajority, memberOf, type Member } from './model.js';
 import type { Body, Message } from './protocol.js';
 
-/** The bound of `Reconfiguration.#refusals`. */
+/** The most refused changes that a leader remembers. Beyond that it forgets the oldest. */
 const maxRefusals = 1_000;
 
 /** A leader's decisions about the membership: requested changes, servers that ask to join, and their promotion. */
 export class Reconfiguration {
-  /** Receives the refusal of a requested change, and the peer through which the request came. */
+  /** The refusals that the machine has yet to send, each to the server through which the request came. */
   readonly declined: { readonly to: NodeId; readonly message: Body<'declined'> }[] = [];
   readonly #context: Context;
   readonly #ballot: Ballot;
   readonly #since: Time;
-  /** A copy of a refused request may arrive later, and must be refused too. */
+  /**
+   * The errors of refused requests. A delayed copy of such a request must be refused too, because its caller may have
+   * been told that it failed.
+   */
   readonly #refusals = new Map<string, SynodError>();
   readonly #hasCaughtUp: (member: Member) => boolean;
   #requests: { readonly from: NodeId; readonly message: Body<'change'> }[] = [];
@@ -60,7 +63,10 @@ export class Reconfiguration {
     )?.id;
   }
 
-  /** The members that the next block should make, if any. The other requests are dropped, and their senders repeat them. */
+  /**
+   * The membership that the next block should carry, or undefined for no change. At most one requested change is
+   * granted. The others are dropped, and their senders repeat them.
+   */
   next(): Member[] | undefined {
     if (!this.hasWork) return undefined;
     const { config, height } = this.#context.log.head;
@@ -90,16 +96,18 @@ export class Reconfiguration {
     const key = `${id} ${origin}`;
     let outcome = this.#refusals.get(key) ?? membersAfter(config, change, height + 1);
     if (change.type === 'replace' && Array.isArray(outcome)) {
-      // A founder that has moved keeps its disk, which no block may have named yet.
+      // A `replace` may only move an initial member to a new address, on the same disk. No block may have named that
+      // disk yet, so fill it in first, or it would be taken for a new one.
       const members = this.#withFounderDisks(config.members);
       outcome = membersAfter({ ...config, members }, change, height + 1) ?? members;
     }
     if (!(outcome instanceof SynodError)) {
-      // A replacement cannot connect before it is admitted.
+      // Count the replacement as live, because it cannot connect before it is admitted.
       const isLive = (server: NodeId): boolean =>
         context.isLive(server) || (change.type === 'replace' && server === change.id);
       if (!outcome || isMajority(outcome, isLive)) return outcome;
-      if (context.now - this.#since < context.tuning.heartbeatMs * 3) return undefined; // not all have answered yet
+      // A new leader may not have heard from all live members yet, so it does not refuse the change at once.
+      if (context.now - this.#since < context.tuning.heartbeatMs * 3) return undefined;
       const down = outcome.filter((member) => member.role === 'voter' && !isLive(member.id)).map((member) => member.id);
       const reason = `the change would leave the cluster without a majority, because it cannot reach ${down.join(', ')}`;
       outcome = new SynodError('no_quorum', reason);
@@ -111,7 +119,10 @@ export class Reconfiguration {
     return undefined;
   }
 
-  /** Names the disks of the founders, because servers that join cannot know them otherwise. */
+  /**
+   * Fills in the disks of the initial members, as far as this leader knows them. Servers that join later can learn them
+   * only from the log.
+   */
   #withFounderDisks(members: readonly Member[]): Member[] {
     const { self, identity, peers } = this.#context;
     return members.map((member) => {

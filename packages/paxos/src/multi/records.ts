@@ -2,7 +2,9 @@ import { keyPart, type NodeId } from '@synod/kernel';
 import type { Ballot } from '../ballot.js';
 import type { Block, Head, Manifest, Pledge } from './model.js';
 
-/** The `snapshot` of garbage that consists of blocks. Snapshots count from 1. */
+/**
+ * The value of `Garbage.snapshot` for a range of blocks instead of chunks. It is free because snapshot ids start at 1.
+ */
 export const blockGarbage = 0;
 
 /** Records that are no longer needed: the chunks `from` to `to` of a snapshot, or for {@link blockGarbage} those blocks. */
@@ -17,7 +19,7 @@ interface Records {
   log: { head: Head; promised: Ballot; accepted: Ballot | undefined; applied: number };
   /** A committed block, or the accepted one after the head. */
   block: { block: Block };
-  /** What the application noted about a block. */
+  /** A text that the application has attached to a block. */
   note: { text: string };
   /** `first`: the oldest stored block. `drafts`: unfinished snapshots, which a restart turns into garbage. */
   snapshots: {
@@ -28,7 +30,10 @@ interface Records {
     drafts: readonly Garbage[];
   };
   chunk: { data: Uint8Array };
-  /** `founders`: their ids, or empty on a disk that a block must admit. `end`: why it is no longer a member. */
+  /**
+   * This disk's identity and admission (see `Identity`). `founders` holds the ids of the initial members, or is empty
+   * on a disk that a block must admit. `end` says why the disk's membership has ended.
+   */
   identity: {
     disk: string;
     founders: string;
@@ -36,7 +41,7 @@ interface Records {
     session: number;
     end: { readonly code: 'removed' | 'replaced' | 'disk_lost'; readonly reason: string } | undefined;
   };
-  /** The disk of another founder. */
+  /** The disk that this server has recorded for another initial member. */
   peer: { id: NodeId; disk: string };
   pledge: Pledge;
 }
@@ -50,7 +55,10 @@ export const multiKeys = {
   log: 'multi/log',
   snapshots: 'multi/snapshots',
   identity: 'multi/identity',
-  /** Outside `live`, so that a release without instances still opens the store. */
+  /**
+   * An instance's bootstrap state. The key is outside `live`, so that an older release, which cannot decode the record,
+   * still opens the store.
+   */
   pledge: 'founding/pledge',
   peer: (id: NodeId): string => `multi/peer/${keyPart(id)}`,
   block: (height: number): string => `log/${hex(height)}`,
@@ -58,7 +66,10 @@ export const multiKeys = {
   chunk: (snapshot: number, index: number): string => `snapshot/${hex(snapshot)}/${hex(index)}`,
 };
 
-/** Holds a `note` with a number. Like the pledge, it is outside `live`. */
+/**
+ * The key of the most voters that the cluster has had, stored as the text of a `note` record. It is outside
+ * `multiKeys.live`, and `MostVoters` reads it directly.
+ */
 export const mostVotersKey = 'founding/most-voters';
 
 /** Fixed width, so that keys sort like numbers. */

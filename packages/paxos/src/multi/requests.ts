@@ -13,12 +13,15 @@ interface PendingChange {
   readonly ticket: number;
   readonly id: number;
   readonly change: Change;
-  /** The leaders that it was sent to. */
+  /** The ballots of the leaders to which the change was sent. */
   readonly ballots: Ballot[];
 }
 
 interface PendingSync {
-  /** The first request that was sent after it arrived. */
+  /**
+   * The id of the first `sync` message that was sent after this call arrived. An answer to an earlier message could be
+   * stale.
+   */
   readonly id: number;
   readonly isLocal: boolean;
   readonly done: (height: number) => void;
@@ -31,12 +34,18 @@ export class Requests {
   #appends: { readonly operation: OperationId; readonly batch: Batch }[] = [];
   #changes: PendingChange[] = [];
   #syncs: PendingSync[] = [];
-  /** Starts at random, so that an answer to an earlier process matches no request of this one. */
+  /**
+   * The id of the last sync or change. Ids start at a random number, so that an answer from before a restart matches no
+   * new request.
+   */
   #lastId: number;
-  /** The route over which all that is pending was sent, and when an append last made progress. */
+  /**
+   * The route to the leader over which the pending requests were sent. `#progressAt` is when the resend timer for
+   * appends last restarted.
+   */
   #route: Route | undefined;
   #progressAt: Time = 0;
-  /** The admission of this disk under which the pending appends were sent. */
+  /** The height of this disk's admission (`Identity.since`) at the time when the pending appends were sent. */
   #since: number | undefined;
 
   constructor(context: Context, election: Election) {
@@ -46,7 +55,7 @@ export class Requests {
     this.#lastId = Math.floor(context.options.random() * 2 ** 48);
   }
 
-  /** Undefined while requests have nowhere to go. */
+  /** The route to the leader. Undefined while no leader is known, or this disk is not admitted. */
   get route(): Route | undefined {
     return this.#context.identity.isAdmitted ? this.#election.route : undefined;
   }
@@ -86,7 +95,7 @@ export class Requests {
   receive(from: NodeId, message: Body<'forward' | 'sync' | 'synced' | 'change' | 'declined'>): void {
     if (message.type === 'synced') return this.#synced(message.id, message.height);
     if (message.type === 'declined') return this.declined(message);
-    if (!this.#election.isDirect) return; // one hop only, so that nothing circles
+    if (!this.#election.isDirect) return; // relay only straight to the leader, so that requests cannot loop
     if (message.type !== 'sync') return this.#toLeader(message, from);
     const done = (height: number): void => this.#context.send(from, { type: 'synced', id: message.id, height });
     this.#syncs.push({ id: this.#lastId + 1, isLocal: false, done });
@@ -99,12 +108,12 @@ export class Requests {
     const pending = this.#changes.find((change) => change.id === id);
     if (!pending) return;
     this.#changes = this.#changes.filter((change) => change !== pending);
-    // An earlier leader may have proposed it.
+    // The failure is definite only if no other leader was asked, because another one may have proposed the change.
     const definite = pending.ballots.every((asked) => sameBallot(asked, ballot));
     this.#context.fail(pending.operation, new SynodError(code, reason, { definite }));
   }
 
-  /** The head has moved. */
+  /** Answers the appends and changes that the committed blocks have completed. */
   advanced(): void {
     const { self, log, identity, now } = this.#context;
     const { head } = log;
@@ -117,7 +126,10 @@ export class Requests {
     }
   }
 
-  /** Answers the changes that a membership fulfils or rules out. A replacement does not wait until it has settled. */
+  /**
+   * Answers the pending changes that `config` fulfils or makes invalid. Except for a replacement, success is reported
+   * only when `settled`, that is, once a further block is committed.
+   */
   settleChanges(config: Config, settled: boolean): void {
     this.#changes = this.#changes.filter(({ operation, change }) => {
       const outcome = membersAfter(config, change, config.height + 1);
@@ -148,8 +160,9 @@ export class Requests {
   }
 
   /**
-   * No reply shows that a forwarded batch was lost, so its timer allows for the way to the leader and back in a block. The oldest
-   * batch may share that block with the ones behind it.
+   * The extra time before pending batches are resent. Only a timeout can show that a batch was lost, so it must allow
+   * for the bytes to travel to the leader and back in a block. The oldest batch may share that block with later ones,
+   * so up to a full block is counted.
    */
   #transferMs(): number {
     let bytes = 0;
@@ -160,7 +173,10 @@ export class Requests {
     return 2 * transferMs(bytes);
   }
 
-  /** If this disk is admitted a second time, the log forgets its batches, and would take one again. */
+  /**
+   * Fails the pending appends if this disk was admitted a second time. The log then forgets which of its batches are
+   * committed, so resending one could commit it twice.
+   */
   #checkAdmission(): void {
     const { self, identity } = this.#context;
     if (identity.since === this.#since) return;

@@ -24,8 +24,9 @@ export class Draft {
 }
 
 /**
- * Stores snapshots as chunks, and deletes what they make needless. One record names the current snapshot and all
- * garbage, so a snapshot takes effect atomically and a crash leaks nothing.
+ * Stores snapshots as chunks, and deletes the blocks and older snapshots that they replace. One record names the
+ * current snapshot and everything that awaits deletion, so a snapshot takes effect atomically and a crash leaks no
+ * records.
  */
 export class Snapshots {
   current: Manifest | undefined;
@@ -51,7 +52,7 @@ export class Snapshots {
     this.#garbage = [...garbage, ...drafts];
   }
 
-  /** Undefined if the chunk was deleted. */
+  /** Reads one chunk of a snapshot. Undefined if the chunk was deleted. */
   chunk(id: number, index: number): Uint8Array | undefined {
     const record = this.#context.reader.get(multiKeys.chunk(id, index));
     return record?.type === 'chunk' ? record.data : undefined;
@@ -124,7 +125,10 @@ export class Snapshots {
     this.#save();
   }
 
-  /** Gives up the blocks before the snapshot, except those that a live peer still needs, within a bound. */
+  /**
+   * Marks the blocks that the snapshot includes for deletion, except the last `keptBlocks`. Blocks that a live peer
+   * still needs are kept too, up to `keptBytes` or twice the snapshot's size, whichever is more.
+   */
   #trim(): void {
     const context = this.#context;
     const { keptBytes = defaultKeptBytes } = context.tuning;

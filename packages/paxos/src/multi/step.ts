@@ -3,7 +3,10 @@ import type { Head } from './model.js';
 import type { Body, MultiOptions, MultiProtocol, Tuning } from './protocol.js';
 import type { MultiRecord } from './records.js';
 
-/** The effects of a step, and the head of the log after it. Once they are released, that head may be applied. */
+/**
+ * The effects of a step, and the head of the log after it. The application may apply the blocks up to that head once
+ * the kernel has released the effects, which it does when their writes are durable.
+ */
 export class MultiOutput extends Effects<MultiProtocol> {
   head!: Head;
 }
@@ -11,15 +14,18 @@ export class MultiOutput extends Effects<MultiProtocol> {
 /** What a server last heard from a peer. */
 export interface Peer {
   heardAt: Time;
-  /** Its committed height. */
+  /** The peer's committed height. */
   height: number;
-  /** The height of the snapshot that it was last offered. */
+  /** The height of the snapshot that this server last offered to the peer; 0 if none. */
   offered: number;
-  /** The identity of its disk, if it is a founder. */
+  /** The identity of the peer's disk, if the peer is an initial member. */
   founderDisk: string | undefined;
 }
 
-/** What the durable parts of a server see of the current step. `Context` implements and documents it. */
+/**
+ * The part of `Context` that components such as `Log`, `Identity` and `Snapshots` use during a step. `Context`
+ * documents the members.
+ */
 export interface Step {
   readonly self: NodeId;
   readonly options: MultiOptions;

@@ -92,7 +92,7 @@ export class RoundRequests {
   }
 
   add(gather: readonly NodeId[] | undefined, now: Time): void {
-    if (this.#want?.onlyFinish) this.#want = undefined; // a round that gathers also finishes
+    if (this.#want?.onlyFinish) this.#want = undefined; // a full round also commits any accepted block
     if (!this.#want && now !== this.#endedAt) this.#since = now;
     if (gather && !this.#want?.gather && now !== this.#namedEndedAt) this.#nameNone();
     if (gather) this.#namedSince ??= now;

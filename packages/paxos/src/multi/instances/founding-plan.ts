@@ -1,4 +1,6 @@
-// The rules for one plan to found a cluster, as pure functions of what its parties have stated.
+// The rules for a *plan*, which is a proposal to bootstrap a cluster, as pure functions of the messages of its
+// *parties*, the servers that it names. A party *pledges* itself by durably promising to back no other plan. The
+// *founders* are the parties that vote on the plan, and become the initial members. `founding.ts` runs the protocol.
 import { quorumSize, type NodeId } from '@synod/kernel';
 import type { Plan } from '../model.js';
 import type { Body } from '../protocol.js';
@@ -6,15 +8,21 @@ import type { Body } from '../protocol.js';
 /** A server that a plan names. */
 export type Party = Plan['group'][number];
 
-/** What an empty server has said about itself. What it says about a round stays true. */
+/**
+ * An empty server's `pledge` message, with its id and disk. A server never changes its plan or vote within a round, so
+ * an old statement stays true for its round.
+ */
 export type Statement = Body<'pledge'> & { readonly id: NodeId; readonly disk: string };
 
 /** The last statement of each server that is in reach, this one included. */
 export type Statements = ReadonlyMap<NodeId, Statement>;
 
-/** The plan that these servers allow, if any. Only its first party may propose it, so that plans rarely compete. */
+/**
+ * Drafts a plan to bootstrap a cluster of these servers, if all are free and enough are willing to be voters. Only the
+ * first server in the plan may propose it, so that plans rarely compete.
+ */
 export function draftPlan(servers: readonly Statement[], voters: number): Plan | undefined {
-  // The plan would need the pledge of a server that cannot give it now.
+  // Every server must back the plan, which one cannot do while it is waiting or already backs another.
   if (servers.some(({ stance, plan }) => stance === 'waits' || plan !== undefined)) return undefined;
   const byId = [...servers].sort((a, b) => (a.id < b.id ? -1 : 1));
   const willing = byId.filter(({ stance }) => stance === 'founds');
@@ -29,7 +37,10 @@ export function foundersOf({ founders, group }: Plan): Party[] {
   return group.slice(0, founders);
 }
 
-/** Undefined if the party is out of reach, or another disk has its id. */
+/**
+ * The last statement of a server that the plan names. Undefined if that server is out of reach, or runs on another
+ * disk.
+ */
 export function statementOf({ id, disk }: Party, statements: Statements): Statement | undefined {
   const statement = statements.get(id);
   return statement?.disk === disk ? statement : undefined;
@@ -57,9 +68,9 @@ export function hasFailed(plan: Plan, statements: Statements): boolean {
 function hasRuledOut(party: Party, plan: Plan, statements: Statements): boolean {
   const statement = statementOf(party, statements);
   if (!statement) return false;
-  // It has left the plan's round: it never pledged itself, or it has seen the plan fail.
+  // The party has moved on to a later round, so it either never backed this plan or has seen it fail.
   if (statement.round > party.round) return true;
-  // It backs at most one plan in a round.
+  // A party backs at most one plan in a round, so backing another one rules this one out.
   return statement.round === party.round && statement.plan !== undefined && !isSame(statement.plan, plan);
 }
 

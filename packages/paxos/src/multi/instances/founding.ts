@@ -6,7 +6,10 @@ import { firstHead, memberOf, type Config, type Member, type Plan, type Pledge }
 import { notForElection, type Message } from '../protocol.js';
 import { multiKeys, type MultiRecord } from '../records.js';
 
-/** A founder votes against a plan that lacks a pledge after so many election timeouts. */
+/**
+ * An initial member votes against a bootstrap plan if some server has not agreed to it after this many election
+ * timeouts.
+ */
 const patience = 5;
 
 /**
@@ -28,7 +31,7 @@ export class Founding {
   #discovered: readonly NodeId[] | undefined;
   /** The last statement of each linked server. */
   readonly #heard = new Map<NodeId, Statement>();
-  /** What this server last sent to all linked ones. */
+  /** The state that this server last announced to its connected peers, and when. */
   #announced: { readonly at: Time; readonly pledge: Pledge; readonly stance: Statement['stance'] } | undefined;
 
   constructor(context: Context) {
@@ -42,7 +45,10 @@ export class Founding {
     return this.#pledge;
   }
 
-  /** Why this server has founded no cluster yet. Undefined if it is not about to. */
+  /**
+   * Explains why this empty instance has not bootstrapped a cluster yet. Undefined if it is not an empty instance, or
+   * knows that a cluster exists.
+   */
   get problem(): string | undefined {
     if (!this.#isActive || this.#pledge.knowsCluster) return undefined;
     const { voters, found } = this.#context.options.instance!;
@@ -69,7 +75,10 @@ export class Founding {
     else this.#heard.delete(peer);
   }
 
-  /** A server that belongs to a cluster has answered or sent something. That is stored, because the cluster may be out of reach later. */
+  /**
+   * Notes that a member of an existing cluster was seen. This is stored, so that this server does not bootstrap a
+   * second cluster when the first is out of reach later.
+   */
   sawMember(): void {
     if (this.#isActive && !this.#pledge.knowsCluster) this.#save({ knowsCluster: true });
   }
@@ -81,7 +90,10 @@ export class Founding {
     this.#review();
   }
 
-  /** A founder that has missed the votes finds its disk among the members. */
+  /**
+   * Completes the bootstrap on an initial member that has missed the votes, once a peer reports a membership with its
+   * disk.
+   */
   membersReported(config: Config): void {
     const { plan } = this.#pledge;
     const isFounder = this.#context.identity.selfIn(config)?.since === 0;
@@ -94,13 +106,16 @@ export class Founding {
     this.#review();
   }
 
-  /** Whether this is an empty instance. A restored disk already knows its founders, who admit it. */
+  /**
+   * Whether this is an empty instance, which may take part in a bootstrap. A restored disk does not: the restore has
+   * written its initial members, and they admit it.
+   */
   get #isActive(): boolean {
     const { options, identity } = this.#context;
     return options.instance !== undefined && identity.admission === 'applicant';
   }
 
-  /** This server, and all that it knows of. */
+  /** The ids of this server, its connected peers and the discovered servers. */
   get #view(): NodeId[] {
     const { self, linked } = this.#context;
     return [...new Set([self, ...linked, ...(this.#discovered ?? [])])];
@@ -123,7 +138,7 @@ export class Founding {
     return new Map(this.#heard).set(this.#context.self, this.#own);
   }
 
-  /** False for a server that has not said so itself. */
+  /** Whether a server has stated that it knows of no existing cluster. False if it has not been heard. */
   #knowsNoCluster(id: NodeId): boolean {
     const pledge = id === this.#context.self ? this.#pledge : this.#heard.get(id);
     return pledge !== undefined && !pledge.knowsCluster;
@@ -156,7 +171,10 @@ export class Founding {
     this.#announce();
   }
 
-  /** Pledges itself to a plan that names it, or rules that plan out, which frees those that have pledged. */
+  /**
+   * Looks for a peer's plan that names this server, and backs it if it is acceptable. Otherwise this server moves to
+   * its next round, which makes the plan fail and frees the servers that back it.
+   */
   #consider(): void {
     const plans = [...this.#heard.values()].map(({ plan }) => plan);
     const plan = plans.find((each) => each?.group.some(this.#isOwn));
@@ -172,15 +190,18 @@ export class Founding {
   #agreesTo(plan: Plan): boolean {
     const stance = this.#stance;
     if (stance === 'waits') return false;
-    // With `found: false` it lets others found a cluster, but is no founder.
+    // With `found: false`, this server lets others bootstrap a cluster, but must not be an initial member.
     if (stance === 'consents' && foundersOf(plan).some(this.#isOwn)) return false;
-    // The proposer may have another value of `voters`.
+    // Refuse a plan with fewer voters than this server's option `voters`. The proposer may be configured differently.
     if (plan.founders < this.#context.options.instance!.voters) return false;
     // A server that the plan leaves out would be free to found another cluster.
     return this.#view.every((id) => plan.group.some((party) => party.id === id));
   }
 
-  /** A party that is no founder keeps its pledge to a chosen plan, and joins the cluster like any later instance. */
+  /**
+   * Votes on the plan that this server backs, and acts on its outcome. Only the initial members vote. Any other server
+   * stays bound to a chosen plan, and joins the cluster like a later instance.
+   */
   #pursue(plan: Plan): void {
     const isFounder = foundersOf(plan).some(({ id }) => id === this.#context.self);
     const hasVoted = this.#pledge.vote !== undefined;
@@ -195,12 +216,16 @@ export class Founding {
     if (isFullyPledged(plan, this.#statements)) {
       this.#save({ vote: true });
     } else if (now - this.#pledgedAt > patience * timeoutMs) {
-      // A party may be gone for good. Enough no votes let the others try again without it.
+      // A server in the plan may be permanently gone. Enough votes against the plan let the others try again without
+      // it.
       this.#save({ vote: false });
     }
   }
 
-  /** Sends its statement when that has changed, and again after each election timeout, because a message may be lost. */
+  /**
+   * Sends this server's `pledge` message when its content has changed, and again after each election timeout, because a
+   * message may be lost.
+   */
   #announce(): void {
     const { now, timeoutMs, linked } = this.#context;
     const { round, plan, vote, knowsCluster, address, stance } = this.#own;

@@ -8,7 +8,7 @@ import type { Step } from '../step.js';
  */
 export class MostVoters {
   readonly #context: Step;
-  /** Undefined until this disk has known a membership as an instance. */
+  /** The highest number of voters seen. Undefined until this disk, running as an instance, has seen a membership. */
   #count: number | undefined;
 
   constructor(context: Step) {
@@ -24,7 +24,8 @@ export class MostVoters {
   /** Called at each start, with the stored members. */
   begin(members: readonly Member[]): void {
     const { instance } = this.#context.options;
-    // A store of an earlier release or a fixed configuration has no record. With several voters, it may have had more.
+    // A disk from an earlier release or a fixed configuration has no stored count. If its cluster has several voters,
+    // it may once have had more, so assume the full configured number.
     const mayHaveShrunk = this.#count === undefined && members.filter(isVoter).length > 1;
     if (instance && mayHaveShrunk) this.raiseTo(instance.voters);
     this.see(members);

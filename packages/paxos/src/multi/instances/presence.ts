@@ -3,10 +3,13 @@ import type { Context } from '../context.js';
 import { isMajority } from '../model.js';
 import type { Body, Message } from '../protocol.js';
 
-/** A stop expects no answer from a leader that has been missing for so many election timeouts. */
+/** A stopping instance expects no permission to stop once it has heard no leader for this many election timeouts. */
 const patience = 8;
 
-/** An instance's side of `Roster`: it reports its address to the leader, and asks before it becomes ready or stops. */
+/**
+ * Reports this instance's address to the leader, and asks for permission before it becomes ready or stops. `Roster` is
+ * the leader's side.
+ */
 export class Presence {
   hasResigned = false;
   readonly #context: Context;
@@ -19,7 +22,10 @@ export class Presence {
     this.#context = context;
   }
 
-  /** Whether it has caught up and taken any vacant vote since its start. Always true with a fixed configuration. */
+  /**
+   * Whether this instance has caught up since its start, and has become a voter if one was lacking. Always true with a
+   * fixed configuration.
+   */
   get isReady(): boolean {
     const { options, log } = this.#context;
     if (!options.instance) return true;
@@ -40,13 +46,19 @@ export class Presence {
     else this.#answer();
   }
 
-  /** The peer may hold the report that this instance was stopping before its restart, and would give it no vote. */
+  /**
+   * Sends a newly connected peer this instance's current phase. The peer may still hold a `stopping` report from before
+   * a restart, and as leader would then not make this instance a voter.
+   */
   linkUp(peer: NodeId): void {
     const { identity, options } = this.#context;
     if (options.instance && identity.selfIn(identity.config)) this.#context.send(peer, this.#report);
   }
 
-  /** `leader`: only if this server hears it. */
+  /**
+   * Sends this instance's report when one is due, and lets a stop go ahead if no leader can answer it. `leader` is
+   * undefined unless this server leads or hears the leader directly.
+   */
   tick(leader: NodeId | undefined): void {
     const { self, now, timeoutMs, linked, identity, options, roles } = this.#context;
     if (!options.instance) return;
@@ -57,7 +69,8 @@ export class Presence {
     if (this.hasResigned && lacksLeader && !roles.mayYetLoseVote) this.#answer();
     const own = identity.selfIn(config);
     const { address } = options.join!;
-    // Any instance may lead next, and must know by then which voters are stopping, and which learners not to wait for.
+    // A stopping instance tells all servers, because any of them may lead next. That leader must know which voters are
+    // stopping, and which learners cannot take over a vote.
     if (this.hasResigned && own) this.#context.send([self, ...linked], this.#report);
     else if (leader !== undefined && (this.#phase !== 'serving' || own?.address !== address))
       this.#context.send(leader, this.#report);

@@ -3,7 +3,10 @@ import type { Context } from '../context.js';
 import type { Member } from '../model.js';
 import type { Message } from '../protocol.js';
 
-/** Ticks are remembered for so many election timeouts. A slower answer is judged by the oldest one. */
+/**
+ * The leader's height at each tick is kept for this many election timeouts. An answer to an older heartbeat is compared
+ * with the oldest height kept.
+ */
 const rememberedFor = 8;
 
 /** The leader's committed height when it sent the heartbeat of a tick. */
@@ -19,9 +22,12 @@ interface Mark {
  */
 export class Progress {
   readonly #context: Context;
-  /** The oldest first. Never empty. */
+  /** The leader's height at each recent tick, oldest first. Never empty. */
   readonly #marks: Mark[];
-  /** The height that each member must have, by its last answer. A member that is unfit to vote has no entry. */
+  /**
+   * The height that each member needs to count as caught up, given the last heartbeat that it answered. A member that
+   * is unfit to vote has no entry.
+   */
   readonly #due = new Map<NodeId, number>();
 
   constructor(context: Context) {
@@ -29,7 +35,7 @@ export class Progress {
     this.#marks = [{ round: 0, at: context.now, height: context.log.head.height }];
   }
 
-  /** The heartbeat of a tick was sent in this round. */
+  /** Records the leader's height for the heartbeat number `round`, which this tick has just sent. */
   tick(round: number): void {
     const { now, log, timeoutMs } = this.#context;
     this.#marks.push({ round, at: now, height: log.head.height });
@@ -56,15 +62,22 @@ export class Progress {
     return peers.get(id)!.height >= Math.max(since, due);
   };
 
-  /** Whether a live member has reported the height of one to two ticks ago. Only such a one takes over without a pause. */
+  /**
+   * Whether a live member has reached the height that the leader had one to two ticks ago. Only such a member can take
+   * over the leadership without a pause.
+   */
   isCloseBehind(member: Member): boolean {
-    // A busy leader needs several of its own ticks for a round trip, so under writes every report seems old.
+    // A leader with a busy event loop needs several ticks for a round trip, so under load every reported height seems
+    // old. Use the more lenient test then.
     if (this.#context.pauses.isBusy && this.hasCaughtUp(member)) return true;
     const { height } = this.#marks.at(-2) ?? this.#marks[0]!;
     return this.#context.peers.get(member.id)!.height >= height;
   }
 
-  /** A member may lack the blocks of the election timeout before a heartbeat, because it may be fetching them. */
+  /**
+   * The height that a member should have when it answers heartbeat number `round`: the leader's height one election
+   * timeout before that heartbeat. The member may still be fetching later blocks.
+   */
   #heightDueIn(round: number): number {
     const oldest = this.#marks[0]!;
     const sent = this.#marks.findLast((mark) => mark.round <= round) ?? oldest;

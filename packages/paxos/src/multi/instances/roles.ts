@@ -6,25 +6,28 @@ import { isVoter, type Member } from '../model.js';
 
 /** What a leader knows about one member. */
 export interface Condition {
-  /** The leader has heard it recently. */
+  /** Whether the leader has heard from the member recently. */
   readonly isLive: boolean;
-  /** The leader has a link to it, or has lost that link lately without hearing that it stops. */
+  /**
+   * Whether the leader has a link to the member, or has lost the link recently without being told that the member is
+   * stopping.
+   */
   readonly isWithinReach: boolean;
-  /** It has been absent for long enough to lose its vote. */
+  /** Whether the member has been absent for long enough to lose its vote. */
   readonly isDead: boolean;
-  /** It has been absent for `removeAfterMs`. */
+  /** Whether the member has been absent for `removeAfterMs`. */
   readonly hasExpired: boolean;
   readonly hasCaughtUp: boolean;
-  /** It has asked to stop. */
+  /** Whether the member has asked to stop. */
   readonly isStopping: boolean;
-  /** Where it last said that it is. */
+  /** The address that the member last reported, or else the one in the membership. */
   readonly address: string;
 }
 
 /** All that a leader's decisions about the members depend on. */
 export interface Situation {
   readonly leader: NodeId;
-  /** The last committed block. */
+  /** The height of the last committed block. */
   readonly height: number;
   /** The members after that block. */
   readonly members: readonly Member[];
@@ -32,7 +35,7 @@ export interface Situation {
   readonly conditions: ReadonlyMap<NodeId, Condition>;
   /** The empty disks that ask to be admitted. */
   readonly joins: readonly Join[];
-  /** The option `voters`. */
+  /** How many voters the cluster should have (the option `voters`). */
   readonly wantedVoters: number;
   /** The most voters that the cluster has had at once. */
   readonly mostVoters: number;
@@ -48,7 +51,8 @@ export function nextMembers(situation: Situation): Member[] | undefined {
   const assigned = assignVotes(situation, moved);
   const remaining = removeAbsentLearners(situation, assigned);
   const next = admitJoiners(situation, remaining);
-  // Each step passes on the very object of a member that it does not change.
+  // Comparing by identity is enough, because the functions above return the same object for a member that they do not
+  // change.
   const isUnchanged = next.length === members.length && next.every((member, i) => member === members[i]);
   return isUnchanged ? undefined : next;
 }
@@ -64,7 +68,10 @@ export function mayBecomeReady(situation: Situation, member: Member): boolean {
   return workingVoters.length >= situation.wantedVoters;
 }
 
-/** Whether a stopping instance may go. A voter waits for as long as a later block can still take its vote. */
+/**
+ * Whether a stopping instance may shut down. A voter must wait for as long as a change of membership could still move
+ * or drop its vote.
+ */
 export function mayStop(situation: Situation, member: Member): boolean {
   if (!isVoter(member)) return true;
   const staying = situation.members.filter((other) => !conditionOf(situation, other).isStopping);
@@ -72,12 +79,16 @@ export function mayStop(situation: Situation, member: Member): boolean {
   const hasSuccessor = staying.some((other) => !isVoter(other) && conditionOf(situation, other).isWithinReach);
   // Enough voters stay, so this vote is dropped as soon as one of them can lead.
   const isSurplus = staying.filter(isVoter).length >= situation.wantedVoters;
-  // The other voter goes on alone as soon as it has caught up.
+  // In a cluster that may shrink from two voters to one, the other voter becomes the only one as soon as it has caught
+  // up.
   const hasPartner = mayShrink(situation) && staying.some(isVoter);
   return !hasSuccessor && !isSurplus && !hasPartner;
 }
 
-/** An instance may restart at another address. The others must know it after their own restart. */
+/**
+ * Puts each member's reported address into the membership. An instance may restart at another address, which its peers
+ * must still know after their own restart.
+ */
 function updateAddresses(situation: Situation, members: readonly Member[]): Member[] {
   return members.map((member) => {
     const { address } = conditionOf(situation, member);
@@ -99,14 +110,16 @@ function chooseVoters(situation: Situation, members: readonly Member[]): Set<Mem
   const chosen = new Set(rankForVotes(situation, members).slice(0, wantedVoters));
   const staying = members.filter((member) => isVoter(member) && isStaying(situation, member));
   const working = staying.filter((member) => canVote(situation, member));
-  // A new leader may not have heard its voters yet, and could drop the only ones that are not stopping.
+  // While too few voters are known to have caught up, keep all that are neither dead nor stopping. A new leader may not
+  // have heard from them yet, and could otherwise drop the only ones that will stay.
   if (working.length < wantedVoters) {
     for (const member of staying) chosen.add(member);
   }
   // A leader gives up its vote by handing over, so another voter must be able to lead first.
   const leader = members.find((member) => isVoter(member) && member.id === situation.leader);
   if (leader && working.length === 0) chosen.add(leader);
-  // If both voters are stopping, neither works, and both keep their votes.
+  // Shrink from two voters to one only if that one has caught up and stays. If both are stopping, both keep their
+  // votes.
   if (mayShrink(situation) && working.length > 0) {
     const stopping = members.filter((member) => conditionOf(situation, member).isStopping);
     for (const member of stopping) chosen.delete(member);
@@ -115,9 +128,10 @@ function chooseVoters(situation: Situation, members: readonly Member[]): Set<Mem
 }
 
 /**
- * Whether a stopping voter gives up its vote even if no learner takes it. A single instance gets a second voter in every
- * rollout, and would be left without a majority. A cluster that has had all its voters is expected to keep each write on
- * several disks, so it waits for them instead.
+ * Whether a stopping voter gives up its vote even if no learner takes it. That holds for a cluster of two voters that
+ * has never had the configured number. Say that S1 runs alone, and a rolling update starts S2, which becomes a voter.
+ * If S1 stopped with its vote, S2 would have no majority. A cluster that has had all its voters does not shrink,
+ * because it is expected to keep each write on several disks.
  */
 function mayShrink({ members, mostVoters, wantedVoters }: Situation): boolean {
   return members.filter(isVoter).length === 2 && mostVoters < wantedVoters;
@@ -129,7 +143,7 @@ function rankForVotes(situation: Situation, members: readonly Member[]): Member[
   // Among equals the leader comes first, because taking its vote costs an election.
   const leaderFirst = [...voters.filter(({ id }) => id === situation.leader), ...voters];
   const ranks = [
-    // Voters that work keep their votes.
+    // Voters that have caught up and are not stopping keep their votes.
     leaderFirst.filter((member) => canVote(situation, member)),
     // So do voters that are behind or briefly silent, or else every hiccup would change the membership.
     voters.filter((member) => isStaying(situation, member)),
@@ -142,7 +156,9 @@ function rankForVotes(situation: Situation, members: readonly Member[]): Member[
   return [...new Set(ranks.flat())];
 }
 
-/** A member goes only after an earlier block has taken its vote. */
+/**
+ * Removes the learners that are gone. A voter is never removed directly: an earlier block must have made it a learner.
+ */
 function removeAbsentLearners(situation: Situation, members: readonly Member[]): Member[] {
   const voters = [...situation.members, ...members].filter(isVoter).map(({ id }) => id);
   return members.filter((member) => voters.includes(member.id) || !isGone(situation, member, members));
@@ -151,7 +167,8 @@ function removeAbsentLearners(situation: Situation, members: readonly Member[]):
 function isGone(situation: Situation, member: Member, members: readonly Member[]): boolean {
   const { hasExpired, isDead } = conditionOf(situation, member);
   if (hasExpired) return true;
-  // A newer member at its address is most likely the same instance on an empty volume, so there is no need to wait.
+  // A live, newer member at the same address is most likely the same instance on an empty volume, so the old member can
+  // be removed before `removeAfterMs`.
   const isDisplaced = members.some(
     (other) => other.address === member.address && other.since > member.since && conditionOf(situation, other).isLive,
   );
@@ -175,7 +192,7 @@ function admitJoiners(situation: Situation, members: readonly Member[]): Member[
   return admitted;
 }
 
-/** Whether a vote is of use with this member, now and for some time. */
+/** Whether a member would be a useful voter: it has caught up, and is not about to stop. */
 function canVote(situation: Situation, member: Member): boolean {
   const { hasCaughtUp, isStopping } = conditionOf(situation, member);
   return hasCaughtUp && !isStopping;

@@ -8,17 +8,20 @@ import type { Step } from '../step.js';
 
 /** A member counts as dead when it has been absent for so many election timeouts. */
 const deadAfter = 3;
-/** A report counts for so many election timeouts. */
+/** An instance's `presence` report is dropped after this many election timeouts. */
 const reportLasts = 8;
-/** A member whose link is down is expected back for so long. It is as long as a stop waits for its vote to move. */
+/**
+ * How long a member whose link is down is expected to return. It equals the time for which a stopping instance waits
+ * for its vote to be moved.
+ */
 const expectedBackMs = 20_000;
 
 /** The last moment at which this server had a link to a member. */
 interface Contact {
   readonly at: Time;
-  /** The member had said that it stops. */
+  /** Whether the member had reported by then that it was stopping. */
   readonly wasStopping: boolean;
-  /** There has been no link yet, and `at` is when this server started or learned of the member. */
+  /** True if there has been no link yet. `at` is then when this server started or learned of the member. */
   readonly isAssumed: boolean;
 }
 
@@ -26,7 +29,7 @@ interface Contact {
 interface Report extends Body<'presence'> {
   readonly since: number | undefined;
   readonly at: Time;
-  /** Whether the leader has answered it. */
+  /** Whether the leader has answered this report with `cleared`, the permission to become ready or to stop. */
   isCleared: boolean;
 }
 
@@ -36,9 +39,12 @@ interface Report extends Body<'presence'> {
  */
 export class Roster {
   readonly #context: Step & { readonly log: Log };
-  /** How long each absent member has been so, by {@link keyOf}. */
+  /** For how many milliseconds each absent member has been absent, keyed by {@link keyOf}. */
   #absentMs = new Map<string, number>();
-  /** By {@link keyOf}. Unlike an absence, it also ages while there is no leader. */
+  /**
+   * The last contact with each member, keyed by {@link keyOf}. Unlike `#absentMs`, its age also grows while there is no
+   * leader.
+   */
   #contacts = new Map<string, Contact>();
   #tickedAt: Time;
   readonly #reports = new Map<NodeId, Report>();
@@ -51,15 +57,21 @@ export class Roster {
     this.#tickedAt = context.now;
   }
 
-  /** A leader with a fixed configuration changes nothing, but still answers the instances. */
+  /**
+   * Whether a leader must consult the roster at each tick. One with a fixed configuration assigns no roles here, but
+   * must still answer the reports of instances.
+   */
   get isNeeded(): boolean {
     return this.#context.options.instance !== undefined || this.#reports.size > 0;
   }
 
-  /** `leader`: only if this server is it, or hears it. */
+  /**
+   * Drops old reports, and updates the members' contacts and absences. `leader` is undefined unless this server leads
+   * or hears the leader directly.
+   */
   tick(leader: NodeId | undefined): void {
     const { self, now, timeoutMs, tuning, options } = this.#context;
-    // A pause of this server is no absence of the others, so it counts as one long tick.
+    // Cap the elapsed time, so that a pause of this process does not count as an absence of the other members.
     const elapsedMs = Math.min(now - this.#tickedAt, 2 * tuning.heartbeatMs);
     this.#tickedAt = now;
     for (const [id, { at }] of this.#reports) {
@@ -67,7 +79,7 @@ export class Roster {
     }
     if (options.instance) this.#noteContacts();
     if (leader !== self) this.#joins.clear();
-    // Without a leader, this server may be the one that is cut off.
+    // Count absences only while there is a leader. Without one, this server may itself be the one that is cut off.
     if (leader !== undefined && options.instance) this.#countAbsences(leader, elapsedMs);
   }
 
@@ -76,7 +88,7 @@ export class Roster {
     const isOfEarlierStart = last !== undefined && last.since === since && last.session > presence.session;
     if (isOfEarlierStart) return;
     this.#reports.set(from, { ...presence, since, at: this.#context.now, isCleared: false });
-    // A stopping instance may be gone before the next tick.
+    // Update the contact at once, because a stopping instance may be gone before the next tick.
     const member = memberOf(this.#context.log.head.config, from);
     if (member && member.since === since) this.#contacts.set(keyOf(member), this.#contactWith(member));
   }
@@ -85,15 +97,19 @@ export class Roster {
     this.#joins.set(request.id, request);
   }
 
-  /** The members that the next block should make, if any. The present ones must be settled, and no block in flight. */
+  /**
+   * The membership that the next block should carry, or undefined for no change. Call this only when no block is in
+   * flight, and a further block has been committed since the last change.
+   */
   next(hasCaughtUp: (member: Member) => boolean): Member[] | undefined {
     const context = this.#context;
     const situation = this.#situation(hasCaughtUp);
-    // An instance that is not admitted now asks again.
+    // Requests to join can be dropped, because an instance repeats its request until it is admitted.
     this.#joins.clear();
     const members = context.options.instance && nextMembers(situation);
     if (!members) {
-      // Only now, because a change that is due may be the one that an instance waits for.
+      // Let instances become ready or stop only when no change is due, because they may have to wait for that very
+      // change.
       this.#answerReports(situation);
       return undefined;
     }
@@ -102,8 +118,8 @@ export class Roster {
   }
 
   /**
-   * @internal Whether a leader could still move the vote of this server, which stops and hears none. That takes a
-   * majority, which may only be out of reach for a moment.
+   * @internal Whether a future leader could still move this server's vote to another member. A stopping server without
+   * a leader keeps waiting while that holds, because the majority may be out of reach only for a moment.
    */
   get mayYetLoseVote(): boolean {
     const { self } = this.#context;
@@ -113,7 +129,10 @@ export class Roster {
     return isMajority(situation.members, (id) => id === self || situation.conditions.get(id)!.isWithinReach);
   }
 
-  /** @internal The members that go on without a majority if this server stops now. */
+  /**
+   * @internal The remaining members, if this server is a voter and they would have no majority once it stops. Otherwise
+   * empty.
+   */
   get strandedByStop(): Member[] {
     const { self, log, linked } = this.#context;
     const { members } = log.head.config;
@@ -128,7 +147,8 @@ export class Roster {
     const contacts = new Map<string, Contact>();
     for (const member of log.head.config.members) {
       const last = this.#contacts.get(keyOf(member));
-      // A member that this server has only just learned of, or has had no time to reach since its start, is expected too.
+      // A disconnected member keeps its last contact. One that has none yet gets an assumed contact, so that it has
+      // time to connect.
       contacts.set(keyOf(member), last && !linked.has(member.id) ? last : this.#contactWith(member));
     }
     this.#contacts = contacts;
@@ -147,13 +167,17 @@ export class Roster {
     const { now, linked } = this.#context;
     if (linked.has(member.id)) return true;
     const contact = this.#contacts.get(keyOf(member));
-    if (!contact) return true; // it was admitted since the last tick
-    // It ended before this server could hear it say so, as the first instances of a rollout do.
+    if (!contact) return true; // the member was admitted since the last tick
+    // Do not expect a member that this server has never reached, and at whose address nothing listens. It has stopped
+    // before it could tell this server, as the first instances in a rolling update do.
     if (contact.isAssumed && this.notListening.includes(member.id)) return false;
     return !contact.wasStopping && now - contact.at < expectedBackMs;
   }
 
-  /** Followers count too, so that a new leader need not start from zero. */
+  /**
+   * Adds the elapsed time to the absence of each silent member. Followers count absences too, so that a new leader need
+   * not start from zero.
+   */
   #countAbsences(leader: NodeId, elapsedMs: number): void {
     const context = this.#context;
     const absentMs = new Map<string, number>();
@@ -197,7 +221,10 @@ export class Roster {
     };
   }
 
-  /** Lets instances become ready, or stop. One that may stop gets no vote afterwards, because its report stays. */
+  /**
+   * Sends `cleared` to the instances that may become ready or stop. Their reports are kept, so that a stopping one is
+   * not made a voter afterwards.
+   */
   #answerReports(situation: Situation): void {
     for (const member of situation.members) {
       const report = this.#reportOf(member);
@@ -221,14 +248,14 @@ export class Roster {
     }
   }
 
-  /** A report from another disk under the member's id does not count. */
+  /** The member's last report. One from another disk under the same id is ignored. */
   #reportOf({ id, since }: Member): Report | undefined {
     const report = this.#reports.get(id);
     return report?.since === since ? report : undefined;
   }
 }
 
-/** Differs between two disks under one id. */
+/** A map key for a member. It includes the height of admission, so that two disks under one id get different keys. */
 function keyOf({ id, since }: Member): string {
   return `${since} ${id}`;
 }
