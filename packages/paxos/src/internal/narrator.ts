@@ -4,7 +4,7 @@ import type { Ballot } from '../ballot.js';
 import type { PaxosRecord } from '../encoding/records.js';
 import type { PaxosMessage } from '../messages.js';
 import { contentsOf, type ShowValue } from './message-contents.js';
-import { isOfRound, isVote, reactionTo, type ReplyStanding } from './reactions.js';
+import { isOfRound, isVote, reactionTo, type ReplyRelevance } from './reactions.js';
 
 /** Any protocol that is built on `Consensus`. */
 interface Narrated<T> extends Protocol {
@@ -15,7 +15,7 @@ interface Narrated<T> extends Protocol {
 type Head = Extract<PaxosRecord<unknown>, { kind: 'head' }>;
 
 /** The latest attempt that the server was seen to lead. */
-interface Led {
+interface LedAttempt {
   readonly ballot: Ballot;
   readonly height: number;
   /** The type of reply that the attempt's current phase waits for; undefined once the attempt is over. */
@@ -28,7 +28,7 @@ export class PaxosNarrator<T> implements Narrator<Narrated<T>> {
   readonly #self: NodeId;
   readonly #quorum: number;
   readonly #showValue: ShowValue<T>;
-  #led: Led | undefined;
+  #led: LedAttempt | undefined;
   #height: number | undefined;
 
   constructor(self: NodeId, members: readonly NodeId[], showValue: ShowValue<T>) {
@@ -72,7 +72,7 @@ export class PaxosNarrator<T> implements Narrator<Narrated<T>> {
     return `${this.#self} ${reaction}.`;
   }
 
-  #standingOf(from: NodeId, message: PaxosMessage<T>): ReplyStanding | undefined {
+  #standingOf(from: NodeId, message: PaxosMessage<T>): ReplyRelevance | undefined {
     const led = this.#led;
     if (!led || !isVote(message)) return undefined;
     if (led.awaits === undefined || !isOfRound(message, led)) return 'late';

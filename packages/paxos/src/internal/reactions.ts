@@ -18,7 +18,7 @@ export interface Handled {
   /** The receiver's committed height after the step; undefined if no write or status message has revealed it yet. */
   readonly height: number | undefined;
   /** How a reply relates to the receiver's own attempt; undefined if that began before the narration. */
-  readonly standing: ReplyStanding | undefined;
+  readonly standing: ReplyRelevance | undefined;
   /** The replies to the running phase so far, this one and the receiver's own included. */
   readonly heard: number;
   /**
@@ -29,7 +29,7 @@ export interface Handled {
   readonly quorum: number;
 }
 
-export type ReplyStanding = 'counts' | 'repeated' | 'late';
+export type ReplyRelevance = 'counts' | 'repeated' | 'late';
 
 /** What the receiver did with a message, and why: a sentence without its subject and its full stop. */
 export function reactionTo(message: Message, handled: Handled): string {

@@ -27,10 +27,10 @@ export class Attempt<T> {
   heard: Quorum;
   /**
    * `quorumAt` is when the attempt, having a quorum of promises, began its limited wait for the other reachable
-   * servers. `gatheredAt` is the deadline of that wait.
+   * servers. `gatherUntil` is the deadline of that wait.
    */
   quorumAt: Time | undefined;
-  gatheredAt: Time | undefined;
+  gatherUntil: Time | undefined;
   /** When the Prepare or Accept is next resent to the servers that have not answered. */
   resendAt: Time;
   #resends = 0;
@@ -105,7 +105,7 @@ export class Attempt<T> {
   }
 
   get wakeAt(): Time {
-    return Math.min(this.resendAt, this.gatheredAt ?? Number.POSITIVE_INFINITY);
+    return Math.min(this.resendAt, this.gatherUntil ?? Number.POSITIVE_INFINITY);
   }
 
   /** Restarts the resend timer when the request of a phase is sent for the first time. */
@@ -135,7 +135,7 @@ export class Attempt<T> {
       this.proposal = { block: makeBlock(content, codec), fresh: true };
     }
     this.heard = new Quorum(members);
-    this.gatheredAt = undefined;
+    this.gatherUntil = undefined;
     this.#transferMs = transferMs(sizeOfEntries(this.proposal.block.entries, codec));
     this.sent(now);
     return true;

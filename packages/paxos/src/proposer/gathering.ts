@@ -55,13 +55,13 @@ export class Gathering {
    * in its `gather`.
    */
   limit(attempt: Attempt<unknown>, now: Time): void {
-    if (attempt.gatheredAt !== undefined || !attempt.heard.reached || this.#requests.isPatient(attempt)) return;
+    if (attempt.gatherUntil !== undefined || !attempt.heard.reached || this.#requests.waitsForNamed(attempt)) return;
     const { gatherMs, noQuorumMs } = this.#timing;
     const timeoutMs = this.#responsiveness.timeoutMs(attempt.missing(this.responsive(now)));
     attempt.quorumAt = now;
     // The extra time for slow peers is capped at half the no-quorum timeout, which must not end a round that has a
     // quorum.
-    attempt.gatheredAt = now + Math.max(gatherMs, Math.min(timeoutMs, noQuorumMs / 2));
+    attempt.gatherUntil = now + Math.max(gatherMs, Math.min(timeoutMs, noQuorumMs / 2));
   }
 
   /**
@@ -75,7 +75,7 @@ export class Gathering {
 
   /** Whether the deadline has passed, so that the attempt goes on without the missing promises. */
   isOver(attempt: Attempt<unknown>, now: Time): boolean {
-    if (attempt.gatheredAt === undefined || now < attempt.gatheredAt) return false;
+    if (attempt.gatherUntil === undefined || now < attempt.gatherUntil) return false;
     for (const peer of attempt.missing(this.responsive(now))) this.#responsiveness.missed(peer, now);
     return true;
   }

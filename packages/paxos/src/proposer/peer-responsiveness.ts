@@ -11,7 +11,7 @@ const forgivenAfter = 20;
  * Caps a measured delay at this many times `inTimeMs`, because the cause may have been a pause of this server and not
  * the peer.
  */
-const mostPatience = 10;
+const maxDelayFactor = 10;
 
 /**
  * How each server answers requests of this one. Only an answer shows that both directions work: a link that is up, or a
@@ -55,7 +55,7 @@ export class PeerResponsiveness {
     this.#questions.delete(from);
     const tookMs = now - question.at;
     if (tookMs >= this.#inTimeMs) {
-      this.#lateMs.set(from, Math.min(tookMs, mostPatience * this.#inTimeMs));
+      this.#lateMs.set(from, Math.min(tookMs, maxDelayFactor * this.#inTimeMs));
       return;
     }
     this.#missedAt.delete(from);

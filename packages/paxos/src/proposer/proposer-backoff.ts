@@ -13,7 +13,7 @@ export class ProposerBackoff {
   readonly #timing: Timing;
   readonly #random: Random;
   /** The other server's round, or turn to lead, for which this proposer waits, and the deadline of that wait. */
-  #foreign: { readonly ballot: Ballot; readonly height: number; readonly until: Time } | undefined;
+  #rival: { readonly ballot: Ballot; readonly height: number; readonly until: Time } | undefined;
   #lostDuels = 0;
 
   constructor({ self, timing, random }: { self: NodeId; timing: Timing; random: Random }) {
@@ -47,15 +47,15 @@ export class ProposerBackoff {
    * whichever comes first, plus a random backoff. Undefined if there is no need to wait.
    */
   endOfWaitForRival(now: Time, latest: Time): Time | undefined {
-    const until = Math.min(this.#foreign?.until ?? now, latest);
+    const until = Math.min(this.#rival?.until ?? now, latest);
     return now < until ? this.randomTimeAfter(until) : undefined;
   }
 
   /** Yields to another server's round for the open height or the next. Each ballot gets one round timeout. */
   yieldTo(ballot: Ballot, height: number, now: Time): void {
     if (ballot.server === this.#self) return;
-    if (this.#foreign && compareBallots(ballot, this.#foreign.ballot) <= 0) return;
-    this.#foreign = { ballot, height, until: now + this.#timing.roundTimeoutMs };
+    if (this.#rival && compareBallots(ballot, this.#rival.ballot) <= 0) return;
+    this.#rival = { ballot, height, until: now + this.#timing.roundTimeoutMs };
   }
 
   /**
@@ -63,8 +63,8 @@ export class ProposerBackoff {
    * proposer was waiting for it.
    */
   unlinked(server: NodeId): boolean {
-    if (this.#foreign?.ballot.server !== server) return false;
-    this.#foreign = undefined;
+    if (this.#rival?.ballot.server !== server) return false;
+    this.#rival = undefined;
     return true;
   }
 
@@ -73,8 +73,8 @@ export class ProposerBackoff {
    * it.
    */
   withdrawn(ballot: Ballot): boolean {
-    if (!this.#foreign || !sameBallot(this.#foreign.ballot, ballot)) return false;
-    this.#foreign = undefined;
+    if (!this.#rival || !sameBallot(this.#rival.ballot, ballot)) return false;
+    this.#rival = undefined;
     return true;
   }
 
@@ -83,14 +83,14 @@ export class ProposerBackoff {
    * begin.
    */
   advanced(height: number, now: Time, message?: Commit): void {
-    if (this.#foreign && this.#foreign.height > height) return; // the next round has begun already
-    this.#foreign = undefined;
+    if (this.#rival && this.#rival.height > height) return; // the next round has begun already
+    this.#rival = undefined;
     if (message?.next !== undefined && message.next !== this.#self) this.giveTurn(message.ballot, height, now);
   }
 
   /** The round of `ballot` is over, and another server is to lead next. */
   giveTurn(ballot: Ballot, height: number, now: Time): void {
-    this.#foreign = { ballot, height, until: now + this.#timing.turnMs };
+    this.#rival = { ballot, height, until: now + this.#timing.turnMs };
   }
 
   lost(): void {

@@ -94,7 +94,7 @@ export class RoundRequests {
   add(gather: readonly NodeId[] | undefined, now: Time): void {
     if (this.#want?.onlyFinish) this.#want = undefined; // a full round also commits any accepted block
     if (!this.#want && now !== this.#endedAt) this.#since = now;
-    if (gather && !this.#want?.gather && now !== this.#namedEndedAt) this.#nameNone();
+    if (gather && !this.#want?.gather && now !== this.#namedEndedAt) this.#resetNamedWait();
     if (gather) this.#namedSince ??= now;
     this.#isNew = true;
     this.#want = { gather: gather ?? this.#want?.gather, any: !gather || this.#want?.any === true };
@@ -133,14 +133,14 @@ export class RoundRequests {
   /** The servers whose promises an attempt should wait for. `responsive` lists those that are likely to answer soon. */
   awaited(attempt: Attempt<unknown>, responsive: readonly NodeId[]): NodeId[] {
     const named = attempt.missing(attempt.gather ?? []);
-    return this.isPatient(attempt) ? named : [...named, ...attempt.missing(responsive)];
+    return this.waitsForNamed(attempt) ? named : [...named, ...attempt.missing(responsive)];
   }
 
   /**
    * Whether an attempt waits for the servers in its `gather` without the usual gathering deadline. It does if all
    * pending requests name servers, or if the last round left such a server out and a missing one is known to answer.
    */
-  isPatient(attempt: Attempt<unknown>): boolean {
+  waitsForNamed(attempt: Attempt<unknown>): boolean {
     if (!attempt.gather) return false;
     if (!this.#want?.any) return true;
     return (
@@ -178,7 +178,7 @@ export class RoundRequests {
     return this.#namedSince ?? this.#since;
   }
 
-  #nameNone(): void {
+  #resetNamedWait(): void {
     this.#namedSince = undefined;
     this.#passedOver = false;
   }

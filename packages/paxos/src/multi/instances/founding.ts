@@ -10,7 +10,7 @@ import { multiKeys, type MultiRecord } from '../records.js';
  * An initial member votes against a bootstrap plan if some server has not agreed to it after this many election
  * timeouts.
  */
-const patience = 5;
+const pledgeWaitTimeouts = 5;
 
 /**
  * Lets empty servers found one cluster (docs/internals/replica.md#bootstrapping):
@@ -215,7 +215,7 @@ export class Founding {
     const { now, timeoutMs } = this.#context;
     if (isFullyPledged(plan, this.#statements)) {
       this.#save({ vote: true });
-    } else if (now - this.#pledgedAt > patience * timeoutMs) {
+    } else if (now - this.#pledgedAt > pledgeWaitTimeouts * timeoutMs) {
       // A server in the plan may be permanently gone. Enough votes against the plan let the others try again without
       // it.
       this.#save({ vote: false });

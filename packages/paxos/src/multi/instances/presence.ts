@@ -4,7 +4,7 @@ import { isMajority } from '../model.js';
 import type { Body, Message } from '../protocol.js';
 
 /** A stopping instance expects no permission to stop once it has heard no leader for this many election timeouts. */
-const patience = 8;
+const leaderWaitTimeouts = 8;
 
 /**
  * Reports this instance's address to the leader, and asks for permission before it becomes ready or stops. `Roster` is
@@ -65,7 +65,7 @@ export class Presence {
     const { config } = identity;
     const isConnected = isMajority(config.members, (id) => id === self || linked.has(id));
     if (leader !== undefined) this.#ledAt = now;
-    const lacksLeader = !isConnected || now - this.#ledAt > patience * timeoutMs;
+    const lacksLeader = !isConnected || now - this.#ledAt > leaderWaitTimeouts * timeoutMs;
     if (this.hasResigned && lacksLeader && !roles.mayYetLoseVote) this.#answer();
     const own = identity.selfIn(config);
     const { address } = options.join!;
