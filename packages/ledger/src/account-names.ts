@@ -3,7 +3,11 @@
  * that it holds, so that every release, with any version of Unicode, gives it the same effect.
  */
 
-/** What every release has demanded, apart from the joiners. */
+/**
+ * The syntax of a name: 1 to 64 characters with at least one letter or digit, without slashes, control characters or
+ * outer spaces, and neither `all` nor `any`. All releases share this rule, except that early ones also refused the
+ * zero-width joiner and non-joiner.
+ */
 const wellFormed =
   /^(?!(?:all|any)$)(?=.*[\p{L}\p{N}])(?!\s)(?:[^\p{C}\p{Zl}\p{Zp}/\\]|\p{Join_Control}){1,64}(?<!\s)$/iu;
 
@@ -21,7 +25,7 @@ const shaping = new RegExp(
   [
     // A zero-width non-joiner or joiner inside a word, as in Persian.
     String.raw`(?<=${cursive})\p{Join_Control}(?=${cursive})`,
-    // The same beside a mark, such as the virama, where it chooses the form of a conjunct.
+    // A zero-width non-joiner or joiner beside an Indic mark, such as the virama, where it selects a ligature's form.
     String.raw`(?<=(?=\p{M})${indic})\p{Join_Control}`,
     String.raw`(?<=${indic})\p{Join_Control}(?=(?=\p{M})${indic})`,
     // A selector of the form of an ideograph, a Mongolian letter, an emoji or a keycap.
@@ -36,7 +40,10 @@ export function normalName(name: string): string {
   return name.normalize('NFC');
 }
 
-/** Whether an account may exist under this name or its normal spelling. Earlier releases opened invisible names too. */
+/**
+ * Whether an account could exist under this name or its NFC form. This is more lenient than `whyNoNewName`, because
+ * earlier releases also opened names with invisible characters.
+ */
 export function isAccountName(name: string): boolean {
   return wellFormed.test(name) || wellFormed.test(normalName(name));
 }

@@ -75,7 +75,10 @@ export class AccountRequests {
     return shortage.undecided.find(account, id) !== undefined || waiters.hasTransfer(account, id);
   }
 
-  /** Logs the openings and waits for their block. It runs again then, and finds that all accounts exist. */
+  /**
+   * Logs the openings, and makes the command wait for their block. `AccountWaiters` then runs the command again, and
+   * this second run answers it, because all accounts exist.
+   */
   #open(id: OperationId, command: Command<'open'>, effects: LedgerEffects, now: Time): SynodError | undefined {
     const { self, members, pendingEntries, state, waiters, upgrade, linked, unready } = this.#context;
     const invalid = command.accounts.map((account) => validateOpening(account, state.accounts, members)).find(Boolean);
@@ -95,11 +98,14 @@ export class AccountRequests {
     return undefined;
   }
 
-  /** Answers at once, or after asking a majority whether this server lacks a block. */
+  /**
+   * Answers a read. With `requireMajority`, and for the first page of a statement, the server first asks a majority
+   * whether it lacks a committed block.
+   */
   #read(id: OperationId, command: Read, effects: LedgerEffects, now: Time): SynodError | undefined {
     const { self, reads, unready } = this.#context;
     const asksMajority = command.requireMajority || (command.type === 'statement' && !command.isLaterPage);
-    // Any server shows a balance as it knows it, even one that is not ready.
+    // A plain read of a balance is answered from local state, even if this server is not the home or is not ready.
     if (command.type === 'balance' && !asksMajority) return this.#answer(id, command, false, effects, now);
     const rejection = (command.type === 'balance' ? undefined : this.validateOwner(command.account)) ?? unready();
     if (rejection) return rejection;

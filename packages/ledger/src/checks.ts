@@ -13,8 +13,8 @@ export const maxAmount = 0xffff_ffff_ffff_ffffn;
 const maxMemoBytes = 256;
 
 /**
- * What is refused and never logged: a transfer that could not be executed whatever the balances become.
- * Returns undefined if there is nothing to object to.
+ * Returns an error if this server could never execute the transfer, whatever the balances become, and otherwise
+ * undefined. A transfer that fails here is not logged, and gets no stored outcome.
  */
 export function validate(transfer: Transfer, accounts: Accounts, self: NodeId): SynodError | undefined {
   const { id, from, to, amount } = transfer;
@@ -36,7 +36,10 @@ export function validate(transfer: Transfer, accounts: Accounts, self: NodeId): 
   return sender.home === self ? undefined : wrongHome(sender, self);
 }
 
-/** An account that exists may be opened again, even if a new one could not have its name. */
+/**
+ * Returns an error if an opening has an invalid name or an unknown home. The name of an existing account always passes,
+ * even if the rules would refuse it for a new account.
+ */
 export function validateOpening(
   { id, home }: NewAccount,
   accounts: Accounts,
@@ -51,19 +54,22 @@ export function validateOpening(
   );
 }
 
-/** A round can gather from members only: waiting for a stranger would fail after all others have answered. */
+/**
+ * Returns an error if `gather`, the servers whose logs a round must collect, names a server that is not a member. The
+ * round would otherwise wait for that server in vain.
+ */
 export function validateGather(gather: GatherFrom, members: readonly NodeId[]): SynodError | undefined {
   const stranger = gather?.find((server) => !members.includes(server));
   if (stranger === undefined) return undefined;
   return new SynodError('unknown_server', `gather: there is no server ${JSON.stringify(stranger)}`);
 }
 
-/** Whether the servers that a round must gather from are too few for one. */
+/** Whether `gather`, the servers whose logs a round must collect, is given and names fewer than a majority. */
 export function isMinority(gather: GatherFrom, members: readonly NodeId[]): boolean {
   return gather !== undefined && new Set(gather).size < quorumSize(members.length);
 }
 
-/** Whether the text survives storage: a lone surrogate has no UTF-8. */
+/** Whether the text is not empty and can be stored unchanged. UTF-8 cannot encode a lone surrogate. */
 export function isName(text: string): boolean {
   return text.length > 0 && !/\p{Surrogate}/u.test(text);
 }
@@ -76,7 +82,10 @@ export function unknownAccount(field: string, account: string): SynodError {
   return new SynodError('unknown_account', `${field}: there is no account ${JSON.stringify(account)}`);
 }
 
-/** A server cannot know the release of a peer that is not `linked`, so it asks for an upgrade only if all are. */
+/**
+ * The error for a memo or an opening before all members are known to read them. A server knows only the releases of its
+ * `linked` peers. So the message asks to connect any missing peers, and asks for an upgrade only if none is missing.
+ */
 export function notUpgraded(self: NodeId, members: readonly NodeId[], linked: ReadonlySet<NodeId>): SynodError {
   const absent = members.filter((server) => server !== self && !linked.has(server)).join(', ');
   const problem =

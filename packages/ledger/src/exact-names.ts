@@ -18,8 +18,9 @@ export function withExactNames(command: LedgerCommand, accounts: Accounts): Ledg
 }
 
 /**
- * The caller's rights were checked for the name as it is written, so only the normal form may stand for another one.
- * Otherwise a right to `cafe*` would reach `café` through its decomposed form.
+ * Returns the chain's spelling of the account that a command acts on. Only a name in Unicode NFC is mapped to another
+ * spelling, because the caller's permissions were checked against the name as written. Otherwise a permission for
+ * `cafe*` would reach the account `café` through its decomposed form, which begins with `cafe`.
  */
 function exactSubject(name: AccountId, accounts: Accounts): AccountId {
   const found = accounts.find(name);

@@ -1,11 +1,12 @@
 /**
- * A replicated bank ledger: each home executes its accounts' transfers locally while the money suffices; only on
- * shortage Paxos gathers every server's local log into one block that all append.
+ * A replicated bank ledger. Each account has a home server, which executes the account's transfers locally while the
+ * money suffices. When an account is short of money, a round of Paxos gathers the servers' local logs into one block,
+ * which all servers append.
  *
  * @packageDocumentation
  */
 
-// What applications use.
+// The API for applications.
 export type { Account } from './state/accounts.js';
 export { ledgerMachine } from './machine.js';
 export type { LedgerOptions } from './options.js';

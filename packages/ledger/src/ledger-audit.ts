@@ -11,12 +11,14 @@ import {
   type Transfer,
 } from './transfer.js';
 
-/** What one server holds at one moment. */
+/** The state of one server at one moment, as the audit checks it. */
 export interface Holdings {
   /** Committed height. */
   readonly height: number;
   readonly log: readonly LoggedTransfer[];
-  /** Spendable of its own accounts, committed of the others. */
+  /**
+   * The spendable balance of each account whose home is this server, and the committed balance of all other accounts.
+   */
   readonly balances: ReadonlyMap<AccountId, bigint>;
 }
 
@@ -25,21 +27,24 @@ export interface Holdings {
  * and the answers that clients got, in any order except that heights must rise. It computes all balances itself.
  */
 export class LedgerAudit {
-  /** What is wrong, in the order in which it came to light. */
+  /** The violations found so far, in the order of their discovery. */
   readonly problems: string[] = [];
   readonly #configured: readonly Account[];
-  /** Also those that the chain has opened. */
+  /** All accounts: the configured ones, and those that blocks have opened. */
   readonly #accounts: Map<AccountId, Account>;
   readonly #balances: Map<AccountId, bigint>;
   readonly #total: bigint;
   readonly #chain: LedgerBlock[] = [];
   readonly #committed = new Map<NodeId, number>();
-  /** What stands under each number of an owner, whoever said so first. */
+  /** The transfer that was reported for each log position. The key is `<owner>/<sequence>`. */
   readonly #entries = new Map<string, Transfer>();
-  /** Under which number of an owner each transfer stands. */
+  /**
+   * The log position, `<owner>/<sequence>`, of each transfer by its `transferKey`. A second position is a double
+   * payment.
+   */
   readonly #places = new Map<string, string>();
   #acknowledged: LoggedTransfer[] = [];
-  /** The account of each. */
+  /** The transfers that a client saw rejected. Maps the `transferKey` of each to its sending account. */
   readonly #refused = new Map<string, AccountId>();
 
   constructor(accounts: readonly Account[]) {
@@ -64,7 +69,10 @@ export class LedgerAudit {
     return this.#committed.get(owner) ?? 0;
   }
 
-  /** A server's chain holds this block. The first to show a height has shown the one below. */
+  /**
+   * Records that a server has committed this block, and checks the block. A new height must be reported only after the
+   * height below it.
+   */
   committed(server: NodeId, block: LedgerBlock): void {
     const known = this.#chain[block.height - 1];
     if (known) {
@@ -87,14 +95,17 @@ export class LedgerAudit {
     }
   }
 
-  /** A server's chain ends with this block. */
+  /** Checks that the last block of a server, given by height and hash, is one that was reported to `committed`. */
   stands(server: NodeId, height: number, hash: string): void {
     if (this.#chain[height - 1]?.hash !== hash) {
       this.#complain(`${server} is at height ${height} with a block that no server has reported`);
     }
   }
 
-  /** The owner's disk holds this entry. */
+  /**
+   * Records that an entry is durable in its owner's log. Checks that no other transfer has its sequence number, and
+   * that the transfer was neither rejected nor executed under another number.
+   */
   logged({ owner, sequence, value }: LoggedTransfer): void {
     const number = `${owner}/${sequence}`;
     const before = this.#entries.get(number);
@@ -102,7 +113,8 @@ export class LedgerAudit {
       return this.#complain(`${number} is ${showWithId(value)}, and was ${showWithId(before)} before`);
     }
     if (value.opensAt !== undefined) {
-      this.#entries.set(number, value); // it has no id of its own, and may be repeated
+      // An opening has no id of its own and may be repeated, so the checks for duplicates below do not apply.
+      this.#entries.set(number, value);
       return;
     }
     const place = this.#places.get(transferKey(value));
@@ -126,7 +138,10 @@ export class LedgerAudit {
     if (place !== undefined) this.#complain(`${showWithId(transfer)} is executed as ${place}, and is refused`);
   }
 
-  /** The run is over, and this is what is left: by server, undefined if its disk is lost. */
+  /**
+   * Checks the final state of each server, and that every acknowledged transfer is in a block or in its owner's log. A
+   * server whose disk is lost maps to undefined, and is exempt.
+   */
   ended(servers: ReadonlyMap<NodeId, Holdings | undefined>): void {
     for (const [server, holdings] of servers) if (holdings) this.#holds(server, holdings);
     const logged = new Map([...servers].map(([owner, holdings]) => [owner, holdings && sequencesOf(holdings.log)]));
@@ -159,7 +174,9 @@ export class LedgerAudit {
     this.#balances.set(id, 0n);
   }
 
-  /** A server is replaced: what its former disk held and no block does is lost, refusals included. */
+  /**
+   * Forgets the uncommitted transfers and the rejections of a replaced server, because only its former disk held them.
+   */
   #lose(owner: NodeId): void {
     const isLeft = ({ owner: other, sequence }: LoggedTransfer): boolean =>
       other !== owner || sequence <= this.committedSequence(owner);
@@ -219,7 +236,7 @@ export class LedgerAudit {
   }
 }
 
-/** Also where somebody changed a block and left its hash. */
+/** Compares two blocks by content as well as by hash, to detect a block that was altered but kept its hash. */
 function sameBlock(one: LedgerBlock, other: LedgerBlock): boolean {
   if (one.hash !== other.hash || one.previous !== other.previous || one.time !== other.time) return false;
   if (one.entries === other.entries) return true;
@@ -242,7 +259,10 @@ function sum(balances: Iterable<bigint>): bigint {
   return total;
 }
 
-/** A block may hold an opening under another Unicode form of its name than its owner's log does. */
+/**
+ * Whether two entries are the same opening, apart from the Unicode form of the name. A proposer may change that form,
+ * so a block can differ in it from the owner's log.
+ */
 function isRespelled(a: Transfer, b: Transfer): boolean {
   const areOpenings = a.opensAt !== undefined && a.opensAt === b.opensAt;
   return areOpenings && normalName(a.from) === normalName(b.from);

@@ -38,8 +38,8 @@ import { isExtended, transferCodec, type LoggedTransfer, type Transfer } from '.
 const latestTime = 8.64e15;
 
 /**
- * The bank ledger as a machine: what a loop needs to run one server of it. Throws `SynodError` `config` for options
- * that no ledger can run with; `recover` does if the disk was written with another configuration.
+ * Defines the state machine of one ledger server, which a `NodeLoop` runs. Throws `SynodError` `config` if an option is
+ * invalid. Recovery throws the same error if the disk was written with another configuration.
  */
 export function ledgerMachine(options: LedgerOptions): MachineDefinition<LedgerProtocol> {
   checkOptions(options);
@@ -199,14 +199,17 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer>, L
   }
 
   apply(block: LedgerBlock): void {
-    // A block in the new format proves that another server has made the switch.
+    // A block with a memo or an opening proves that another server has seen all members support that format.
     const provesUpgrade = !this.#upgrade.isDone && block.entries.some(({ value }) => isExtended(value));
     if (provesUpgrade) this.#upgrade.record(this.#effects);
     const executed = this.#state.apply(block, this.#effects);
     this.#shortage.applied(block.entries, executed, this.#effects);
   }
 
-  /** A clock that shows nonsense must not stop the server, so its reading is left out. */
+  /**
+   * Reads the wall clock in Unix milliseconds. Returns undefined if there is no clock, or if it shows NaN or a time too
+   * late for a `Date`: a broken clock must not stop the server.
+   */
   timeOfDay(): number | undefined {
     const time = Math.floor(this.#wallClock?.() ?? Number.NaN);
     return time <= latestTime ? Math.max(0, time) : undefined;
@@ -239,7 +242,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer>, L
     const hasBlock = end.kind === 'fresh' || end.kind === 'other';
     const isStillLong = hasBlock && this.#logRounds.isLong(this.#consensus.log.length);
     if (isStillLong) this.#consensus.requestRound(undefined, effects, now);
-    // One block may not hold all the entries of an interval.
+    // A block has a size limit. If entries were left over, commit them at once, and not a whole commit interval later.
     const leftSome = end.kind === 'fresh' && end.more && this.#consensus.log.length > 0;
     if (leftSome && this.#commitTimer.isOn) this.#consensus.requestRound(undefined, effects, now);
   }
@@ -266,7 +269,9 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer>, L
     }
   }
 
-  /** The rounds that no caller asks for: for pending transfers, for a long log, and at the commit interval. */
+  /**
+   * Schedules the rounds that the server starts by itself: for pending transfers, a long log, and the commit interval.
+   */
   #scheduleRounds(now: Time): void {
     const effects = this.#effects;
     if (this.#state.queues.isEmpty) this.#queueRounds.rest();
@@ -286,7 +291,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer>, L
 
   /** A command that names an unknown account waits for a round, which may bring that account's opening. */
   #invoke(id: OperationId, command: LedgerCommand, now: Time): void {
-    // An opening must be logged before it waits.
+    // An `open` command always runs at once, because it must log its openings before it waits for their block.
     if (command.type === 'open' || !this.#waiters.mustWait(command)) this.#run(id, command, now);
     else if (this.#unready) this.#refuse(id, this.#unready);
     else this.#waiters.add(id, command, this.#effects, now);

@@ -3,45 +3,49 @@ import type { Limits, Member, OwnDisk, Timing } from '@synod/paxos';
 import type { Account } from './state/accounts.js';
 import { isName, maxAmount } from './checks.js';
 
-/** A day. */
+/** The largest allowed `commitIntervalMs`: one day. */
 const longestCommitIntervalMs = 86_400_000;
 
 export interface LedgerOptions {
   readonly self: NodeId;
   /** The whole membership, self included. */
   readonly members: readonly NodeId[];
-  /** Their initial balances add up to at most 2^64-1. */
+  /** The accounts that exist from the start. Their initial balances must add up to at most 2^64-1. */
   readonly accounts: readonly Account[];
   /** Hash of what all members must agree on: members, accounts, homes, initial balances. Hexadecimal SHA-256. */
   readonly genesis: string;
   readonly random: Random;
-  /** `on-request`: only `attempt-queue` starts a round for a queue, as transaction files need it. Default `automatic`. */
+  /**
+   * Decides when a server starts rounds to fund its pending transfers. With `automatic`, the default, it does so by
+   * itself. With `on-request`, which is for playing transaction files, only the command `attempt-queue` starts one.
+   */
   readonly queueRounds?: 'automatic' | 'on-request';
   /**
-   * A log of this many entries makes its home start a round, so that memory stays bounded when nobody is short; from 1.
-   * Default 1,048,576. Never with `queueRounds: 'on-request'`.
+   * A server starts a round when its local log has this many entries, so that memory stays bounded even if no account
+   * is ever short of money. At least 1; default 1,048,576. Ignored with `queueRounds: 'on-request'`.
    */
   readonly logEntries?: number;
   /**
-   * A home starts a round at most this many milliseconds after it executed a transfer that no block holds, although
-   * nobody is short; from 1 to 86,400,000. Default: never.
+   * A server starts a round at most this many milliseconds after it executed a transfer that is still in no block, even
+   * if no account is short of money. From 1 to 86,400,000. By default there are no such rounds.
    */
   readonly commitIntervalMs?: number;
   /**
-   * When so many transfers wait for money at one home, no more join those that wait for an account: they are refused with
-   * `resource_exhausted`. Default 262,144.
+   * Limits the transfers that wait for money at one server. At the limit, a transfer that would queue behind another of
+   * its account is refused with `resource_exhausted`. Default 262,144.
    */
   readonly pendingEntries?: number;
   /**
-   * Whether every member is known now to read memos and openings. Both are refused until it has returned true once,
-   * which is recorded on disk. Default: all members read them.
+   * Returns whether every member is known to run a release that reads memos and account openings. The server refuses
+   * both until this function has returned true once, which is recorded on disk. By default they are always allowed.
    */
   readonly allUpgraded?: () => boolean;
   /** The time of day in Unix milliseconds, such as `Date.now`, which only dates blocks. Default: blocks get no time. */
   readonly wallClock?: () => number;
   /**
-   * Whether every member is known now to read blocks with a time. This server dates none until it has returned true
-   * once, which is recorded on disk, or the chain has a time. Default: all members read them.
+   * Returns whether every member is known to run a release that reads blocks with a time. The server proposes such
+   * blocks once this function has returned true, which is recorded on disk, or once the chain has such a block. By
+   * default all members are assumed to read them.
    */
   readonly allReadTimes?: () => boolean;
   readonly timing?: Partial<Timing>;

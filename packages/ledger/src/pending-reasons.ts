@@ -1,7 +1,7 @@
 import { quorumSize, type NodeId } from '@synod/kernel';
 import type { AccountId, Transfer } from './transfer.js';
 
-/** What an observer knows of a home with pending transfers. */
+/** The state of a server with pending transfers, as seen from outside. */
 export interface HomeStanding {
   readonly home: NodeId;
   readonly isRunning: boolean;
@@ -9,13 +9,14 @@ export interface HomeStanding {
   readonly connected: readonly NodeId[];
   /** The size of the cluster. */
   readonly servers: number;
-  /** It may lack some accounts. */
+  /** The spendable balances of the server's accounts. The list may be incomplete. */
   readonly balances: readonly { readonly account: AccountId; readonly spendable: bigint }[];
 }
 
 /**
- * Why each of a home's pending transfers waits now, given in the order of their queues. A server gives a reason only
- * when it queues a transfer, and that is outdated once a link or a balance changes.
+ * Returns, for each of a server's pending transfers, a text that says why it is still waiting. `pending` must be in
+ * queue order. The reason that the server gave when it queued the transfer is outdated once a link or a balance
+ * changes.
  */
 export function pendingReasons(pending: readonly Transfer[], standing: HomeStanding): string[] {
   const balances = new Map(standing.balances.map(({ account, spendable }) => [account, spendable]));

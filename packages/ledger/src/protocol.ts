@@ -12,7 +12,7 @@ import type {
   Transfer,
 } from './transfer.js';
 
-/** The vocabularies of the ledger machine. */
+/** The types of the ledger machine's commands, results, peer messages and stored records. */
 export interface LedgerProtocol {
   command: LedgerCommand;
   result: LedgerResult;
@@ -22,35 +22,37 @@ export interface LedgerProtocol {
 
 export type LedgerBlock = Block<Transfer>;
 
-/** What a caller can ask one server. Answers show only what is durable. */
+/** The commands that a caller can send to one server. Answers show only durable state. */
 export type LedgerCommand =
   | TransferCommand
   | AttemptQueueCommand
   /**
-   * A pending transfer is never to be executed: it is rejected, and those behind it go on. One that is decided is answered as it
-   * is.
+   * Cancels a pending transfer: it is rejected, and the transfers queued behind it can proceed. If the transfer was
+   * already executed or rejected, the answer is that outcome.
    */
   | { readonly type: 'withdraw'; readonly account: AccountId; readonly id: string }
   | PendingCommand
   | ({ readonly type: 'balance'; readonly account: AccountId } & MajorityOptions)
-  /** Every account as this server knows it; `home`: only the accounts of that server. */
+  /** Reads the balances as this server knows them. `home` restricts them to the accounts of that server. */
   | ({ readonly type: 'balance-map'; readonly home?: NodeId } & AccountSelection)
-  /** The accounts that this server is home of, for its report. */
+  /** Reads the balances of the accounts whose home is this server, for its `ServerReport`. */
   | { readonly type: 'own' }
   /** Opens the accounts that do not exist, and is answered when blocks hold all of them. */
   | { readonly type: 'open'; readonly accounts: readonly NewAccount[] }
-  /** What became of a transfer. Only on the account's home. */
+  /** Looks up a transfer and its current outcome. Only the home of the sending account answers this. */
   | ({ readonly type: 'lookup'; readonly account: AccountId; readonly id: string } & MajorityOptions)
   | StatementCommand
-  /** The local log, without the entries up to a sequence (default 0), and what is pending. */
+  /** Reads the entries of the local log with a sequence number above `after` (default 0), and the pending transfers. */
   | { readonly type: 'log'; readonly after?: number }
   /**
-   * Committed blocks from a height on; at most `limit`, and at most about 1 MiB of them, but at least one if there is
-   * one. Those that are missing (`LedgerStatus.missing`) are passed over.
+   * Reads committed blocks from the height `from` on: at most `limit` blocks and about 1 MiB, but at least one if any
+   * exists. Blocks that this server has yet to fetch (`LedgerStatus.missing`) are skipped.
    */
   | { readonly type: 'blocks'; readonly from: number; readonly limit: number }
   | { readonly type: 'status' }
-  /** Gives another server another disk and address, by a block. Done already, it is answered as before. */
+  /**
+   * Commits a block that gives another server a new disk and address. Repeating a finished change gets the same answer.
+   */
   | { readonly type: 'replace'; readonly change: Change };
 
 /** Restricts a balance map to a page of the accounts and to named ones. Without `limit` and `accounts` it has all. */
@@ -59,15 +61,21 @@ export interface AccountSelection {
   readonly limit?: number | undefined;
   /** How many accounts come before the page. Default 0. */
   readonly after?: number | undefined;
-  /** Those of these accounts that exist, in this or another Unicode form, are listed too. */
+  /** Names of accounts to list in addition to the page. Any Unicode form matches, and unknown names are left out. */
   readonly accounts?: readonly AccountId[] | undefined;
-  /** The server catches up with a majority before it leaves out one of `accounts`. */
+  /**
+   * If true and one of `accounts` is unknown, the server first catches up with a majority, which may know it. Default
+   * false.
+   */
   readonly catchUp?: boolean | undefined;
 }
 
 /** How a read makes sure that the server holds every block that was committed before it. */
 export interface MajorityOptions {
-  /** Fails with `no_quorum` unless a majority confirms that. Without it, only a statement asks a majority. */
+  /**
+   * Makes the read fail with `no_quorum` unless a majority confirms that the server lacks no committed block. Without
+   * this option, only a statement asks a majority.
+   */
   readonly requireMajority?: boolean | undefined;
   /** The longest wait for the majority and the missing blocks. It ends sooner after 2 s without a block. Default 5,000. */
   readonly waitMs?: number | undefined;
@@ -86,7 +94,9 @@ export interface StatementCommand extends MajorityOptions {
   readonly since?: number | undefined;
   /** Leaves out the movements from this time on. */
   readonly until?: number | undefined;
-  /** Asks no majority unless it is required, because the first page of this statement has done so. */
+  /**
+   * Marks a page after the first. The first page has asked a majority, so this one does so only with `requireMajority`.
+   */
   readonly isLaterPage?: boolean | undefined;
 }
 
@@ -108,35 +118,37 @@ export interface StatementPage {
   readonly chainTime?: number | undefined;
   /** The server's time of day. Only on a first page. */
   readonly serverTime?: number | undefined;
-  /** Only on a first page, and only if there are any. */
+  /** The account's payments that are in no block yet. Set only on a first page, and only if there are any. */
   readonly uncommitted?: UncommittedPayments | undefined;
 }
 
-/** What an account had paid when its statement was asked for, in transfers that no block held. */
+/** The payments of an account that were executed, but in no block yet, when its statement was requested. */
 export interface UncommittedPayments {
-  /** The oldest 1,000, in the order of their execution. */
+  /** The oldest 1,000 of the payments, in the order of their execution. */
   readonly transfers: readonly Transfer[];
-  /** The sum of all of them. */
+  /** The sum of all uncommitted payments, including those that `transfers` leaves out. */
   readonly amount: bigint;
-  /** All of them were executed after a block with this time was committed. Absent if none is known to precede them. */
+  /**
+   * The time of a block that was committed before any of these payments was executed. Absent if no such block is known.
+   */
   readonly executedAfter?: number | undefined;
 }
 
 /** A committed transfer, as the statement of one of its two accounts shows it. */
 export interface Movement {
-  /** Its position in the statement, from 1. */
+  /** The movement's position in the account's history, from 1. */
   readonly number: number;
-  /** The height of its block. */
+  /** The height of the block that holds the transfer. */
   readonly height: number;
   /** The time of its block, in Unix milliseconds. Blocks from before all servers ran a release after 0.3.0 have none. */
   readonly time?: number | undefined;
   /** The transfer's id, which is unique only for its sender. */
   readonly id: string;
-  /** The other account. */
+  /** The counterparty: the receiver of a debit, or the sender of a credit. */
   readonly other: AccountId;
   /** Negative if the money left the account. */
   readonly amount: bigint;
-  /** The committed balance after it. */
+  /** The account's committed balance after this movement. */
   readonly balance: bigint;
   readonly memo?: string | undefined;
 }
@@ -153,8 +165,9 @@ export interface TransferCommand {
 }
 
 /**
- * Attempts the head of one account's queue like a new transfer; while heads execute, the next; ends when the queue is
- * empty or its head stays short. For transaction files, where nothing else starts a round for a queue.
+ * Runs rounds to fund one account's pending transfers, and executes them in order. The command ends when the queue is
+ * empty, or when a round brings too little money for its first transfer. Playing a transaction file needs this command,
+ * because the servers then start no such rounds by themselves.
  */
 export interface AttemptQueueCommand {
   readonly type: 'attempt-queue';
@@ -186,7 +199,10 @@ export type LedgerResult =
   | { readonly type: 'balance'; readonly balance: AccountBalance }
   | { readonly type: 'balance-map'; readonly map: BalanceMap }
   | ({ readonly type: 'own' } & Pick<ServerReport, 'own' | 'totals'>)
-  /** The accounts as they exist, in the order of the command. One may have another home, or another Unicode form. */
+  /**
+   * The answer to `open`: the accounts in the order of the command. An account that existed already may have another
+   * home, or another Unicode form of its name, than the command asked for.
+   */
   | { readonly type: 'opened'; readonly accounts: readonly NewAccount[] }
   | { readonly type: 'found'; readonly transfer: FoundTransfer | undefined }
   | StatementPage
@@ -195,16 +211,24 @@ export type LedgerResult =
   | { readonly type: 'status'; readonly status: LedgerStatus }
   | ReplaceResult;
 
-/** `local`: executed at once. `consensus`: executed after a round, or after waiting in the queue. */
+/**
+ * - `local`: executed at once, without a round of consensus.
+ * - `consensus`: executed after a round, or after waiting in the queue.
+ * - `pending`: waiting in the sender's queue.
+ * - `rejected`: never to be executed.
+ */
 export type TransferStatus = 'local' | 'consensus' | 'pending' | 'rejected';
 
-/** What became of a transfer. Durable before it is answered. */
+/** The outcome of a transfer. The server stores it durably before it answers. */
 export interface TransferOutcome {
   readonly id: string;
   readonly status: TransferStatus;
-  /** Its number in the owner's log, if it was executed; otherwise 0. */
+  /** The transfer's sequence number in the log of the sender's home, or 0 if it was not executed. */
   readonly sequence: number;
-  /** Why it is pending or rejected, for people; empty if it was executed. */
+  /**
+   * A text for people that says why the transfer is pending or rejected, or why a requested commit has not happened.
+   * Otherwise empty.
+   */
   readonly reason: string;
   /**
    * The reason for programs, if there is one. A rejection uses up its id whatever the code, so try again with a new id.
@@ -216,7 +240,7 @@ export interface TransferOutcome {
    * - `withdrawn`: it was withdrawn while it was pending.
    */
   readonly reasonCode?: ReasonCode;
-  /** It stands in a committed block. */
+  /** Whether a committed block holds the transfer. */
   readonly committed: boolean;
   /** The server's committed height when it answered. */
   readonly height: number;
@@ -225,11 +249,14 @@ export interface TransferOutcome {
 export interface AccountBalance {
   readonly account: AccountId;
   readonly home: NodeId;
-  /** Initial balance and committed blocks. */
+  /** The initial balance, changed by all transfers in committed blocks. */
   readonly committed: bigint;
-  /** `committed` less what left in transfers that no block holds yet; equals `committed` away from the home. */
+  /**
+   * `committed` minus the account's payments that are in no block yet. Only the home knows those payments, so other
+   * servers report the same value as `committed`.
+   */
   readonly spendable: bigint;
-  /** Transfers that wait in the queue. */
+  /** The number of the account's transfers that wait in its queue. */
   readonly pending: number;
 }
 
@@ -244,13 +271,13 @@ export interface BalanceMap {
   readonly total?: number | undefined;
 }
 
-/** What one server holds that no block does. */
+/** The transfers of one server that are in no block yet. */
 export interface LocalLog {
   readonly server: NodeId;
   readonly height: number;
-  /** Executed, in order of their sequence. */
+  /** The executed transfers and the account openings, ordered by sequence number. */
   readonly entries: readonly LoggedTransfer[];
-  /** Accepted but short: by account in natural order, then first in first out. */
+  /** The transfers that wait for money, sorted by account name, and oldest first within each account. */
   readonly pending: readonly Transfer[];
 }
 
@@ -271,30 +298,30 @@ export interface LedgerStatus {
   readonly undecided: number;
   /** Peers whose links are up, in natural order. */
   readonly connected: readonly NodeId[];
-  /** Whether it may vote, because its peers have admitted its disk. */
+  /** Whether the server may vote, which requires that its peers have admitted its disk. */
   readonly ready: boolean;
-  /** The identity of its disk: 16 hexadecimal digits. */
+  /** The identity of the server's disk: 16 hexadecimal digits. */
   readonly disk: string;
-  /** Started as a replacement, it waits until a block names its disk. */
+  /** Whether the server was started as a replacement, and still waits for the block that names its disk. */
   readonly waits: boolean;
-  /** Behind a peer, fetching blocks. */
+  /** Whether the server is behind a peer, and is fetching blocks. */
   readonly catchingUp: boolean;
-  /** Heights whose blocks a snapshot let it skip and that it has not filled in yet. */
+  /** The heights of the blocks that the server skipped by adopting a snapshot, and has not fetched yet. */
   readonly missing: HeightRange | undefined;
 }
 
-/** Both included. */
+/** A range of block heights, including both ends. */
 export interface HeightRange {
   readonly from: number;
   readonly to: number;
 }
 
-/** What a server reports continuously. */
+/** A server's report on its status, its accounts and its performance. */
 export interface ServerReport {
   readonly status: LedgerStatus;
   /** The accounts this server is home of: the configured ones, then the first 100 that were opened. */
   readonly own: readonly AccountBalance[];
-  /** The number and the sums of all its accounts. Set only if `own` leaves some out. */
+  /** The number of this server's accounts, and the sums of their balances. Set only if `own` leaves some out. */
   readonly totals?: { readonly accounts: number; readonly committed: bigint; readonly spendable: bigint } | undefined;
   readonly performance: Pick<PerformanceReport, 'writes' | 'loopDelayMs'> & {
     readonly transfersPerSecond: number;

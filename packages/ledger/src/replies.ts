@@ -7,7 +7,10 @@ import type { Transfer } from './transfer.js';
 
 type LedgerEffects = Effects<LedgerProtocol>;
 
-/** Why a transfer is not executed. Only a pending one is sent with its code, since its text does not always tell. */
+/**
+ * The reason why a transfer was not executed. Clients usually derive the code from the text. The server sends the code
+ * only for a pending transfer, whose text (such as "still pending") does not always determine it.
+ */
 export interface Reason {
   readonly reason: string;
   readonly reasonCode: ReasonCode;
@@ -21,7 +24,10 @@ export class Replies {
     this.#consensus = consensus;
   }
 
-  /** `reason` stands in for the one on record. */
+  /**
+   * Answers the callers of an executed or rejected transfer. If `reason` is given, it is sent in place of the stored
+   * one.
+   */
   decided(askers: readonly OperationId[], record: Outcome, effects: LedgerEffects, reason = record.reason): void {
     const { transfer, status, sequence } = record;
     const { height, log } = this.#consensus;

@@ -5,26 +5,29 @@ import { Uncommitted } from './state/uncommitted.js';
 
 /** How long the index lags behind a new block while nobody waits, so that many small blocks share one write. */
 const lagMs = 200;
-/** The pause between two slices, in which the server does its other work. */
+/** The pause between two batches of indexing, in which the server does its other work. */
 const pauseMs = 1;
 
 interface StatementContext extends IndexContext {
   readonly timeOfDay: () => number | undefined;
 }
 
-/** What a first page says about its statement as a whole. */
+/** The fields that only the first page carries, because they describe the statement as a whole. */
 type Finality = Pick<StatementPage, 'final' | 'chainTime' | 'serverTime' | 'uncommitted'>;
 
 interface Request {
   readonly id: OperationId;
   readonly command: StatementCommand;
-  /** The height of the chain when it arrived, which its answer must cover. */
+  /** The committed height when the request arrived. The answer must cover the blocks up to this height. */
   readonly height: number;
   /** A majority has confirmed that no higher block was committed before the call. */
   readonly confirmed: boolean;
-  /** As of that height, so that each executed payment is either in a block that the answer covers, or listed here. */
+  /**
+   * The fields for the first page, captured together with `height`. So each payment executed by then is either in a
+   * block that the answer covers, or counted here as uncommitted.
+   */
   readonly standing: Finality;
-  /** Since it arrived, the index has agreed with the account's balance. */
+  /** Whether the index has been found to agree with the account's balance since the request arrived. */
   isChecked: boolean;
 }
 
@@ -54,7 +57,10 @@ export class Statements {
     return this.#dueAt;
   }
 
-  /** A later step answers, because this one may have indexed a slice that cannot be read yet. */
+  /**
+   * Queues a request for a page. A later step answers it, because this step may have written index pages that the store
+   * does not show yet.
+   */
   ask(id: OperationId, command: StatementCommand, confirmed: boolean, now: Time): void {
     const { height } = this.#context.consensus;
     const standing = command.isLaterPage ? {} : this.#standingOf(command);
@@ -62,7 +68,10 @@ export class Statements {
     this.#dueAt = Math.min(this.#dueAt, now);
   }
 
-  /** Must come first in its step, because it reads only what earlier steps stored. */
+  /**
+   * Extends the index and answers requests, if that is due. Call this first in its step, because the index can read
+   * only what earlier steps have stored.
+   */
   wake(effects: Effects<LedgerProtocol>, now: Time): void {
     if (now < this.#dueAt) return;
     if (this.#index.isOfEarlierRelease) this.#index.discard(effects);
@@ -70,7 +79,7 @@ export class Statements {
     this.#dueAt = this.#requests.length > 0 || this.#index.canAdvance ? now + pauseMs : Number.POSITIVE_INFINITY;
   }
 
-  /** Called after every step, which may have added or filled in blocks. */
+  /** Schedules indexing if the index is behind the chain. Called after every step, since any step may store blocks. */
   update(now: Time): void {
     this.#uncommitted.update();
     if (this.#dueAt !== Number.POSITIVE_INFINITY) return;
@@ -79,7 +88,11 @@ export class Statements {
     if (isBehind || this.#index.isOfEarlierRelease) this.#dueAt = now + lagMs;
   }
 
-  /** Times never fall, so no block can join a period once a later one is committed. That needs no clock and no majority. */
+  /**
+   * Computes the fields of a first page. A period is final once a committed block is dated at or after its end: the
+   * times of blocks never decrease, so no later block can fall into the period. That test needs no clock and no
+   * majority.
+   */
   #standingOf({ account, until }: StatementCommand): Finality {
     const { consensus, timeOfDay } = this.#context;
     const chainTime = consensus.time;
@@ -93,7 +106,8 @@ export class Statements {
     this.#requests = this.#requests.filter((request) => !this.#tryToAnswer(request, effects));
     if (!this.#index.canAdvance) return;
     this.#index.advance(effects);
-    // Under load, another block arrives before the next step. Only now does the index end where the balances do.
+    // Check again at once. Under load another block arrives before the next step, so this may be the only moment at
+    // which the index and the balances are at the same height.
     this.#check(effects);
   }
 
@@ -108,14 +122,18 @@ export class Statements {
   }
 
   #tryToAnswer(request: Request, effects: Effects<LedgerProtocol>): boolean {
-    // Below a gap in the chain, the index can be neither continued nor checked.
+    // Wait until the index is checked, unless it is stuck at blocks that a snapshot skipped, where no check is
+    // possible.
     if (!request.isChecked && this.#index.canAdvance) return false;
     const isCovered = this.#index.height >= request.height;
     effects.answer(request.id, this.#answer(request, isCovered));
     return true;
   }
 
-  /** Below a gap in the chain it answers only with full pages, so that no statement seems to end there. */
+  /**
+   * Builds the requested page. `isCovered` is false if the index is stuck at blocks that a snapshot skipped. A page is
+   * then returned only if further indexed movements follow it, so that the client cannot take the gap for the end.
+   */
   #answer({ command, confirmed, standing }: Request, isCovered: boolean): LedgerResult {
     const { account, after, last, limit, since, until } = command;
     const index = this.#index;
@@ -136,7 +154,10 @@ export class Statements {
     return { type: 'error', error: new SynodError('not_ready', message) };
   }
 
-  /** Movements without a time precede the first block with one, so only an earlier bound may fall among them. */
+  /**
+   * Counts the movements without a time that may lie on either side of the period's first bound. They all precede the
+   * first dated block, so there is no doubt if the bound is later than that block.
+   */
   #undated({ account, since, until }: StatementCommand): number {
     const bound = since ?? until;
     const { firstTime = Number.POSITIVE_INFINITY } = this.#index;

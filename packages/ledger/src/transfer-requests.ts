@@ -57,7 +57,10 @@ export class TransferRequests {
     }
   }
 
-  /** Decides at most once by id, in order of arrival, and locally as long as the money suffices. */
+  /**
+   * Handles a `transfer` command. Each id of an account is decided at most once, and an account's transfers are
+   * executed in order of arrival. No round is needed if the money suffices and no earlier transfer waits.
+   */
   #transfer(id: OperationId, command: TransferCommand, effects: LedgerEffects, now: Time): void {
     const { self, members, consensus, state, shortage, upgrade, unready } = this.#context;
     const { transfer } = command;
@@ -93,7 +96,8 @@ export class TransferRequests {
     if (joins && state.queues.length + shortage.undecided.length >= pendingEntries) {
       return refuse(id, tooManyPending(self, pendingEntries), effects);
     }
-    // A round may bring the money, so one comes before a rejection and before an account's first pending transfer.
+    // A round may bring in the missing money. So run one before rejecting a transfer, or putting it into an empty
+    // queue.
     const needsRound = waiting === 0 || command.short === 'reject';
     if (isBehindOthers || needsRound) return shortage.add(command, id, effects, now);
     state.enqueue(transfer, effects);
@@ -150,7 +154,7 @@ export class TransferRequests {
     }
     replies.decided([id], outcome, effects);
     if (!withdrawn) return;
-    // The money may suffice for the transfers that were behind it.
+    // The money may suffice for the transfers that were queued behind the withdrawn one.
     const executed = state.executeHeads(account, effects);
     shortage.applied([], executed, effects);
   }

@@ -4,9 +4,11 @@ import type { Entry, ValueCodec } from '@synod/paxos';
 /** The name of an account. */
 export type AccountId = string;
 
-/** Money moves from one account to another. */
+/** A payment from one account to another. */
 export interface Transfer {
-  /** Chosen by the client; belongs to the sending account, where it is decided at most once. 1 to 128 characters. */
+  /**
+   * An idempotency key of 1 to 128 characters, chosen by the client. Each sending account decides an id at most once.
+   */
   readonly id: string;
   readonly from: AccountId;
   readonly to: AccountId;
@@ -24,7 +26,7 @@ export interface Transfer {
 /** An account to open, or one that was opened. */
 export interface NewAccount {
   readonly id: AccountId;
-  /** The only server that executes its outgoing transfers. */
+  /** The only server that executes this account's outgoing transfers. */
   readonly home: NodeId;
 }
 
@@ -46,18 +48,21 @@ export function sameTransfer(a: Transfer, b: Transfer): boolean {
   return a.id === b.id && a.from === b.from && a.to === b.to && a.amount === b.amount;
 }
 
-/** `S1 → S3: 45`, or `open cy at S2` */
+/** Formats a transfer as `S1 → S3: 45`, and an opening as `open cy at S2`. */
 export function showTransfer({ from, to, amount, opensAt }: Transfer): string {
   if (opensAt !== undefined) return `open ${from} at ${opensAt}`;
   return `${from} → ${to}: ${amount}`;
 }
 
-/** `1-1 (S1 → S3: 45)` */
+/** Formats a transfer with its id in front, as in `1-1 (S1 → S3: 45)`. */
 export function showWithId(transfer: Transfer): string {
   return `${transfer.id} (${showTransfer(transfer)})`;
 }
 
-/** One text for each transfer: an id belongs to the sending account. */
+/**
+ * A key that identifies a transfer in the whole ledger. It includes the sender, because ids are unique only per
+ * account.
+ */
 export function transferKey({ from, id }: Pick<Transfer, 'from' | 'id'>): string {
   return `${from}\n${id}`;
 }
@@ -81,15 +86,20 @@ export const transferCodec: ValueCodec<Transfer> = {
     const [memo, opensAt] = [reader.text(), reader.name()];
     return { ...transfer, ...(memo !== '' && { memo }), ...(opensAt !== '' && { opensAt }) };
   },
-  /** Apart from their memos they are short, so that their number bounds a message. */
+  /** Counts only the memo towards a message's size. The other fields are short, so the limit on entries bounds them. */
   size: ({ memo }) => (memo ? Buffer.byteLength(memo) : 0),
 };
 
-/** What a server does with a transfer that stays short: `queue` keeps it as pending, `reject` refuses it. */
+/** The policy for a transfer whose sender lacks the money: `queue` keeps it as pending, and `reject` refuses it. */
 export type ShortPolicy = 'queue' | 'reject';
 
-/** What a client waits for: durable on the home's disk, or in a committed block on a majority. */
+/**
+ * Says when a transfer is answered: once it is on the home's disk (`local`), or in a block on a majority (`committed`).
+ */
 export type Durability = 'local' | 'committed';
 
-/** Which servers a round must gather from; `undefined`: a majority, and the rest that is connected within 500 ms. */
+/**
+ * The servers whose local logs a round must collect. With `undefined`, a round collects those of a majority, and waits
+ * up to 500 ms for the other connected servers.
+ */
 export type GatherFrom = readonly NodeId[] | undefined;

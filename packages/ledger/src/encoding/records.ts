@@ -2,24 +2,29 @@ import { ByteReader, invariant, keyPart, SynodError, type ByteWriter, type Recor
 import { readPaxosRecord, writePaxosRecord, type PaxosRecord } from '@synod/paxos';
 import { transferCodec, type AccountId, type NewAccount, type Transfer } from '../transfer.js';
 
-/** What the ledger keeps on disk, beside what Paxos keeps. */
+/** All records that a ledger server stores: those of Paxos, and the ledger's own. */
 export type LedgerRecord =
   | PaxosRecord<Transfer>
-  /** A committed balance that differs from the initial one, unless a list has a later one. */
+  /**
+   * The committed balance of one account. A `BalancesRecord` that names the account is newer, and overrides this
+   * record.
+   */
   | { readonly kind: 'account'; readonly account: AccountId; readonly balance: bigint }
   | BalancesRecord
   | PendingRecord
   | OutcomeRecord
   /** The accounts that one block, or one snapshot, has opened. */
   | { readonly kind: 'opened'; readonly accounts: readonly NewAccount[] }
-  /** Every member was seen to read a format: memos and openings, or times, as its key says. */
+  /** Marks that all members can read a newer format. The key says which: memos and openings, or blocks with a time. */
   | { readonly kind: 'upgraded' }
-  /** The statements cover the blocks up to `height`, and this many entries of the next one. */
+  /**
+   * The cursor of the statement index, which covers the blocks up to `height`, and `entries` entries of the next block.
+   */
   | {
       readonly kind: 'indexed';
       readonly height: number;
       readonly entries: number;
-      /** The time of the first of them that has one. */
+      /** The time of the first indexed block that has a time. */
       readonly firstTime?: number | undefined;
     }
   | MovementsRecord;
@@ -33,7 +38,7 @@ export interface MovementsRecord {
   readonly bytes: Uint8Array;
 }
 
-/** What is committed of one account. */
+/** The committed balance of one account. */
 export interface Balance {
   readonly account: AccountId;
   readonly balance: bigint;
@@ -52,16 +57,16 @@ export interface PendingRecord {
   readonly transfer: Transfer;
 }
 
-/** A transfer that was decided for good, kept for ever so that a repeat gets the same answer. */
+/** The final outcome of a transfer. It is never deleted, so that a repeat of the transfer gets the same answer. */
 export interface Outcome {
   readonly transfer: Transfer;
   readonly status: 'local' | 'consensus' | 'rejected';
-  /** In the owner's log; 0 if rejected. */
+  /** The transfer's sequence number in the log of the sender's home; 0 if it was rejected. */
   readonly sequence: number;
   readonly reason: string;
 }
 
-/** The latest outcome of a bucket (outcomes.ts), which leads to the others. */
+/** Outcomes that are stored under one key (see `state/outcomes.ts`), as a linked list with the latest first. */
 export interface OutcomeRecord extends Outcome {
   readonly kind: 'outcome';
   readonly earlier?: OutcomeRecord | undefined;
@@ -71,11 +76,16 @@ export const ledgerKeys = {
   account: (account: AccountId) => `state/account/${keyPart(account)}`,
   balances: (number: number) => `state/balances/${hex(number)}`,
   pending: (number: number) => `state/queue/${hex(number)}`,
-  /** `before`: how many accounts were opened earlier. These keys sort before all others that name an account. */
+  /**
+   * The key of a list of opened accounts. `before` is the number of accounts opened earlier. These keys sort before all
+   * other loaded keys whose records name an account, so recovery knows an account before it restores its balance.
+   */
   opened: (before: number) => `state/account-list/${hex(before)}`,
 };
 
-/** Kind numbers from here on are the ledger's; below are those of Paxos. */
+/**
+ * A stored record begins with a number for its kind. The ledger's numbers start here, and lower ones belong to Paxos.
+ */
 const firstKind = 64;
 const kinds = [
   'account',
@@ -215,7 +225,7 @@ function damaged(what: string): never {
   throw new SynodError('corrupt', `stored record is damaged: ${what}`);
 }
 
-/** Fixed width, so that the order of keys is the order of numbers. */
+/** Formats a number as fixed-width hexadecimal, so that keys sort in numeric order. */
 function hex(number: number): string {
   return number.toString(16).padStart(14, '0');
 }

@@ -2,14 +2,14 @@ import { ByteReader, ByteWriter } from '@synod/kernel';
 import type { AccountId, NewAccount } from '../transfer.js';
 import { readAccounts, writeAccounts } from './records.js';
 
-/*
- * What all blocks so far amount to, for a server that is far behind: the committed balances, and the opened accounts
- * if there are any. Nothing else follows from blocks: queues, logs and outcomes are each home's own.
+/**
+ * The state that results from all committed blocks, which is sent to a server that is far behind. It has no queues,
+ * local logs or outcomes, because each server keeps only its own.
  */
 
 export interface LedgerSnapshot {
   readonly balances: ReadonlyMap<AccountId, bigint>;
-  /** In the order of their opening. */
+  /** The accounts that blocks have opened, in the order of their opening. */
   readonly opened: readonly NewAccount[];
 }
 
@@ -20,7 +20,7 @@ export function writeSnapshot({ balances, opened }: LedgerSnapshot): Uint8Array 
   return writer.finish();
 }
 
-/** Throws `SynodError` `corrupt` if the bytes make no sense. */
+/** Decodes the result of `writeSnapshot`. Throws `SynodError` `corrupt` if the bytes are malformed. */
 export function readSnapshot(bytes: Uint8Array): LedgerSnapshot {
   const reader = new ByteReader(bytes);
   const balances = new Map<AccountId, bigint>();

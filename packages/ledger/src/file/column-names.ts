@@ -1,6 +1,6 @@
-// What the name of a single column means. `header.ts` reads a whole row of them.
+// Maps the heading of one column of a transaction file to the column's role. `header.ts` interprets a whole header row.
 
-/** What a header may call each column, in the default order of the columns. */
+/** The accepted headings for each kind of column. The keys are in the default order of the columns. */
 const spellings = {
   set: /^(transactions? |test )?(sets?|batch|round)( ?(number|num|no|nr|id))?$/,
   transaction: /^(transactions?|transfers?|txn?s?)( ?\d+)?$/,
@@ -12,11 +12,14 @@ const spellings = {
 } as const;
 
 type KnownRole = keyof typeof spellings;
-/** What a column holds. */
+/** The kind of data that a column holds. */
 export type Role = KnownRole | 'unknown';
 const knownRoles = Object.keys(spellings) as KnownRole[];
 
-/** Case, punctuation and a remark in parentheses or brackets do not count: `SET_NO.` is a set, and `Amount (EUR)` an amount. */
+/**
+ * Returns the role that a column's heading names. Case, punctuation and a remark in parentheses or brackets are
+ * ignored: `SET_NO.` gives `set`, and `Amount (EUR)` gives `amount`.
+ */
 export function roleOf(name: string): Role {
   const words = name
     .slice(0, 100)
@@ -60,7 +63,10 @@ export function regroup(cells: readonly string[], { joinsTransfers }: { joinsTra
   return groups;
 }
 
-/** `(S1`, `[S1` and `Transfer (from` go on in the next cell. A note such as `sorry :(` does not. */
+/**
+ * Whether an unclosed bracket in this cell may continue in the next cell. That is so for `(S1`, `[S1` and
+ * `Transfer (from`, but not for a note such as `sorry :(`.
+ */
 function mayOpenGroup(cell: string): boolean {
   return /^[([]/.test(cell) || roleOf(cell) !== 'unknown';
 }

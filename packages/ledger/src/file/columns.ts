@@ -1,4 +1,5 @@
-// Puts the rows of a file that is read by name into the default order, so that one reader serves all files.
+// Reorders the cells of a transaction file whose header defines its own columns. Each row is put into the default order
+// (set, transactions, live servers), so that one row parser serves all files.
 import { isDefaultOrder, isIgnored, regroup, type Role } from './column-names.js';
 import type { CsvRecord } from './csv.js';
 import type { Names } from './names.js';
@@ -17,7 +18,10 @@ interface Cell {
 /** The columns of a file whose header changes their order or adds others. */
 export class Columns {
   readonly #roles: readonly Role[];
-  /** Whether the header agrees with reading a row by position. */
+  /**
+   * Whether the header's columns are in the default order, so that a row may also be read by the positions of its
+   * cells.
+   */
   readonly #allowsPositions: boolean;
   readonly #servers: Names;
   readonly #accounts: Names;
@@ -44,13 +48,15 @@ export class Columns {
     const commandColumn = this.#commandColumn(cells, isCommand);
     if (commandColumn !== undefined) return { line, cells: this.#arrangeCommand(cells, commandColumn) };
 
-    // 2. Another form: a row that is valid only by position is read so, if the header has the default order.
+    // 2. By position: if the header has the default order, a row that is valid only as written is left unchanged.
     //    `1,S1,S2,5,S1,S2,S3`
     const transfers = transfersIn(cells);
     const arranged = { line, cells: [textsOf(cells, 'set').join(), transfers, liveListIn(cells)] };
     if (this.#allowsPositions && !this.#isValid(arranged) && this.#isValid(record)) return record;
 
-    // 3. Stray transfer: one in an ignored column would be lost, so it is refused. Only a note beside a transfer may quote one.
+    // 3. Stray transfer: a transfer in an ignored column would be silently lost, so the row is refused. The exception
+    // is
+    //    a note that quotes a transfer, in a row that also has a real one.
     //    `,,,"(S1, S2, 5)"`
     const suspects = cells.filter(({ role }) => role === 'unknown' || (role === 'note' && transfers === ''));
     const stray = suspects.find(({ text }) => transferPattern.test(text));
@@ -72,19 +78,19 @@ export class Columns {
   }
 
   /**
-   * A live list without brackets or quotes spreads over several cells, and moves the columns after it. Returns the first cell
-   * that is no part of it. `afterList` is where the header has that cell.
+   * Returns the index of the first cell after the list of live servers. A list without brackets or quotes spreads over
+   * several cells, and shifts the later columns. `afterList` is the index that the header gives that cell.
    */
   #endOfLiveList(texts: readonly string[], afterList: number): number {
     const laterRoles = this.#roles.slice(afterList);
-    // As the last column, it takes the rest of the row.
+    // If the list is the last column, it takes the rest of the row.
     if (laterRoles.length === 0) return Math.max(afterList, texts.length);
-    // Only a list that begins with a bare name can have spread.
+    // The list can span several cells only if it begins with a server's name without a bracket.
     if (!this.#servers.has(texts[afterList - 1] ?? '')) return afterList;
-    // It takes the cells that the row has too many, so that a misspelt server is refused and not taken for a note.
+    // The list takes all surplus cells of the row, so that a misspelt server is refused and not taken for a note.
     const filledLength = texts.findLastIndex((text) => text !== '') + 1;
     let end = Math.max(afterList, filledLength - laterRoles.length);
-    // It also takes further servers, but leaves a cell for each later column if any of these is used.
+    // The list also takes further cells that name servers. It leaves one cell per later column, unless all are ignored.
     const limit = laterRoles.every(isIgnored) ? texts.length : texts.length - laterRoles.length;
     while (end < limit && this.#servers.has(texts[end]!)) end++;
     return end;
@@ -93,7 +99,7 @@ export class Columns {
   #commandColumn(cells: readonly Cell[], isCommand: (cell: string) => boolean): number | undefined {
     for (const [column, { text, role }] of cells.entries()) {
       if (column > 0 && isIgnored(role)) continue;
-      // An account may be called like a command.
+      // If an account or a server has the same name as a command, the cell is read as that name.
       if (!isCommand(text) || this.#isName(text)) continue;
       // Beside a transfer, an ignored first column holds a remark, whatever its first word is.
       const hasTransfer = textsOf(cells, 'transaction').length > 0 || textsOf(cells, 'amount').length > 0;
@@ -102,7 +108,7 @@ export class Columns {
     return undefined;
   }
 
-  /** The set, the command, its arguments, and the live list. */
+  /** Returns the cells of a command row in the default order: set number, command, arguments, live servers. */
   #arrangeCommand(cells: readonly Cell[], commandColumn: number): string[] {
     const set = textsOf(cells, 'set').filter((text) => /^\d/.test(text));
     const live = textsOf(cells, 'live').filter((text) => text.startsWith('['));
@@ -142,7 +148,7 @@ function transfersIn(cells: readonly Cell[]): string {
   return [...textsOf(cells, 'transaction'), ...filled].join();
 }
 
-/** The live list of a row in brackets, or nothing. */
+/** Returns a row's list of live servers in brackets, or an empty string if the row has none. */
 function liveListIn(cells: readonly Cell[]): string {
   const list = textsOf(cells, 'live').join();
   return list === '' || list.includes('[') ? list : `[${list}]`;

@@ -8,14 +8,14 @@ export interface CsvRecord {
   readonly cells: readonly string[];
 }
 
-/** Each resumption reads the rest of the file again. */
+/** Limits how often parsing resumes after a row with broken quotes, because each time rereads the rest of the file. */
 const resumptionsAtMost = 20;
 const maxLines = 4_000_000;
 const maxLineLength = 16_000_000;
 
 /**
- * Splits a file into rows and cells; blank rows are left out. A row whose quotes do not match is a problem of the
- * line where it begins, and reading goes on at the line after that one: an open quote hides no other mistake.
+ * Splits a file into rows and cells, and leaves out blank rows. A row with unbalanced quotes is reported at its first
+ * line. Parsing resumes at the next line, so that an unclosed quote does not hide later mistakes.
  */
 export function readRecords(text: string, problems: Problems): CsvRecord[] {
   const records: CsvRecord[] = [];
@@ -29,7 +29,7 @@ export function readRecords(text: string, problems: Problems): CsvRecord[] {
   if (declared) rest = rest.slice(declared[0].length);
   if (/[“”„#]|\/\//.test(rest)) rest = straightenQuotes(rest);
   const separator = declared?.[1] ?? separatorOf(rest);
-  // Tabs are spaces, except between the cells of a tab-separated file.
+  // Replace tabs with spaces, except for those that separate the cells of a tab-separated file.
   rest =
     separator === '\t'
       ? rest.replace(/\([^()\n]*\)|\[[^[\]\n]*\]/g, (list) => (list.includes(',') ? list.replaceAll('\t', ' ') : list))

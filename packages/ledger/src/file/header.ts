@@ -45,22 +45,22 @@ export function readHeader(header: CsvRecord, problems: Problems): Role[] | unde
   }
 }
 
-/** All four rules apply, one after another. */
+/** Gives each column of a header its role. All four rules below apply, one after another. */
 function assignRoles(names: readonly string[]): Role[] {
   // 1. Known names: a column has the role that its name spells.
   //    `Batch,Payer,Payee,Sum,Nodes` is set, from, to, amount, live.
   const roles = names.map(roleOf);
 
-  // 2. Sending server: a server in the sender's place is no live list, if another list follows the amount.
+  // 2. Sending server: `Server` in the sender's column does not mean the live servers, if these follow the amount.
   //    `Set,Server,Receiver,Amount,Live` is set, unknown, to, amount, live.
   const hasListAfterAmount = roles.lastIndexOf('live') > roles.indexOf('amount');
   if (roles[1] === 'live' && roles[3] === 'amount' && hasListAfterAmount) roles[1] = 'unknown';
 
-  // 3. Unnamed set: if no column is the set, an unknown first column is.
+  // 3. Unnamed set: if no heading names the set, a first column with an unknown heading is taken for the set.
   //    `Step,Transactions,Live` is set, transaction, live.
   if (!roles.includes('set') && roles[0] === 'unknown') roles[0] = 'set';
 
-  // 4. Unnamed live list: if no column is the live list, all unknown columns after the last used one are.
+  // 4. Unnamed live list: if no heading names the live servers, the unknown columns after the last used one hold them.
   //    `Set,Transactions,Notes,Up` is set, transaction, note, live.
   if (!roles.includes('live')) {
     const lastUsed = roles.findLastIndex((role) => !isIgnored(role));
@@ -71,7 +71,9 @@ function assignRoles(names: readonly string[]): Role[] {
   return roles;
 }
 
-/** The first rule that applies decides. */
+/**
+ * Decides whether rows are read by position or by column name, or the header is refused. The first matching rule wins.
+ */
 function readingOf(roles: readonly Role[], names: readonly string[]): Reading {
   // 1. Plain: the default order, with no column to leave out.
   //    `Set,Transactions,Live Servers`
@@ -81,7 +83,7 @@ function readingOf(roles: readonly Role[], names: readonly string[]): Reading {
   //    `Live,Amount,To,From,Date,Set`
   if (isComplete(roles)) return 'by name';
 
-  // 3. Reordered: a part has no column, and positions cannot help because the order is another.
+  // 3. Reordered: a required column is not named, and its position cannot be assumed, as the order is not the default.
   //    `Live,Set,Who,Whom,Amount`
   if (!isDefaultOrder(roles)) return 'refused';
 
@@ -90,7 +92,7 @@ function readingOf(roles: readonly Role[], names: readonly string[]): Reading {
   const firstNamed = names.findIndex((name) => name !== '');
   if (swapsParties(roles.slice(firstNamed))) return 'refused';
 
-  // 5. Compatible: a part has no column, but nothing speaks against the default order.
+  // 5. Compatible: a required column is not named, but the known headings fit the default order.
   //    `Set,Who,Whom,Amount,Live`
   return 'by position';
 }
@@ -103,14 +105,20 @@ function hasExtraColumn(roles: readonly Role[], names: readonly string[]): boole
   return roles.some((role, column) => role === 'unknown' && !continuesColumn(column));
 }
 
-/** One set, a live list, and either the three parts of a transfer, or transactions without a sender or a receiver. */
+/**
+ * Whether the header names every required column: one for the set, the live servers, and the transfers. Transfers need
+ * either a column each for sender, receiver and amount, or a transaction column and none for a sender or a receiver.
+ */
 function isComplete(roles: readonly Role[]): boolean {
   if (!hasOne(roles, 'set') || !roles.includes('live')) return false;
   if (isFlat(roles)) return true;
   return roles.includes('transaction') && !roles.includes('from') && !roles.includes('to');
 }
 
-/** In `Set,Txn,From,To,Amount,Live`, Txn only labels the transfer. In `Set,Transactions,Sum,Live,Notes`, Sum is a total. */
+/**
+ * Marks redundant columns as `unknown`, so that they are ignored. In `Set,Txn,From,To,Amount,Live`, Txn only labels the
+ * transfer. In `Set,Transactions,Sum,Live,Notes`, Sum is a total.
+ */
 function withoutRedundantColumns(roles: readonly Role[]): Role[] {
   const redundant = isFlat(roles) ? 'transaction' : 'amount';
   return roles.map((role) => (role === redundant ? 'unknown' : role));
@@ -129,7 +137,7 @@ function swapsParties(roles: readonly Role[]): boolean {
   return roles[1] === 'to' || roles[2] === 'from';
 }
 
-/** Whether a column is called like `Transfer (to, from, amount)`. */
+/** Whether one heading names the receiver before the sender, as `Transfer (to, from, amount)` does. */
 function putsReceiverFirst(name: string): boolean {
   return roleOf(name) === 'transaction' ? reversesTransaction(name) : hasReversedGroup(name);
 }
@@ -180,7 +188,10 @@ export function noteOnUnknownNames(header: CsvRecord, rolesByName: readonly Role
   return `line ${header.line}: unknown column names, read by position: ${readings.join(', ')}`;
 }
 
-/** The roles under a heading that names the transactions, or one of their parties. */
+/**
+ * Returns the role that each column has when rows are read by position. The header must name the transactions, the
+ * sender or the receiver, from whose column the others are located.
+ */
 function rolesByPosition(names: readonly string[]): Role[] {
   const known = names.map(roleOf);
   if (known.includes('transaction')) return assignRoles(names);

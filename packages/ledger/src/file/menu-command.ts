@@ -10,22 +10,25 @@ import { readLive, withoutZeroFraction, type SetRow } from './row.js';
 export interface MenuCommand {
   readonly name: string;
   readonly argument: 'server' | 'account' | 'server or account';
-  /** Takes `all` too; it is meant when the argument is left out. */
+  /** Whether the command also accepts the argument `all`, which is then its default. */
   readonly all: boolean;
-  /** The name of a new account comes before the argument. Later rows may use it. */
+  /** Whether the command opens an account, whose name precedes the argument. Later rows may use that account. */
   readonly opens?: boolean;
 }
 
 /** A command as written in a file, its names resolved. */
 export interface FileCommand {
   readonly line: number;
-  /** As in `MenuCommand.name`, or `all`, which has no argument. */
+  /** The name of a `MenuCommand`, or `all` for the command of that name, which takes no argument. */
   readonly name: string;
-  /** One configured name, `all`, or `account:<name>` where a server has the same name. A new account comes first. */
+  /**
+   * The command's argument: a configured name, `all`, or `account:<name>` to tell an account from a server of the same
+   * name. `OpenAccount` has two arguments: the new account and its home.
+   */
   readonly args: readonly string[];
 }
 
-/** The menu without what makes no sense in a file. */
+/** The commands of the interactive menu that are also allowed in a transaction file. */
 export const menuCommands: readonly MenuCommand[] = [
   { name: 'PrintBalance', argument: 'account', all: true },
   { name: 'PrintLog', argument: 'server', all: true },
@@ -57,14 +60,19 @@ export class CommandReader {
     return this.#commands.has(word.toLowerCase()) || isNextIteration(word);
   }
 
-  /** Whether a row is the command `all`. It stands alone, because the word also begins titles and names. */
+  /**
+   * Whether a row is the command `all`. The word must stand alone, because a title or a name may also begin with it.
+   */
   isAll({ cells }: CsvRecord): boolean {
     if (!cells.some((cell) => /^\s*all\s*$/i.test(cell))) return false;
     const { word, written } = split(cells);
     return word.toLowerCase() === 'all' && written.length === 0;
   }
 
-  /** Whether a row begins with a command, or with a word and so little else that it can be nothing better. */
+  /**
+   * Whether to read a row as a command. That includes an unknown word with at most one argument and no brackets, which
+   * cannot be a transfer, and is best reported as an unknown command.
+   */
   recognises(record: CsvRecord): boolean {
     const { cells } = record;
     const { word, written } = split(cells);
@@ -72,14 +80,19 @@ export class CommandReader {
     return word !== '' && /^\s*\D/.test(cells[0]!) && written.length <= 1 && !/[([]/.test(cells.join());
   }
 
-  /** What a row with a command says of its set; undefined: nothing. */
+  /**
+   * Reads the set number and the live servers that stand beside a command. Returns undefined if the row has neither.
+   */
   besides({ line, cells }: CsvRecord, problems: Problems): SetRow | undefined {
     const { number: set, live } = split(cells);
     if (set === '' && live.length === 0) return undefined;
     return { line, set, transfers: [], live: readLive(live.join(), line, problems) };
   }
 
-  /** Reads `PrintLog`, `PrintLog S1` or `PrintLog,S1`; undefined after the reason was added to `problems`. */
+  /**
+   * Parses a command such as `PrintLog`, `PrintLog S1` or `PrintLog,S1`. If the command is invalid, adds the reason to
+   * `problems` and returns undefined.
+   */
   read(record: CsvRecord, problems: Problems): FileCommand | undefined {
     const { line, cells } = record;
     if (this.isAll(record)) return { line, name: 'all', args: [] };
@@ -141,8 +154,8 @@ export class CommandReader {
 }
 
 /**
- * The first word of a row, empty if it begins with anything else, and what follows it; beside them the number and the live servers of
- * its set, which may stand on every row.
+ * Splits a command row into the command's `word` and its arguments (`written`). `word` is empty unless the command
+ * begins with a letter. Any row may repeat its set's `number` and `live` servers, which are returned separately.
  */
 function split(cells: readonly string[]): { word: string; written: string[]; number: string; live: string[] } {
   const filled = cells.map((cell) => cell.trim()).filter((cell) => cell !== '');

@@ -5,16 +5,16 @@ import { quote, type Problems } from './problems.js';
 
 const listedAtMost = 10;
 
-/** The configured names of one kind, found as people write them: exactly, or else whatever the case and Unicode form. */
+/** Looks up the names of servers or accounts. An exact match wins; otherwise case and Unicode form are ignored. */
 export class Names {
   readonly #kind: string;
   readonly #exact = new Set<string>();
   readonly #folded = new Map<string, string[]>();
   readonly #hint: (written: string) => string;
-  /** Sorted once: a file may name thousands of strangers. */
+  /** The sorted list of names for error messages. It is cached, because a file may have thousands of unknown names. */
   #known: string | undefined;
 
-  /** `hint` may add to the refusal of an unknown name what was probably meant. */
+  /** `hint` gets an unknown name, and may return advice, which the error message shows in place of the known names. */
   constructor(kind: string, names: Iterable<string>, hint: (written: string) => string = () => '') {
     this.#kind = kind;
     this.#hint = hint;
@@ -35,15 +35,17 @@ export class Names {
     return this.#exact.has(written) || this.#folded.has(foldName(written));
   }
 
-  /** The name as it is known: exactly, or else in another Unicode form. Case counts. */
+  /**
+   * Returns the known name that equals `written`, exactly or else in another Unicode form. The match is case-sensitive.
+   */
   inAnyForm(written: string): string | undefined {
     if (this.#exact.has(written)) return written;
     return this.#folded.get(foldName(written))?.find((name) => normalName(name) === normalName(written));
   }
 
   /**
-   * The configured name, or undefined after the reason was added to `problems`. `clientN` and `serverN` mean SN unless
-   * such a name is configured.
+   * Returns the configured name that `written` means. If it is unknown or ambiguous, adds the reason to `problems` and
+   * returns undefined. `client3` and `server3` mean S3, unless such a name is configured.
    */
   resolve(written: string, line: number, problems: Problems): string | undefined {
     if (this.#exact.has(written)) return written;

@@ -1,5 +1,7 @@
-// Whether the words of a heading put the receiver where a row has its sender. This only ever refuses a file, so it knows many
-// more words than `column-names.ts`, by which columns are read.
+// Detects headings that put the receiver before the sender, under which money would move the wrong way. A match can
+// only
+// refuse a file, so this module can safely know many more words than `column-names.ts`, which decides how columns are
+// read.
 
 type Party = 'sender' | 'receiver';
 
@@ -24,18 +26,20 @@ const businessWords: Words = {
     /^(credit(s|ors?)?|cr|collector|donee|grantee|acceptor|deposit(ed)?|seller|merchant|vendor|borrower|winner)$/,
 };
 
-/** `To` names a party only alone or before one of these. `Transfers to run` names none. */
+/** The words before which `To` means the receiver, as in `To Account`. In `Transfers to run`, it means no party. */
 const nouns =
   /^(acc(oun)?ts?|accs?|ac|a|clients?|servers?|nodes?|ids?|names?|users?|banks?|branch|wallets?|party|person|customers?|address|no|nr|num(ber)?|who|whom|which|the|where)$/;
 
 /**
- * Whether the headings of a flat row, from the set's on, name the parties in the wrong order.
+ * Whether the headings of separate sender and receiver columns are in the wrong order. `headings` begins at the column
+ * of the set number.
  *
- * @param isCertain - The row is known to be a heading, so one misplaced party is enough. Prose must name both.
+ * @param isCertain - The row is known to be a header, so one misplaced party is enough. In a title or a comment, both
+ *   parties must be misplaced.
  */
 export function headingsReverseParties(headings: readonly string[], isCertain: boolean): boolean {
   const [first = '', second = '', third = ''] = headings;
-  // A short row has no heading for the set, or none for each party.
+  // A short row lacks the heading of the set or of a party, so the parties may begin in the first or the second cell.
   const isShort = headings.length < 4 || third === '';
   if (reversesTransaction(second, !isShort)) return true;
   if (isShort) return areBothReversed(first, second) || areBothReversed(second, third);
@@ -44,7 +48,8 @@ export function headingsReverseParties(headings: readonly string[], isCertain: b
 }
 
 /**
- * The same for a heading over cells of three, such as `Transfer (to, from, amount)` or `Payee / Giver / Total`.
+ * Whether the heading of a column of whole transfers names the receiver before the sender, as
+ * `Transfer (to, from, amount)` and `Payee / Giver / Total` do.
  *
  * @param mayBeOneParty - The row has room for a heading for each party, so `Deposit Source` may just name the sender.
  */
@@ -53,7 +58,8 @@ export function reversesTransaction(heading: string, mayBeOneParty = false): boo
   const parts = heading.split(/[,;:/|>→<←]|-+>?| and /).filter((part) => /\p{L}/u.test(part));
   if (parts.length >= 3 && !/[([]/.test(heading)) return reversesParts(parts.slice(-3));
   if (groupsIn(heading).some((group) => group.some(partyOf))) return false;
-  // In `To From Amount`, each word is a heading. `Received From` and `Account to Debit` are only one.
+  // Look for a receiver's word directly before a sender's word, as in `To From Amount`. `Received From` and
+  // `Account to Debit` must not match, because each names only one party.
   const words = splitWords(heading).filter((word) => !nouns.test(word) && word !== 'received');
   const sender = words.findIndex((word) => plainWords.sender.test(word) || businessWords.sender.test(word));
   const before = words[sender - 1] ?? '';
@@ -66,7 +72,7 @@ export function hasReversedGroup(text: string): boolean {
   return groupsIn(text).some(reversesParts);
 }
 
-/** The parts of each pair of parentheses or brackets that has three. */
+/** Finds the bracketed groups of exactly three parts, such as `(from, to, amount)`, and returns the parts of each. */
 function groupsIn(text: string): string[][] {
   const groups = [...text.matchAll(/[([{]([^()[\]{}]*)[)\]}]/g)].map(([, inside]) => inside!.split(/[,;/|]/));
   return groups.filter((parts) => parts.length === 3);
@@ -86,7 +92,7 @@ function areBothReversed(first: string, second: string): boolean {
   return partyOf(first) === 'receiver' && partyOf(second) === 'sender';
 }
 
-/** The party that one heading names, or else suggests. */
+/** Returns the party that a heading names in `plainWords`, or else the one that it suggests in `businessWords`. */
 function partyOf(heading: string): Party | undefined {
   const [suggested] = splitWords(heading).flatMap((word) => partyAmong(businessWords, word) ?? []);
   return plainPartyOf(heading) ?? suggested;
@@ -102,13 +108,13 @@ function partyIn(words: readonly string[]): Party | undefined {
   // A preposition at the end decides: `Received From`, `Sent To`.
   if (words.at(-1) === 'from' || words.join(' ') === 'by') return 'sender';
   if (words.at(-1) === 'to' || words.at(-1) === 'in') return 'receiver';
-  // So does one before a noun, or after a verb: `Credit To Account`, `Pay To Member`.
+  // A preposition also decides before a noun or after a verb: `Credit To Account`, `Pay To Member`.
   const preposition = words.find((word, i) => /^(from|to|into)$/.test(word) && nouns.test(words[i + 1] ?? ''));
   if (preposition !== undefined) return preposition === 'from' ? 'sender' : 'receiver';
   if (/^(pay|paid|send|sent) to /.test(words.join(' '))) return 'receiver';
   const [party] = words.flatMap((word, i) => partyOfWord(word, words[i + 1]) ?? []);
   if (party !== undefined || !words.includes('paid')) return party;
-  // `Paid By` and `Who Paid`, but `Who Is Paid`.
+  // `Paid By` and `Who Paid` mean the sender. Other headings with "paid", such as `Who Is Paid`, mean the receiver.
   return words.at(-1) === 'by' || words.join(' ') === 'who paid' ? 'sender' : 'receiver';
 }
 
@@ -122,7 +128,7 @@ function partyAmong({ sender, receiver }: Words, word: string): Party | undefine
   return receiver.test(word) ? 'receiver' : undefined;
 }
 
-/** `ToAcct`, `to_acct` and `TOACCT` all have the words `to` and `acct`. */
+/** Splits a heading into lower-case words. `ToAcct`, `to_acct` and `TOACCT` all give `to` and `acct`. */
 function splitWords(heading: string): string[] {
   const spaced = heading
     .slice(0, 200)

@@ -8,7 +8,7 @@ const wordBreak = /[^\p{L}\p{M}\p{N}_]+/u;
 
 /** The titles, comments and header above the first row of data. */
 export interface Preamble {
-  /** The number of rows. */
+  /** The number of rows above the first row of data. */
   readonly length: number;
   readonly header: CsvRecord | undefined;
 }
@@ -31,7 +31,7 @@ interface RowContext {
   readonly isBelowHeader: boolean;
 }
 
-/** `isCommand`: whether a cell begins with a menu command. */
+/** Finds the header and the first row of data. `isCommand` tells whether a cell begins with a menu command. */
 export function readPreamble(
   records: readonly CsvRecord[],
   isName: IsName,
@@ -60,7 +60,7 @@ export function readPreamble(
   return { length: firstDoubtful ?? records.length, header };
 }
 
-/** The first rule that applies decides. Empty cells do not count. */
+/** Classifies a row at the top of a file, ignoring its empty cells. The first rule that applies decides. */
 function kindOf(record: CsvRecord, { isName, isCommand, isBelowHeader }: RowContext): RowKind {
   // 1. Comment: it is skipped, unless it names columns.
   //    `# Set,Transactions,Live`
@@ -78,12 +78,12 @@ function kindOf(record: CsvRecord, { isName, isCommand, isBelowHeader }: RowCont
   //    `PrintBalance S1`
   if (isCommand(first) && first.split(' ').length <= 2) return 'data';
 
-  // 4. Header: it names two kinds of column, and has no server or account as a value.
+  // 4. Header: the row names at least two kinds of column, and has no server or account as a value.
   //    `Set,Transactions,Up`
   const holdsName = valuesIn(text).some(isName);
   if (namesColumns(record) && !holdsName) return 'header';
 
-  // 5. Transfer: it has one in parentheses, or several cells with a name and a number among them.
+  // 5. Transfer: the row has a transfer in parentheses, or several cells with a name and a number among them.
   //    `one,S1,S2,5`
   const words = text.split(wordBreak);
   const mentionsName = holdsName || words.some(isName);
@@ -91,7 +91,7 @@ function kindOf(record: CsvRecord, { isName, isCommand, isBelowHeader }: RowCont
   if (transferPattern.test(text)) return 'data';
   if (cells.length > 1 && mentionsName && numbers > 0) return 'data';
 
-  // 6. Name: it mentions a server or an account.
+  // 6. Name: the row mentions a server or an account, so it may be a title or a mistyped transfer.
   //    `Payments of S1`
   if (mentionsName) return 'doubtful';
 
@@ -113,8 +113,9 @@ function kindOf(record: CsvRecord, { isName, isCommand, isBelowHeader }: RowCont
 }
 
 /**
- * Whether a first row may be skipped in the second try of a file, because it cannot be a mistyped transfer. A header may mention
- * names and numbers in remarks and above the live servers. The first rule that applies decides.
+ * Whether a file's first row cannot be a mistyped transfer. If so, it may be skipped as a header when a refused file is
+ * read again by position. A header may mention names and numbers in remarks and in the heading of the live servers. The
+ * first rule that applies decides.
  */
 export function mayBeHeader(record: CsvRecord, isName: IsName): boolean {
   const text = record.cells.join();
@@ -122,30 +123,30 @@ export function mayBeHeader(record: CsvRecord, isName: IsName): boolean {
   const countNames = (cell: string): number => cell.split(wordBreak).filter(isName).length;
 
   // 1. One value: a header has several columns.
-  //    `S1 pays S2` is none.
+  //    `S1 pays S2` is not a header.
   if (values.length < 2) return false;
 
-  // 2. Data: it begins like a transfer, or has a number or a name as a value.
-  //    `one,S1,S2,five` is none.
+  // 2. Data: the row begins like a transfer, or has a number or a name as a value.
+  //    `one,S1,S2,five` is not a header.
   if (/^[\s,]*\(/.test(text)) return false;
   if (values.some((value) => /^\d/.test(value) || isName(value))) return false;
 
-  // 3. Known names: it names two kinds of column.
-  //    `Set,Live,Transactions` is one.
+  // 3. Known names: the row names at least two kinds of column.
+  //    `Set,Live,Transactions` is a header.
   if (namesColumns(record)) return true;
 
   // 4. Amount: a number in the transfer's place is harmless only in a row without a set number and without any name.
-  //    `Step,Pay up to 100,Up` is one, and `Set 1,Ann pays Bob 5,all` is none.
+  //    `Step,Pay up to 100,Up` is a header, and `Set 1,Ann pays Bob 5,all` is not.
   const { set, transfer } = placesIn(text);
   if (transfer.some((cell) => hasNumber(cell) && !isLabel(cell))) return !/\d/.test(set) && countNames(text) === 0;
 
   // 5. Two parties: the transfer's place has two names in one cell, or two names and a number.
-  //    `first,S1 pays S2,all` is none.
+  //    `first,S1 pays S2,all` is not a header.
   if (transfer.some((cell) => countNames(cell) > 1)) return false;
   if (countNames(transfer.join()) > 1 && transfer.some(hasNumber)) return false;
 
   // 6. Words: anything else.
-  //    `Step,Payment (e.g. S1 to S2),Up (any 3 of S1-S5)` is one.
+  //    `Step,Payment (e.g. S1 to S2),Up (any 3 of S1-S5)` is a header.
   return true;
 }
 
@@ -169,7 +170,7 @@ export function isComment({ cells }: CsvRecord): boolean {
   return /^(#(?!\d)|\/\/)/.test(first) && !isErrorValue;
 }
 
-/** One word, with or without a number: `Part 2`. */
+/** Whether a cell is one word with an optional number, such as `Part 2`. */
 function isLabel(cell: string): boolean {
   return /^\p{L}+ ?\d*$/u.test(cell);
 }
@@ -178,7 +179,7 @@ function hasNumber(cell: string): boolean {
   return /\b\d+\b/.test(cell);
 }
 
-/** What stands between the commas, semicolons, parentheses and brackets of a row. */
+/** Splits a row at commas, semicolons, parentheses and brackets, and returns the parts that are not empty. */
 function valuesIn(text: string): string[] {
   const values = text.split(/[,;()[\]]/).map((value) => value.trim());
   return values.filter((value) => value !== '');

@@ -28,7 +28,7 @@ export class Problems {
     const listed = this.#first();
     const lines = listed.map(({ line, what }) => `line ${line}: ${what}`);
     if (count > listedAtMost) lines.push(`and ${count - listedAtMost} more`);
-    // Decoding has put U+FFFD in the place of bytes that are not UTF-8, and a problem quotes the text that it is about.
+    // Find the first problem that quotes bytes which were not UTF-8. Decoding has replaced such bytes with U+FFFD.
     const garbled = listed.find(({ what }) => what.includes('\uFFFD'));
     throw fileErrors.with(refusal(lines), garbled ? { garbledLine: garbled.line } : {});
   }

@@ -1,7 +1,7 @@
 import type { CsvRecord } from './csv.js';
 import { quote, type Problems } from './problems.js';
 
-/** A transfer as written. */
+/** A transfer as the file spells it, before its names and its amount are checked. */
 export interface WrittenTransfer {
   readonly line: number;
   readonly from: string;
@@ -12,10 +12,10 @@ export interface WrittenTransfer {
 /** One row of a set, its names and numbers still as written. */
 export interface SetRow {
   readonly line: number;
-  /** Empty: the set of the row before. */
+  /** The set number. It is empty if the row continues the set of the previous row. */
   readonly set: string;
   readonly transfers: readonly WrittenTransfer[];
-  /** Undefined: not given in this row. */
+  /** The names of the live servers, or undefined if this row lists none. */
   readonly live: readonly string[] | undefined;
 }
 
@@ -46,7 +46,7 @@ export function readSetRow({ line, cells }: CsvRecord, problems: Problems): SetR
   };
 }
 
-/** `set,from,to,amount,live,…`; or `set,,[live]`, a set that moves no money. */
+/** Parses a row without parentheses: `set,from,to,amount,live,…`, or `set,,[live]` for a set without transfers. */
 function readFlatRow(text: string, line: number, problems: Problems): SetRow | undefined {
   const bracket = text.indexOf('[');
   const cells = (bracket === -1 ? text : text.slice(0, bracket)).split(',').map((cell) => cell.trim());
@@ -80,7 +80,7 @@ function isSetNumber(written: string): boolean {
   return /^\d*$/.test(written);
 }
 
-/** `(S1, S3, 45)`, several of them separated by line breaks, `;` or `,`. */
+/** Parses transfers of the form `(S1, S3, 45)`, which are separated by line breaks, `;` or `,`. */
 function readParenthesised(body: string, line: number, problems: Problems): WrittenTransfer[] {
   const transfers: WrittenTransfer[] = [];
   let at = 0;
@@ -103,7 +103,9 @@ function readParenthesised(body: string, line: number, problems: Problems): Writ
   return transfers;
 }
 
-/** `[S1, S2]`, or `S1,S2` where blank cells only pad the row. */
+/**
+ * Parses a list of live servers: `[S1, S2]`, or `S1,S2` with any blank cells ignored. Returns undefined for blank text.
+ */
 export function readLive(written: string, line: number, problems: Problems): string[] | undefined {
   const text = written.replace(/^[\s,;]+/, '').replace(/(?<![\s,])[\s,]+$/, '');
   if (text === '') return undefined;

@@ -9,31 +9,34 @@ const maxAmount = 2n ** 64n - 1n;
 
 /** A transfer of a file; its `id` is `<set>-<position in the set>`. */
 export interface FileTransfer extends Transfer {
-  /** The physical line where it stands, from 1. */
+  /** The line of the file on which the transfer is written, from 1. */
   readonly line: number;
 }
 
 export interface TransactionSet {
-  /** The set number as written, `1`. */
+  /** The set number as the file spells it, such as `1` or `01`. */
   readonly set: string;
-  /** In natural order, without duplicates. */
+  /** The servers that are live during this set, sorted by name and without duplicates. */
   readonly live: readonly NodeId[];
-  /** In file order. Empty if the set only names its live servers. */
+  /** The set's transfers in file order. Empty if the set only names its live servers. */
   readonly transfers: readonly FileTransfer[];
-  /** To run, in order, when the set is done. */
+  /** The menu commands to run, in order, after the set's transfers. */
   readonly commands: readonly FileCommand[];
 }
 
 interface OpenSet {
   readonly number: string;
   readonly set: string;
-  /** Undefined if it is missing or wrong; that was reported once. */
+  /**
+   * The set's live servers. Undefined if the list is missing or invalid, which has been reported at the set's first
+   * row.
+   */
   readonly live: readonly NodeId[] | undefined;
   readonly transfers: FileTransfer[];
   readonly commands: FileCommand[];
 }
 
-/** Gathers rows into sets, resolves their names and numbers and checks what spans rows. */
+/** Groups rows into sets, resolves their names and amounts, and checks that the rows of each set agree. */
 export class SetReader {
   readonly #servers: Names;
   readonly #accounts: Names;
@@ -55,14 +58,14 @@ export class SetReader {
     }
   }
 
-  /** `command` is undefined if it was refused already. */
+  /** Adds a command to the current set. `command` is undefined if it was invalid, which has been reported already. */
   takeCommand(line: number, command: FileCommand | undefined): void {
     const set = this.#sets.at(-1);
     if (!set) this.#problems.add(line, 'a menu command before the first set: commands follow the set they belong to');
     else if (command) set.commands.push(command);
   }
 
-  /** The sets, once the problems are known to be none. */
+  /** Returns the sets that were read. They are valid only if no problem was reported. */
   finish(): TransactionSet[] {
     return this.#sets.map(({ set, live = [], transfers, commands }) => ({ set, live, transfers, commands }));
   }
@@ -105,7 +108,7 @@ export class SetReader {
     );
   }
 
-  /** A server named twice counts once. */
+  /** Resolves a row's live servers, and drops duplicates. Returns undefined if the list is missing or invalid. */
   #live(row: SetRow): NodeId[] | undefined {
     if (!row.live) return undefined;
     if (row.live.length === 0) {

@@ -16,10 +16,13 @@ import { Problems, refusal } from './problems.js';
 import { readSetRow } from './row.js';
 import { SetReader, type TransactionSet } from './set-reader.js';
 
-/** In file order; empty for a file without rows. */
+/** A parsed transaction file. Its sets are in file order, and a file without rows has none. */
 export interface TransactionFile {
   readonly sets: readonly TransactionSet[];
-  /** What the reader had to assume, one line each; absent if nothing. */
+  /**
+   * Notes for the user on what the parser had to assume, such as the meaning of unknown columns. Absent if there are
+   * none.
+   */
   readonly notes?: readonly string[];
 }
 
@@ -27,7 +30,7 @@ export interface TransactionFileOptions {
   readonly servers: readonly NodeId[];
   /** Every account and its home. */
   readonly accounts: ReadonlyMap<AccountId, NodeId>;
-  /** What may stand as a command row; `menuCommands` by default. */
+  /** The menu commands that the file may contain. Default: `menuCommands`. */
   readonly commands?: readonly MenuCommand[];
 }
 
@@ -93,12 +96,13 @@ export function readTransactionFile(text: string, options: TransactionFileOption
   }
   const sets = readSets(rows, columns, problems);
   if (!problems.isEmpty) {
-    // A header may mislead, and a tab may be only a space. If every row is valid in the default order, that order holds.
+    // The header may have been misread, or tabs may have been meant as spaces. So try again with the default order of
+    // the columns, and accept the result if every row is then valid.
     const byPosition = readByPosition(text) ?? (text.includes('\t') && readByPosition(text.replaceAll('\t', ' ')));
     if (byPosition) return byPosition;
   }
   problems.throwIfAny();
-  // A skipped row of three cells was probably meant as a header.
+  // If no header was recognised, the last skipped row with at least three cells was probably meant as one.
   const preamble = records.slice(0, length);
   const heading =
     header ??
@@ -115,7 +119,10 @@ function positionNote({ line }: CsvRecord): string {
   return `line ${line}: unknown column names, read by position: set, sender, receiver, amount, live servers`;
 }
 
-/** Where several accounts share a home, files written for one account per server name the server. */
+/**
+ * Makes the hint for a file that names a server where an account belongs: the hint lists that server's accounts. This
+ * happens with files written for a cluster in which each server has one account of its own name.
+ */
 function accountsAt({ servers, accounts }: TransactionFileOptions): (written: string) => string {
   return (written) => {
     const server = servers.find((id) => id.toLowerCase() === written.toLowerCase());

@@ -1,5 +1,6 @@
-// Why a statement of the ledger may not be what its reader takes it for. The client and the simulator share these rules,
-// which are here because the client loads no code of the ledger.
+// The rules for warning that an account's statement may be incomplete, may still change, or may have misleading dates.
+// The client and the simulator share them. They are a separate module, so that the client need not load the whole
+// ledger.
 import { clockToleranceMs, showSpan } from '@synod/kernel/internal/time-of-day';
 
 export interface Warning {
@@ -12,7 +13,7 @@ export interface Warning {
   readonly message: string;
 }
 
-/** What the rules need of the ledger's `StatementPage`. */
+/** The fields of `StatementPage` from which the warnings are derived. */
 interface FirstPage {
   readonly confirmed?: boolean | undefined;
   readonly undated?: number | undefined;
@@ -22,7 +23,7 @@ interface FirstPage {
   readonly uncommitted?: { readonly amount: bigint; readonly executedAfter?: number | undefined } | undefined;
 }
 
-/** A statement as its reader has it. */
+/** The input of the rules: the requested account and period, the first page of the answer, and the client's clock. */
 export interface Reading {
   readonly account: string;
   readonly since?: number | undefined;
@@ -38,7 +39,7 @@ export function warningsOf(reading: Reading): Warning[] {
 }
 
 function incomplete({ account, firstPage }: Reading): Warning | undefined {
-  // The blocks that the home may lack are all later than a final period.
+  // A final period is complete even without a majority's confirmation: any block that the home lacks is dated after it.
   if (firstPage.confirmed || firstPage.final) return undefined;
   const reason =
     firstPage.confirmed === undefined
@@ -61,7 +62,7 @@ function undated({ account, since, firstPage }: Reading): Warning | undefined {
 
 function notFinal({ account, until, firstPage, now }: Reading): Warning | undefined {
   const { final, chainTime, serverTime = now } = firstPage;
-  // Either clock may be the wrong one.
+  // The period counts as ended if the client's or the server's clock says so, because either clock may be wrong.
   const hasEnded = until !== undefined && (until <= now || until <= serverTime);
   if (final || !hasEnded) return undefined;
   const code = 'SYNOD_STATEMENT_NOT_FINAL';
@@ -79,7 +80,8 @@ function uncommitted({ account, until, firstPage, now }: Reading): Warning | und
   if (!firstPage.uncommitted) return undefined;
   const { amount, executedAfter } = firstPage.uncommitted;
   const areAllLater = until !== undefined && executedAfter !== undefined && executedAfter >= until;
-  // A time that is ahead of the clock says nothing about when they were paid.
+  // Payments that followed a block dated after the period need no warning. But if that block is dated in the future,
+  // its time is wrong, and says nothing about when the payments were made.
   if (areAllLater && executedAfter <= now + clockToleranceMs) return undefined;
   const problem = `${account} has paid ${amount} in transfers that are in no block yet, and that may be of this period`;
   const effect = 'They are not among the movements, and will get the time of the block that commits them';

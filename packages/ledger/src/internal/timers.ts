@@ -1,9 +1,11 @@
 import type { Time } from '@synod/kernel';
 
-/** The timers of a ledger's machine that the playground shows. `wakeAt` is the earliest of these and its periodic ones. */
+/**
+ * The timers of a ledger server that the playground shows. The machine's `wakeAt` covers these and its other timers.
+ */
 export interface LedgerTimers {
-  /** When its round repeats a request, goes on without a late server, or gives up. */
+  /** The time at which the server's current round resends a request, stops waiting for a late peer, or gives up. */
   readonly roundTimeoutAt: Time | undefined;
-  /** When it next starts a round for its pending transfers. */
+  /** The time at which the server next starts a round for its pending transfers. */
   readonly queueRetryAt: Time | undefined;
 }

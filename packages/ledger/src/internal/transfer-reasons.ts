@@ -1,6 +1,6 @@
 // Why a transfer of the ledger is pending, rejected or not committed. A server stores the reason as text, and the client
 // derives a code from it, so that old outcomes and old servers have codes too. Both take the phrases from this file,
-// which is here because the client loads no code of the ledger.
+// which is a separate module so that the client need not load the whole ledger.
 
 export const reasonCodes = [
   'insufficient_funds',
@@ -24,7 +24,10 @@ export const reasonPhrases = {
 
 const behindPending = new RegExp(`^\\d+ ${reasonPhrases.pendingBefore}`);
 
-/** Undefined if the text names no cause. Only its start decides the kind, because names of accounts follow. */
+/**
+ * Derives the code from the text of a reason, or returns undefined if the text names no cause. The kind of reason is
+ * matched at the start of the text, because the rest contains account names, which could resemble a phrase.
+ */
 export function reasonCodeOf(reason: string): ReasonCode | undefined {
   if (reason === '') return undefined;
   if (reason === reasonPhrases.withdrawn) return 'withdrawn';

@@ -10,7 +10,10 @@ type LedgerEffects = Effects<LedgerProtocol>;
 interface Waiter {
   readonly id: OperationId;
   readonly command: LedgerCommand;
-  /** Its request number. Only a round that begins after that request proves that an account does not exist. */
+  /**
+   * The number from `Consensus.nextRequestNumber` when the command began to wait. Only a round that begins after that
+   * moment proves that an account does not exist.
+   */
   readonly asked: number;
 }
 
@@ -23,8 +26,11 @@ interface WaitersContext {
 }
 
 /**
- * The commands that name an account which this server does not know. A block that it lacks may have opened it, so they
- * wait until the account appears, or until a later round has brought the whole chain. Openings wait for their accounts.
+ * Holds the commands that name an account which this server does not know. Say that S1 has committed the opening of an
+ * account, and a client then names it at S2, which lacks that block. S2 must not answer `unknown_account`. So the
+ * command waits until the account appears, or until a later round has brought S2 up to date.
+ *
+ * An `open` command also waits here, until blocks have opened all of its accounts.
  */
 export class AccountWaiters {
   readonly #context: WaitersContext;
@@ -50,7 +56,10 @@ export class AccountWaiters {
     if (this.#unknownIn(command) !== undefined) consensus.requestRound(undefined, effects, now);
   }
 
-  /** Called when a round ends or a block arrives. */
+  /**
+   * Runs or fails the commands whose wait is over, and requests a round for the rest. Called after a round or a new
+   * block.
+   */
   ended(end: RoundEnd, effects: LedgerEffects, now: Time): void {
     const waiters = this.#waiters;
     if (waiters.length === 0) return;
@@ -84,8 +93,9 @@ export class AccountWaiters {
   }
 
   /**
-   * A name that no block can open is not worth a round. Any Unicode form of its name ends the wait of an opening. Other
-   * commands wait for the exact name: earlier releases opened both forms, and money must not reach the wrong one.
+   * Returns the first unknown account that the command must wait for. A malformed name does not count, because no block
+   * can have opened it. For `open`, an account in any Unicode form of the name is enough. Other commands wait for the
+   * exact name: earlier releases could open both forms as two accounts, and money must not reach the wrong one.
    */
   #unknownIn(command: LedgerCommand): AccountId | undefined {
     const { accounts } = this.#context;

@@ -1,8 +1,8 @@
 import type { Time } from '@synod/kernel';
 
 /**
- * The optional commit interval: says when a home starts a round for its local log although nobody is short. It runs only
- * while the log holds something, so an idle cluster stays silent.
+ * The timer of the option `commitIntervalMs`, which makes a server commit its local log even if no account is short of
+ * money. The timer runs only while the log has entries, so an idle cluster runs no rounds.
  */
 export class CommitTimer {
   readonly #intervalMs: number;
@@ -17,7 +17,7 @@ export class CommitTimer {
     return this.#intervalMs !== Number.POSITIVE_INFINITY;
   }
 
-  /** Infinity if the timer is not running. */
+  /** The time at which the next round is due, or infinity if the timer is not running. */
   get dueAt(): Time {
     return this.#dueAt;
   }

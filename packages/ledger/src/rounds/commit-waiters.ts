@@ -2,7 +2,7 @@ import { ChurnMap, type NodeId, type OperationId } from '@synod/kernel';
 import type { Outcome } from '../encoding/records.js';
 import type { LoggedTransfer } from '../transfer.js';
 
-/** An executed transfer, and who is answered when a block holds it. */
+/** An executed transfer, and the calls to answer once a block holds it. */
 export interface CommitWaiter {
   readonly outcome: Outcome;
   readonly askers: OperationId[];
@@ -22,7 +22,10 @@ export class CommitWaiters {
     for (const asker of askers) waiter.askers.push(asker);
   }
 
-  /** Takes out those whose transfers are among these entries, those of `self`. */
+  /**
+   * Removes and returns the waiters whose transfers are among these committed entries. Only entries of `self` can
+   * match.
+   */
   committed(entries: readonly LoggedTransfer[], self: NodeId): CommitWaiter[] {
     const committed: CommitWaiter[] = [];
     for (const { owner, sequence } of this.isEmpty ? [] : entries) {

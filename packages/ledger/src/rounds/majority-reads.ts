@@ -5,7 +5,10 @@ import type { Transfer } from '../transfer.js';
 
 type LedgerEffects = Effects<LedgerProtocol>;
 
-/** A read waits for this long after its arrival or the last new block, as a round does for a majority. */
+/**
+ * A read stops waiting this long after its arrival or after the last new block, whichever is later. A round waits
+ * equally long for a majority.
+ */
 const quietMs = 2000;
 const defaultWaitMs = 5000;
 
@@ -15,14 +18,19 @@ interface Read {
   readonly done: (isConfirmed: boolean, effects: LedgerEffects, now: Time) => void;
 }
 
-/** The reads that wait until this server holds every block that was committed before them. Many share one poll. */
+/**
+ * Delays reads until this server holds every block that was committed before they arrived. To find that out, the server
+ * polls a majority for their heights. Many reads share one poll.
+ */
 export class MajorityReads {
   readonly #consensus: Consensus<Transfer>;
   /** The reads that arrived before the current poll began. */
   #polled: Read[] = [];
-  /** The reads that arrived later, for which its answers may be too old. */
+  /**
+   * The reads that wait for the next poll. They cannot use the current one, whose answers may predate their arrival.
+   */
   #next: Read[] = [];
-  /** No deadline is earlier than this. */
+  /** A lower bound on the time at which the next read times out; infinity if no read waits. */
   #dueAt: Time = Number.POSITIVE_INFINITY;
   #height = 0;
   #grewAt: Time = 0;
@@ -36,14 +44,20 @@ export class MajorityReads {
     return this.#dueAt;
   }
 
-  /** `done` is called once, by `update`. */
+  /**
+   * Adds a read. `update` calls `done` once: with true when a majority has confirmed the read, or with false on a
+   * timeout.
+   */
   add(waitMs: number | undefined, done: Read['done'], now: Time): void {
     const read = { arrivedAt: now, deadline: now + (waitMs ?? defaultWaitMs), done };
     this.#next.push(read);
     this.#dueAt = Math.min(this.#dueAt, this.#endOf(read));
   }
 
-  /** Called at the end of every step. */
+  /**
+   * Completes the reads that are confirmed or have timed out, and starts the next poll. Called at the end of every
+   * step.
+   */
   update(effects: LedgerEffects, now: Time): void {
     const { readBarrier, height } = this.#consensus;
     if (height > this.#height) this.#grewAt = now;
@@ -82,7 +96,10 @@ export class MajorityReads {
     if (this.#polled.length === 0) this.#pollForNext(effects, now);
   }
 
-  /** A server that is catching up gets more time. */
+  /**
+   * The time at which a read times out. Each new block extends the wait, up to the deadline, to let the server catch
+   * up.
+   */
   #endOf({ arrivedAt, deadline }: Read): Time {
     return Math.min(deadline, Math.max(arrivedAt, this.#grewAt) + quietMs);
   }

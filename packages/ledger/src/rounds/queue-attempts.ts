@@ -2,18 +2,23 @@ import type { OperationId } from '@synod/kernel';
 import type { Outcome } from '../encoding/records.js';
 import type { AccountId, GatherFrom } from '../transfer.js';
 
-/** A request to attempt one account's queue, answered when its head stays short. */
+/**
+ * An `attempt-queue` command in progress. It ends when the queue is empty, or a round fails to fund its first transfer.
+ */
 export interface QueueAttempt {
   readonly asker: OperationId;
   readonly account: AccountId;
   readonly gather: GatherFrom;
-  /** Ids of the transfers that left the queue since. */
+  /** The ids of the pending transfers that have been executed since the command arrived. */
   readonly executed: readonly string[];
-  /** Only a round that begins after this asking shows that the head's money is not there. */
+  /**
+   * The number from `Consensus.nextRequestNumber` when the attempt turned to the queue's current first transfer. Only a
+   * round that begins after that moment proves that the money for this transfer is missing.
+   */
   readonly asked: number;
 }
 
-/** The attempts of queues that wait for a round. */
+/** The `attempt-queue` commands that wait for a round. */
 export class QueueAttempts {
   #attempts: QueueAttempt[] = [];
 
@@ -25,7 +30,10 @@ export class QueueAttempts {
     return this.#attempts.values();
   }
 
-  /** Heads were executed: the next head of such an account is a new one, and asks anew. */
+  /**
+   * Records that pending transfers were executed. Each affected attempt gets a new request number from `ask`, because
+   * the next transfer in its queue needs a later round before it counts as unfunded.
+   */
   executed(outcomes: readonly Outcome[], ask: () => number): void {
     if (this.#attempts.length === 0) return;
     const executed = new Map<AccountId, string[]>();
@@ -40,7 +48,7 @@ export class QueueAttempts {
     });
   }
 
-  /** Takes out those that are over. */
+  /** Removes and returns the attempts for which `isOver` is true. */
   take(isOver: (attempt: QueueAttempt) => boolean): QueueAttempt[] {
     const over = new Set(this.#attempts.filter(isOver));
     this.#attempts = this.#attempts.filter((attempt) => !over.has(attempt));

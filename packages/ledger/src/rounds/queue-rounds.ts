@@ -1,14 +1,15 @@
 import type { Random, Time } from '@synod/kernel';
 
-/** Milliseconds between a queue's rounds when nothing new happens: doubling from the first to the last. */
+/** The backoff between rounds for pending transfers starts at `firstRetryMs`, and doubles up to `lastRetryMs`. */
 const firstRetryMs = 1000;
 const lastRetryMs = 10_000;
-/** A flood of joining transfers shares rounds this far apart. */
+/** The shortest time between two rounds, so that a burst of newly queued transfers shares a round. */
 const closestMs = 50;
 
 /**
- * When a server with a queue starts a round by itself: when a transfer joins, when a majority returns, and
- * periodically with backoff. Without it a queue whose money waits in other servers' logs starves.
+ * Schedules the rounds that a server starts for its pending transfers: when a transfer is queued, when a majority is
+ * reachable again, and periodically with backoff. Without these rounds, a transfer at S1 could wait for ever for money
+ * that was already paid to its account, but is only in the local log of S2.
  */
 export class QueueRounds {
   readonly #automatic: boolean;
@@ -26,27 +27,29 @@ export class QueueRounds {
     return this.#dueAt;
   }
 
-  /** Something happened that may help the queue. */
+  /**
+   * Schedules a round as soon as allowed, and resets the backoff. Called when a transfer is queued or a link comes up.
+   */
   hurry(now: Time): void {
     if (!this.#automatic) return;
     this.#retryMs = firstRetryMs;
     this.#dueAt = Math.max(now, this.#lastAt + closestMs);
   }
 
-  /** Something waits: a round is due sooner or later. */
+  /** Schedules a round after the next backoff, unless one is scheduled already. Called while transfers are pending. */
   keep(now: Time): void {
     if (!this.#automatic || this.#dueAt !== undefined) return;
     this.#dueAt = now + this.#retryMs * (0.5 + this.#random() / 2);
     this.#retryMs = Math.min(this.#retryMs * 2, lastRetryMs);
   }
 
-  /** The queue is empty. */
+  /** Cancels the scheduled round, and resets the backoff. Called when no transfer is pending. */
   rest(): void {
     this.#dueAt = undefined;
     this.#retryMs = firstRetryMs;
   }
 
-  /** Takes the due round, if one is due. */
+  /** Returns whether a round is due. If so, the timer is cleared, and the caller must start the round. */
   take(now: Time): boolean {
     if (this.#dueAt === undefined || now < this.#dueAt) return false;
     this.#dueAt = undefined;

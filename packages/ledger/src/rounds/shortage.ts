@@ -17,24 +17,37 @@ interface Asker {
   readonly durability: Durability;
 }
 
-/** A transfer that is short and waits for a round. It is in no log and no queue: a crash forgets it. */
+/**
+ * A transfer that waits for a round, because its sender lacks the money or an earlier transfer waits. It is held only
+ * in memory, so a crash forgets it.
+ */
 interface Undecided {
   readonly transfer: Transfer;
-  /** The policy of the first caller. */
+  /**
+   * Whether to queue or reject the transfer if the money stays missing. A repeat does not change the first call's
+   * choice.
+   */
   readonly short: ShortPolicy;
   readonly gather: GatherFrom;
-  /** The first caller and those who repeated it meanwhile. */
+  /** The calls to answer: the first one, and any that have repeated the transfer's id since. */
   readonly askers: Asker[];
-  /** Its request number. Only a round that begins after that request can prove that the money is missing. */
+  /**
+   * The number from `Consensus.nextRequestNumber` when the transfer began to wait. Only a round that begins after that
+   * moment can prove that the money is missing.
+   */
   readonly asked: number;
 }
 
 type LedgerEffects = Effects<LedgerProtocol>;
 
 /**
- * Tracks everything that waits for a round: transfers that are short of money, queue attempts, and clients that wait
- * for a commit. Many share one round. Only a fresh or empty round that began after them proves that the money is
- * missing. Apart from a missing majority, nothing else makes a transfer pending or refused.
+ * Tracks the calls that wait for a round: transfers that are short of money, `attempt-queue` commands, and clients that
+ * wait for a commit. Many of them share one round.
+ *
+ * Money counts as missing only after a round that began after the call, and collected its servers' logs in full. Say
+ * that a round has collected the log of S2, then S2 pays an account at S1, and then that account tries to spend the
+ * money. The running round lacks the payment, so S1 must wait for the next one. Without such a round, a transfer is
+ * queued or rejected only for lack of a majority, or queued because an earlier one is pending.
  */
 export class Shortage {
   readonly undecided = new Waiting<Undecided>();
@@ -79,7 +92,7 @@ export class Shortage {
     this.#consensus.requestRound(gather, effects, now);
   }
 
-  /** The queues of this server want a round of their own. */
+  /** Requests a round that may bring in the money for this server's pending transfers. */
   attemptQueues(effects: LedgerEffects, now: Time): void {
     this.#queuesAsked = this.#consensus.nextRequestNumber();
     this.#consensus.requestRound(undefined, effects, now);
@@ -116,7 +129,7 @@ export class Shortage {
     this.#wantMore(effects, now);
   }
 
-  /** Fails all waiting callers, because this server has stopped deciding. What only its log and queue hold is lost. */
+  /** Fails all waiting calls, because this server was replaced. Its uncommitted and pending transfers are lost. */
   fail(error: SynodError, effects: LedgerEffects): void {
     const undecided = this.undecided.takeAll().flatMap(({ askers }) => askers.map(({ id }) => id));
     const committing = this.#commits.takeAll().flatMap(({ askers }) => askers);
@@ -125,7 +138,9 @@ export class Shortage {
     this.#queuesAsked = undefined;
   }
 
-  /** What a pending transfer waits for now, judged by its place in the queue and by the servers that are connected. */
+  /**
+   * Says why a pending transfer still waits, judged by its place in the queue and by the number of connected servers.
+   */
   whyPending({ from, id }: Pick<Transfer, 'from' | 'id'>): ReasonCode {
     if (this.#state.queues.first(from)?.transfer.id !== id) return 'behind_pending';
     const connected = this.#consensus.linked.size + 1;
@@ -240,8 +255,8 @@ export class Shortage {
 }
 
 /**
- * Whether the round proves that money is missing: it began later, and gathered complete logs, including the required
- * ones.
+ * Whether the round that has ended proves that a request's money is missing. The round must have begun after the
+ * request, and have collected logs without leaving entries over, including the logs of all servers in `gather`.
  */
 function decides(end: RoundEnd, { asked, gather }: { readonly asked: number; readonly gather: GatherFrom }): boolean {
   if ((end.kind !== 'empty' && end.kind !== 'fresh') || end.more) return false;

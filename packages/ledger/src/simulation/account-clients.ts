@@ -11,7 +11,7 @@ const timeoutMs = 1500;
 export class AccountClients {
   readonly #bank: SimulatedBank;
   readonly #count: (answer: string) => void;
-  /** By their normal form, the spellings that were to be opened. */
+  /** The spellings in which clients have asked to open each account, keyed by the name's NFC form. */
   readonly #asked = new Map<string, Set<AccountId>>();
   #unanswered = 0;
 
@@ -25,7 +25,7 @@ export class AccountClients {
     return this.#unanswered === 0;
   }
 
-  /** The accounts that were to be opened. */
+  /** The accounts that clients have asked to open, spelled as in the chain. */
   get asked(): ReadonlySet<AccountId> {
     return new Set(Array.from(this.#asked.keys(), (name) => this.#bank.spelled(name)));
   }

@@ -10,12 +10,16 @@ const timeoutMs = 1500;
 interface Submission {
   readonly command: TransferCommand;
   answer: TransferOutcome | undefined;
-  /** Its place in the order of arrival; undefined if a crash between arrival and answer makes that uncertain. */
+  /**
+   * The transfer's place in the order of arrival. Undefined if that is uncertain, as after a crash before the answer.
+   */
   arrival: number | undefined;
   life: number | undefined;
-  /** Its home was replaced or was not ready, so its place in the order is unknown. */
+  /**
+   * Whether the home was replaced or has answered with an error, so that the transfer's place in the order is unknown.
+   */
   replaced: boolean;
-  /** A withdrawal was sent, so it may be rejected although it was pending. */
+  /** Whether a withdrawal was sent, which allows the transfer to change from pending to rejected. */
   mayBeWithdrawn: boolean;
 }
 
@@ -53,7 +57,7 @@ export class Clients {
     this.#untilAnswered(submission);
   }
 
-  /** Repeats something that was submitted before. Returns whether it was. */
+  /** Sends an earlier transfer again. Returns false if no transfer with this id was submitted. */
   repeat(id: string): boolean {
     const submission = this.#submissions.find(({ command }) => command.transfer.id === id);
     if (submission) this.#send(submission);
@@ -61,8 +65,8 @@ export class Clients {
   }
 
   /**
-   * Asks once to withdraw something that was submitted before, and returns whether it did. The answer is a final outcome
-   * like any other, so the audit notices a transfer that is both withdrawn and paid.
+   * Sends one request to withdraw an earlier transfer. Returns false if the id is unknown or the home is down. The
+   * answer goes to the audit like any other outcome, so the audit notices a transfer that is both withdrawn and paid.
    */
   withdraw(id: string, count: (answer: string) => void): boolean {
     const bank = this.#bank;
@@ -82,7 +86,7 @@ export class Clients {
     return true;
   }
 
-  /** Asks again for everything, and waits for the answers: each must agree with the one before. */
+  /** Repeats every transfer whose home survives, and checks that each answer agrees with the previous one. */
   repeatAll(): void {
     for (const submission of this.#submissions) {
       const { command } = submission;
@@ -90,14 +94,15 @@ export class Clients {
       const { outcome } = this.#bank.ask(this.#homeOf(submission), command, 'outcome');
       this.#take(submission, outcome);
       const { from: account, id } = command.transfer;
-      if (command.transfer.memo === undefined) continue; // a sample is enough
+      // Checking `lookup` on a sample is enough, so only the transfers with a memo are looked up.
+      if (command.transfer.memo === undefined) continue;
       const found = this.#bank.ask(this.#homeOf(submission), { type: 'lookup', account, id }, 'found').transfer;
       invariant(found && sameTransfer(found, this.#transferOf(submission)), `${id} is found as it was submitted`);
       invariant(outcome.status === 'pending' || found.status === outcome.status, `${id} is found ${found.status}`);
     }
   }
 
-  /** Transfers of one account are executed in the order in which they arrived. */
+  /** Checks that the transfers of each account were executed in the order in which they arrived. */
   checkOrder(): void {
     const byAccount = new Map<AccountId, Submission[]>();
     for (const submission of this.#submissions) {
@@ -114,7 +119,9 @@ export class Clients {
     }
   }
 
-  /** The receiver is spelled as in the chain, which may have opened another Unicode form of the name. */
+  /**
+   * Returns the transfer with its receiver spelled as in the chain, which may have another Unicode form of the name.
+   */
   #transferOf({ command: { transfer } }: Submission): Transfer {
     return { ...transfer, to: this.#bank.spelled(transfer.to) };
   }
@@ -145,13 +152,16 @@ export class Clients {
     submission.life = life;
     const wasOpen = this.#bank.audit.homeOf(this.#transferOf(submission).to) !== undefined;
     this.#bank.causes.invoke(home, submission.command, (result) => {
-      if (this.#bank.nodeOf(home) !== node) return; // answers of a replaced server are ignored
-      if (this.#bank.isLost(home)) return; // so are those of a lost disk
+      // Ignore the answer if the server was replaced, or has lost its disk, since the call.
+      if (this.#bank.nodeOf(home) !== node) return;
+      if (this.#bank.isLost(home)) return;
       const code = result.type === 'error' ? result.error.code : undefined;
       invariant(code !== 'unknown_account' || !wasOpen, `${home} denies an account that a block had opened before`);
       const lacksAccount = code === 'unknown_account' || code === 'no_quorum';
       if (result.type === 'error' && (lacksAccount || isNotYet(result.error, node !== home))) {
-        Object.assign(submission, { arrival: undefined, replaced: true }); // it was refused, and arrives again later
+        // The server has not taken the transfer. The client retries later, so this arrival says nothing about the
+        // order.
+        Object.assign(submission, { arrival: undefined, replaced: true });
         return;
       }
       invariant(result.type === 'outcome', `${submission.command.transfer.id} is answered ${result.type}`);
@@ -185,7 +195,10 @@ export class Clients {
   }
 }
 
-/** A replacement is ready only once it has the block that names it, and another server may have that block earlier. */
+/**
+ * Whether an error is to be expected from a replacement that is not ready yet. Clients turn to a replacement as soon as
+ * any server commits the block that names it, but the replacement may get that block later.
+ */
 function isNotYet({ code }: SynodError, isReplacement: boolean): boolean {
   return isReplacement && (code === 'not_ready' || code === 'replaced');
 }

@@ -5,8 +5,8 @@ import type { Excuse } from './excuses.js';
 import type { SimulatedBank } from './simulated-bank.js';
 
 /**
- * Makes each kind of call once on a bank that has healed and is at rest, and throws unless it succeeds. It uses two new
- * accounts, so that no queue is in the way.
+ * Checks liveness after all faults have ended: makes each kind of call once, and throws unless it succeeds. The calls
+ * use two new accounts, so that no earlier pending transfer blocks them.
  */
 export function demandService(bank: SimulatedBank, excuse: (reason: Excuse) => void): void {
   const homes = bank.surviving;
@@ -50,7 +50,10 @@ function demandStatus({ id, status, reason }: TransferOutcome, expected: Transfe
   invariant(status === expected, `after healing, the transfer ${id} is ${status} in place of ${expected}: ${reason}`);
 }
 
-/** An account of a surviving home that has money. Its queue is withdrawn, last first, so that nothing in it is paid. */
+/**
+ * Finds an account with money on a surviving server, and withdraws its pending transfers so that it can pay at once.
+ * They are withdrawn from the back of the queue, because removing the first could let the next one spend the money.
+ */
 function payerIn(bank: SimulatedBank): AccountId | undefined {
   for (const server of bank.surviving) {
     const payer = bank.ask(server, { type: 'own' }, 'own').own.find(({ spendable }) => spendable > 0n)?.account;

@@ -2,7 +2,7 @@ import { entriesOf, liveKeys, showBallot } from '@synod/paxos';
 import { ledgerRecordCodec, type LedgerRecord } from '../encoding/records.js';
 import { showTransfer } from '../transfer.js';
 
-/** What a server's disk holds beside its blocks, in lines for people. */
+/** Describes the records on a server's disk, apart from its blocks, as lines of readable text. */
 export function describeDisk(disk: ReadonlyMap<string, Uint8Array>): string[] {
   const lines: string[] = [];
   const records = [...disk].filter(([key]) => key >= liveKeys.from && key < liveKeys.to);

@@ -1,12 +1,13 @@
-// Which faults of disks a simulated ledger must withstand.
+// Decides which disk faults the simulator may inject, by ruling out those that the ledger does not claim to survive.
 import { quorumSize, type NodeId } from '@synod/kernel';
 import { forgetfulFaults, type Fault } from '@synod/simulator';
 import type { Excuse } from './excuses.js';
 import type { SimulatedBank } from './simulated-bank.js';
 
 /**
- * Why nothing is promised under this fault, if that is so. A server without its first disk never serves again, and a
- * majority must. One whose disk has forgotten something is out only if its peers remember what is gone.
+ * Returns the reason to skip a disk fault, or undefined if the ledger must survive it. A server that loses its disk
+ * stops serving, so a majority must keep theirs. A disk that has lost writes is shut out only if peers remember one of
+ * those writes, so an undetectable loss is skipped too.
  */
 export function excuseFor(fault: Fault, bank: SimulatedBank): Excuse | undefined {
   if (!forgetfulFaults.includes(fault.kind) || !('node' in fault)) return undefined;
@@ -15,10 +16,11 @@ export function excuseFor(fault: Fault, bank: SimulatedBank): Excuse | undefined
   if (fault.kind === 'swapped-disk' && cut) {
     return isBackupDetectable(fault.node, bank) ? undefined : 'peers could not detect an outdated disk';
   }
-  // A peer with an empty disk would welcome a backup, and then refuse the real disk.
+  // While a server runs on a backup, no peer may lose data: with an empty disk, that peer would accept the backup, and
+  // later refuse the server's real disk.
   if (bank.runsBackup && !(swapped && cut)) return 'peers could not detect an outdated disk';
   const others = firm.filter((server) => server !== fault.node);
-  // A swapped disk is mounted already, so its server is no longer among the firm ones.
+  // Count the healthy servers that the fault leaves. A swapped disk is mounted already, so `firm` lacks its server.
   const left = fault.kind === 'swapped-disk' ? others.length : firm.length - 1;
   if (left < quorumSize(servers.length)) return 'a fault would leave no majority of the disks';
   const isUndetected = fault.kind === 'lying-fsync' && !simulation.isRollbackDetected(fault.node, fault.kept, firm);

@@ -4,8 +4,9 @@ import type { LedgerBlock, LedgerProtocol } from '../protocol.js';
 type Message = LedgerProtocol['message'];
 
 /**
- * Makes a server a peer of release 0.3.0, which drops the fields of messages that it does not know, and so answers no
- * poll. Define it without a wall clock. `unreadable` is called in place of delivering a block with a time.
+ * Makes a server behave like release 0.3.0, which drops unknown fields of messages, and so answers no poll for a
+ * majority read. `definition` must have no wall clock. A message with a dated block calls `unreadable`, and is not
+ * delivered.
  */
 export function asEarlierRelease(
   definition: MachineDefinition<LedgerProtocol>,

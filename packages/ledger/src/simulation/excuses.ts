@@ -1,6 +1,6 @@
 import type { Ceiling } from '@synod/simulator/internal/excuses';
 
-/** The faults and checks that a run may leave out, and how often. */
+/** The reasons for which a simulation may skip a fault or a check, each with a limit on its average count per seed. */
 export const ledgerCeilings = {
   'a fault would leave no majority of the disks': { atMost: 1.3, per: 'seed' },
   'peers could not detect an outdated disk': { atMost: 1.7, per: 'seed' },

@@ -6,7 +6,7 @@ import type { Excuse } from './excuses.js';
 
 /** How long a disturbance may go on delaying calls after its end, in virtual ms: a server waits 2 s for its majority. */
 const aftermathMs = 3_000;
-/** How often it looks at the disks. */
+/** The interval, in virtual ms, at which `watch` samples which servers are healthy. */
 const watchMs = 100;
 
 interface Bank {
@@ -26,7 +26,9 @@ interface Call {
   readonly beganAt: Time;
 }
 
-/** Makes the clients' calls. It demands that each is answered, and that one fails only for a cause among the faults. */
+/**
+ * Sends the simulated clients' calls. Checks that each is answered, and fails only if an injected fault explains it.
+ */
 export class FailureCauses {
   onExcuse: (reason: Excuse) => void = () => {};
   readonly #bank: Bank;
@@ -40,13 +42,15 @@ export class FailureCauses {
     this.#bank = bank;
   }
 
-  /** From now on it notes which servers are not firm. */
+  /** Starts to record periodically which servers have lost their disk or are being replaced. */
   watch(): void {
     this.#look();
     this.#bank.simulation.after(watchMs, () => this.watch());
   }
 
-  /** Calls the node that is the server now. It must be up. */
+  /**
+   * Sends a command to the node that currently acts as `server`, which must be up. Checks that any failure has a cause.
+   */
   invoke(server: NodeId, command: LedgerCommand, done: (result: LedgerResult) => void): void {
     const { simulation } = this.#bank;
     const call = { type: command.type, server, node: this.#bank.nodeOf(server), beganAt: simulation.now };
@@ -60,7 +64,7 @@ export class FailureCauses {
     });
   }
 
-  /** Only the end of its server may leave a call without an answer. Call this when all is at rest. */
+  /** Checks that every call was answered, unless its server has stopped since. Call this once the cluster is idle. */
   checkAnswered(): void {
     for (const { type, server, node, beganAt } of this.#open) {
       const hasEnded = this.#bank.disturbances.hasStopped(node, beganAt);
@@ -68,7 +72,10 @@ export class FailureCauses {
     }
   }
 
-  /** The fault that has made a server skip blocks may have ended long ago. */
+  /**
+   * Throws for a failure that no recent fault explains. The exception is a server that still fetches the blocks that a
+   * snapshot skipped, because the fault that made it fall behind may have ended long ago.
+   */
   #excuse({ type, server }: Call, failure: string): void {
     const lacksBlocks = failure.includes('is still fetching blocks');
     invariant(lacksBlocks, `a call of type ${type} at ${server} fails without a cause: ${failure}`);
@@ -98,7 +105,10 @@ export class FailureCauses {
   }
 }
 
-/** How a call has failed, if it has. A lack of money is no failure, and the clients judge an account that is unknown. */
+/**
+ * Returns the message of a failed call, or undefined if the call did not fail. A lack of money does not count as a
+ * failure. Nor does `unknown_account`, which the simulated clients check themselves.
+ */
 function failureIn(result: LedgerResult, { type }: LedgerCommand): string | undefined {
   switch (result.type) {
     case 'error': {

@@ -12,7 +12,10 @@ type Records = ReadonlyMap<string, Uint8Array>;
 /** The kinds of records that a restore writes. */
 const restoredKinds: readonly LedgerRecord['kind'][] = ['block', 'head', 'owner', 'account', 'balances'];
 
-/** A ledger under an operator who errs. A word is the id of a committed transfer. */
+/**
+ * Simulates a ledger whose operator makes mistakes with disks, restores and replacements. The simulator tracks written
+ * values, which it calls words. Here a word is the id of a committed transfer.
+ */
 export const ledgerLifecycle: System = lifecycleSystem<LedgerProtocol>({
   name: ledgerSystem.name,
   subjectOf: (message) => ledgerSystem.subjectOf(message),
@@ -45,10 +48,10 @@ export const ledgerLifecycle: System = lifecycleSystem<LedgerProtocol>({
         const wallClock = (): number => simulation.now;
         return ledgerMachine({ self, members: nodes, accounts, genesis, random, replacement, wallClock });
       },
-      // A block counts once it is durable: a disk that lost its only write is still empty.
+      // Report a block only once it is durable. If a crash loses a disk's first write, that disk still counts as empty.
       observer: (node) => ({ released: ({ persist }) => persist.forEach(({ value }) => report(node, value)) }),
       write: commit,
-      // A server that has committed a block holds all earlier ones.
+      // A read commits a transfer of its own, because a server that has committed that block holds all earlier ones.
       read: (node, _word, done) => commit(node, `r${++reads}`, () => simulation.after(0, done)),
       replace(by, server) {
         const identity = stored(simulation.durable(server), paxosKeys.identity, 'identity');
@@ -68,9 +71,10 @@ export const ledgerLifecycle: System = lifecycleSystem<LedgerProtocol>({
   },
 });
 
-/** As `synod restore` does: the chain and the balances, and nothing about disks. */
+/** Imitates `synod restore`: keeps the chain and the balances, and drops the records that identify disks. */
 export function restore(records: Records): Records | undefined {
-  // A restore would rewrite the chain to leave its replacements out.
+  // Skip chains with gaps or replacements. A real restore rewrites the chain without replacements, which is not
+  // modelled.
   if (all(records).some(({ kind }) => kind === 'member' || kind === 'missing')) return undefined;
   return new Map([...records].filter(([key]) => restoredKinds.includes(decode(records, key)?.kind ?? 'round')));
 }

@@ -25,7 +25,7 @@ import { Readers } from './readers.js';
 import { settle } from './settle.js';
 import { SimulatedBank } from './simulated-bank.js';
 
-/** What a client does: submits a transfer, and repeats it until it is answer what became of it; or repeats one at will. */
+/** An action of a simulated client or operator. A client repeats a `transfer` until it learns the outcome. */
 export type LedgerOperation =
   | {
       readonly type: 'transfer';
@@ -42,14 +42,17 @@ export type LedgerOperation =
   | { readonly type: 'statement'; readonly account: AccountId }
   /** Clients read the accounts that the next block pays, as soon as one server has committed it. */
   | { readonly type: 'read-next-block' }
-  /** The server runs release 0.3.0 until now. */
+  /** Upgrades a server, which runs release 0.3.0 from the start of the simulation until this operation. */
   | { readonly type: 'upgrade'; readonly server: NodeId }
   | { readonly type: 'repeat'; readonly id: string }
   | { readonly type: 'withdraw'; readonly id: string }
-  /** An operator replaces a server that is dead, or cut off and back at the end; the replacement crashes meanwhile. */
+  /**
+   * An operator replaces a server. The old node is crashed, or with `cutOff` partitioned from all others. The new node
+   * crashes after `rebootMs`, and restarts after as long again.
+   */
   | { readonly type: 'replace'; readonly server: NodeId; readonly cutOff: boolean; readonly rebootMs: number };
 
-/** In 30 s. */
+/** The numbers of transfers, openings and reads in a run of 30 s. They scale with the length of the run. */
 const transfers = 200;
 const openings = 6;
 const reads = 12;
@@ -57,13 +60,18 @@ const reads = 12;
 const judgeMs = 5000;
 
 /**
- * A ledger. In all runs: one chain, without gaps, each (owner, sequence) once; no balance below 0 at any prefix, and a
- * constant sum; what was acknowledged is durable, what was refused is never applied, a repeat is answer the same; each
- * account's transfers are executed as they arrived; after healing all chains are equal, and no queue's head is covered.
- * An account has the home of its first opening and is never denied afterwards. Statements agree with the chain, and one
- * that does not warn holds every transfer committed before its call. A final one never changes, and any other of an
- * ended period warns. Times never fall, and no single clock raises them.
- * A call fails only for a cause among the faults, and after healing each kind of call succeeds.
+ * The ledger as a system for the simulator. Every run checks these properties:
+ *
+ * - There is one chain, without gaps, which holds each (owner, sequence) once.
+ * - No balance is ever negative, and the sum of the balances is constant.
+ * - An acknowledged transfer is durable, a rejected one is never applied, and a repeat gets the same outcome.
+ * - Each account's transfers are executed in order of arrival.
+ * - An account has the home of its first opening, and is never reported as unknown afterwards.
+ * - Statements agree with the chain. A statement without a warning holds every transfer committed before its call.
+ * - A final statement never changes, and any other statement of an ended period warns.
+ * - The times of blocks never decrease, and one wrong clock cannot advance them.
+ * - A call fails only if a fault explains it.
+ * - After the faults end, all chains are equal, each kind of call succeeds, and no queue's first transfer is payable.
  */
 export const ledgerSystem: System<LedgerOperation> = {
   name: 'ledger',
@@ -77,7 +85,8 @@ export const ledgerSystem: System<LedgerOperation> = {
     'read-next-block',
     'upgrade',
   ] satisfies LedgerOperation['type'][],
-  survives: faultKinds.filter((kind) => kind !== 'lost-write'), // which nobody can notice
+  // The fault `lost-write` is left out, because no server can detect it.
+  survives: faultKinds.filter((kind) => kind !== 'lost-write'),
   messages: messageTypes,
   subjectOf(message) {
     const { ballot, height } = message as LedgerProtocol['message'];
@@ -177,7 +186,7 @@ export const ledgerSystem: System<LedgerOperation> = {
   },
 };
 
-/** In every second run or so, one server stops for good when the faults end. */
+/** Picks, in about half of the runs, a server that stops permanently when the faults end. */
 function serverToAbandon(seed: number, nodes: readonly NodeId[]): NodeId | undefined {
   const random = seededRandom(seed, 'abandoned');
   return random() < 0.5 ? nodes[drawIndex(random, nodes.length)] : undefined;
@@ -300,7 +309,7 @@ function drawUpgrades({ nodes, moment }: OperationDraw): Timed<LedgerOperation>[
   return nodes.map((server) => ({ at: moment(), type: 'upgrade', server }));
 }
 
-/** In two runs of three one server is replaced, in one of six two are. */
+/** Draws the replacements of a run: one in four seeds of six, two in one seed of six, and otherwise none. */
 function drawReplacements({ random, nodes, moment }: OperationDraw, seed: number): Timed<LedgerOperation>[] {
   const count = seed % 6 === 0 ? 2 : seed % 3 === 0 ? 0 : 1;
   return Array.from({ length: count }, () => ({

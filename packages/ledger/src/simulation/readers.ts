@@ -6,9 +6,11 @@ import type { LedgerBlock, LedgerCommand, LedgerResult, Movement, StatementPage 
 import type { AccountId } from '../transfer.js';
 import type { Payment, SimulatedBank } from './simulated-bank.js';
 
-/** Not a multiple of the index's page size. */
+/**
+ * Movements per request. This is no multiple of the index's page size, so requests begin in the middle of stored pages.
+ */
 const pageSize = 21;
-/** More than any account has in a run. */
+/** A page limit that exceeds the number of movements of any account in a run, so that one page holds them all. */
 const allMovements = 10_000;
 
 interface Period {
@@ -16,7 +18,7 @@ interface Period {
   readonly until?: number | undefined;
 }
 
-/** A statement that has called itself final. */
+/** A statement that the server has marked as final. It is kept to check that later blocks do not change it. */
 interface Issued {
   readonly account: AccountId;
   readonly period: Period;
@@ -54,7 +56,9 @@ export class Readers {
     return true;
   }
 
-  /** Reads the accounts that the next block pays, when their homes are most likely to lack it. */
+  /**
+   * Arranges to read the receivers of the next block just after its first commit, when their homes most likely lack it.
+   */
   readNextBlock(): void {
     this.#blocksToRead++;
   }
@@ -79,7 +83,7 @@ export class Readers {
     }
   }
 
-  /** Compares the final statements with the whole chain. Call it when that grows no more. */
+  /** Compares the final statements with the whole chain. Call this after the last block of the run. */
   checkIssued(): void {
     for (const { account, period, page } of this.#issued) {
       this.#check(account, page, period, Infinity);
@@ -119,7 +123,10 @@ export class Readers {
     });
   }
 
-  /** `chainTime`: that of a block which the home must hold. */
+  /**
+   * Checks that a statement is final when it must be, and has the right warnings about its period and time. `chainTime`
+   * is the time of a block that the home must hold, if one is known.
+   */
   #checkFinality(statement: Issued, codes: readonly string[], chainTime: number | undefined): void {
     const { clocks } = this.#bank;
     const { account, period, page } = statement;
@@ -140,7 +147,10 @@ export class Readers {
     this.#count('time ahead');
   }
 
-  /** `earlier`: the payments that were acknowledged before the call. A replacement of their home may have lost some since. */
+  /**
+   * Checks that a statement lists the account's uncommitted payments, and warns of them. `earlier` holds the payments
+   * that were acknowledged before the call. Those lost since through a replacement of their home are exempt.
+   */
   #checkPayments(page: StatementPage, codes: readonly string[], period: Period, earlier: readonly Payment[]): void {
     const { audit, payments } = this.#bank;
     const { until = Infinity } = period;
@@ -170,14 +180,16 @@ export class Readers {
     });
   }
 
-  /** Ignores what a disk answers that has lost data meanwhile. */
+  /** Sends a command to a server, and ignores the answer if the server's disk has lost data by then. */
   #invoke(home: NodeId, command: LedgerCommand, take: (result: LedgerResult) => void): void {
     this.#bank.causes.invoke(home, command, (result) => {
       if (!this.#bank.isLost(home)) take(result);
     });
   }
 
-  /** Bounds are the times of blocks, or next to them, or left out. */
+  /**
+   * Draws a random period. Each bound is absent, or within 1 ms of a block's time or the present, to test the edges.
+   */
   #drawPeriod(): Period {
     const { audit, clocks } = this.#bank;
     const draw = (): number => {
@@ -191,7 +203,9 @@ export class Readers {
     };
   }
 
-  /** The movements must be a prefix of the account's history in the period that covers the blocks up to `height`. */
+  /**
+   * Checks that the page is a prefix of the account's movements in the period, and omits none up to the block `height`.
+   */
   #check(account: AccountId, page: StatementPage, { since, until }: Period, height: number): void {
     const history = this.#history(account);
     const isInPeriod = ({ time = Number.NEGATIVE_INFINITY }: Movement): boolean =>

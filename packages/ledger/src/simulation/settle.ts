@@ -4,9 +4,9 @@ import type { LedgerStatus } from '../protocol.js';
 import type { SimulatedBank } from './simulated-bank.js';
 
 /**
- * Lets time pass until all surviving servers stand at the last committed block with one hash, and no queue's head would
- * be covered by all that is executed; then holds what each of them says against the audit. Throws where that takes
- * longer than `within` ms, or is not so.
+ * Runs the simulation until the ledger is at rest: all surviving servers have the last committed block, and no pending
+ * transfer could be paid even if all local logs were committed. Then checks each server's state against the audit.
+ * Throws if settling takes longer than `within` ms, or if the audit finds a problem.
  */
 export function settle(bank: SimulatedBank, within: number): void {
   const { simulation, audit } = bank;
@@ -25,8 +25,8 @@ export function settle(bank: SimulatedBank, within: number): void {
 }
 
 /**
- * A proposer that has stopped for good may be the only server that knows of its last commit. No round starts by itself,
- * but a read that asks a majority must finish the block.
+ * Makes the survivors learn the last block, which may be known as committed only to a proposer that has stopped
+ * permanently. An idle cluster starts no round by itself, but a read that asks a majority must finish that block.
  */
 function askForLastBlock(bank: SimulatedBank): void {
   const read = { type: 'balance', account: bank.accounts[0]!.id, requireMajority: true } as const;
@@ -48,7 +48,7 @@ function isSettled(bank: SimulatedBank, states: readonly LedgerStatus[]): boolea
   return [...heads.values()].every(({ from, amount }) => balances.get(from)! < amount);
 }
 
-/** The whole chain can be read: skipped blocks are filled in. */
+/** Checks that the server can return the whole chain, including the blocks that it once skipped by a snapshot. */
 function checkBlocks(bank: SimulatedBank, server: NodeId): void {
   const { chain } = bank.audit;
   for (let next = 1; next <= chain.length;) {

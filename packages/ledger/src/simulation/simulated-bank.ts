@@ -20,13 +20,13 @@ export interface BankOptions
     Pick<SimulationOptions<LedgerProtocol>, 'network' | 'disk' | 'probe'>,
     Partial<Pick<LedgerOptions, 'queueRounds' | 'commitIntervalMs' | 'timing' | 'limits'>> {
   readonly seed?: number;
-  /** Default: S1 to S5. */
+  /** The names of the servers. Default: S1 to S5. */
   readonly servers?: readonly NodeId[];
   /** The servers that will be replaced, in order. Each gets a spare node. */
   readonly replacements?: readonly NodeId[];
   /** The servers that run release 0.3.0 until `upgrade`. */
   readonly outdated?: readonly NodeId[];
-  /** Default: one account of 100 per server, of its name. */
+  /** The configured accounts. By default each server has one, with the server's name and a balance of 100. */
   readonly accounts?: readonly Account[];
 }
 
@@ -58,18 +58,20 @@ export class SimulatedBank {
   onReplaced: (server: NodeId) => void = () => {};
   /** Called when the first server commits a block. */
   onBlock: (block: LedgerBlock) => void = () => {};
-  /** The nodes that have release 0.3.0 installed, and those whose last start was with it. */
+  /**
+   * The nodes that have release 0.3.0 installed. `#startedOutdated` holds the nodes whose last start used that release.
+   */
   readonly #outdated: Set<NodeId>;
   readonly #startedOutdated = new Set<NodeId>();
   readonly #isAlwaysDated: boolean;
   /** The identity of the disk that each node started with. */
   readonly #identities = new Map<NodeId, string | undefined>();
-  /** Which node bears each name, as the longest chain says. */
+  /** Maps each replaced server to the simulated node that acts as that server, according to the longest chain. */
   readonly #current = new Map<NodeId, NodeId>();
   readonly #spares: ReadonlyMap<NodeId, NodeId>;
   readonly #replacing = new Map<NodeId, NodeId>();
   readonly #random: Random;
-  /** The node that has stopped for good, if one has. */
+  /** The node that `abandon` has stopped permanently, if any. */
   #abandoned: NodeId | undefined;
 
   constructor({
@@ -121,7 +123,9 @@ export class SimulatedBank {
           }
         },
         released: ({ persist }) => {
-          if (this.#isWorthless(node) || this.nodeOf(this.#nameOf(node)) !== node) return; // what it writes now is lost
+          // The audit ignores the log entries of a node that has lost its disk or was replaced, because they count as
+          // lost.
+          if (this.#isWorthless(node) || this.nodeOf(this.#nameOf(node)) !== node) return;
           for (const { value } of persist) if (value?.kind === 'entry') this.audit.logged(value.entry);
         },
       }),
@@ -152,7 +156,7 @@ export class SimulatedBank {
     });
   }
 
-  /** @internal A client has got the answer that a transfer was executed. */
+  /** @internal Records that a client got the answer that a transfer was executed. */
   acknowledged(entry: LoggedTransfer): void {
     this.audit.acknowledged(entry);
     const key = `${entry.owner}/${entry.sequence}`;
@@ -195,7 +199,10 @@ export class SimulatedBank {
     return this.servers.filter((server) => !this.isLost(server));
   }
 
-  /** The surviving servers that are ready and not being replaced. A replacement counts once it has its block. */
+  /**
+   * The healthy servers: those that run on their own intact disk, and are not being replaced. A replacement counts once
+   * it has stored the block that names it.
+   */
   get firm(): readonly NodeId[] {
     return this.surviving.filter((server) => {
       const node = this.nodeOf(server);
@@ -206,7 +213,9 @@ export class SimulatedBank {
     });
   }
 
-  /** The node that is the server, as the chain says. */
+  /**
+   * The simulated node that currently acts as this server: the original one, or its latest replacement in the chain.
+   */
   nodeOf(server: NodeId): NodeId {
     return this.#current.get(server) ?? server;
   }
@@ -242,7 +251,10 @@ export class SimulatedBank {
     return true;
   }
 
-  /** Stops a server for good, with all that it has promised and accepted. Returns whether a majority can do without it. */
+  /**
+   * Stops a server permanently, so that its promises and accepted blocks are lost. Does nothing and returns false if
+   * the server is not healthy, if a majority needs it, or if a replacement is in progress.
+   */
   abandon(server: NodeId): boolean {
     const { firm } = this;
     if (!this.allReplaced || !firm.includes(server) || firm.length <= quorumSize(this.servers.length)) return false;
@@ -251,7 +263,7 @@ export class SimulatedBank {
     return true;
   }
 
-  /** A node has a backup in place of its own disk. */
+  /** Whether any node runs on an outdated backup in place of its own disk. */
   get runsBackup(): boolean {
     return this.simulation.nodes.some((node) => this.simulation.disk(node).swapped && this.simulation.disk(node).cut);
   }
@@ -304,7 +316,8 @@ export class SimulatedBank {
     this.onBlock(block);
     if (!block.change) return;
     for (const [key, { entry }] of this.payments) {
-      if (entry.owner === block.change.server) this.payments.delete(key); // what no block holds is lost with the disk
+      // Stop tracking the replaced server's payments: each is either in a block already, or lost with the old disk.
+      if (entry.owner === block.change.server) this.payments.delete(key);
     }
     this.#current.set(block.change.server, block.change.address);
     this.onReplaced(block.change.server);
@@ -318,7 +331,9 @@ export class SimulatedBank {
   }
 
   /**
-   * Handles a sender that `node` does not know under its name. If the chain names `from`, `node` is redirected to it.
+   * Handles a message from the node `from`, whose server name `node` associates with another node. If the chain says
+   * that `from` is the current one, `node` is redirected to it. Otherwise returns the reply for a replaced node, if
+   * any.
    */
   #meet(node: NodeId, from: NodeId): LedgerProtocol['message'] | undefined {
     const server = this.#nameOf(from);
@@ -328,8 +343,9 @@ export class SimulatedBank {
   }
 
   /**
-   * The message that shows a former disk that it was replaced: a refusal, or the block itself. A waiting spare gets
-   * none.
+   * Builds the message that tells an old node that it was replaced: at random, either the identity of the new disk or
+   * the latest blocks. Returns undefined for a node that was not replaced, such as a spare that still waits for its
+   * block.
    */
   #farewell(node: NodeId): LedgerProtocol['message'] | undefined {
     const server = this.#nameOf(node);

@@ -5,14 +5,14 @@ import type { LedgerBlock } from '../protocol.js';
 
 /** The true time at which a run begins: 1 May 2026. */
 const epoch = 1_777_593_600_000;
-/** How far a sound clock is off at most. */
+/** The largest error of a clock that counts as correct. */
 const skewMs = 400;
 const yearMs = 365 * 86_400_000;
 
 /**
- * The servers' times of day, and the check of the times in blocks. Each reading has its own skew, so clocks also step
- * back. In two runs of three, one server's clock is a year ahead or behind. In one run of five, all clocks are also a
- * year ahead for some seconds, which raises the time of the chain for good.
+ * Simulates the servers' wall clocks, and checks the times in blocks. Each reading has its own skew, so clocks also
+ * step back. In two runs of three, one server's clock is a year ahead or behind. In one run of five, all clocks are
+ * also a year ahead for some seconds, which permanently advances the time of the chain.
  */
 export class WallClocks {
   readonly #elapsed: () => number;
@@ -51,17 +51,20 @@ export class WallClocks {
     return time !== undefined && time > this.now + skewMs;
   }
 
-  /** A Prepare of this ballot is sent. */
+  /**
+   * Records when a ballot's first `Prepare` is sent, which `check` uses as the lower bound for the time of its block.
+   */
   prepared(ballot: Ballot): void {
     if (!this.#began.has(showBallot(ballot))) this.#began.set(showBallot(ballot), this.now);
   }
 
-  /** The time of a newly committed block must lie between its first proposal and now, as far as sound clocks can tell. */
+  /** Checks that a newly committed block is dated between the start of its ballot and now, allowing for clock skew. */
   check({ height, ballot, time }: LedgerBlock, quorum: number): void {
     if (time === undefined) return;
     const commonError = this.now >= this.#allAhead.from ? yearMs : 0;
     invariant(!this.isAhead(time - commonError), `block ${height} is dated ${time - this.now} ms ahead`);
-    // Two promises cannot show which clock is wrong, and the earlier time is taken.
+    // With only two clock readings, the proposer takes the earlier one. A slow clock may then date the block too early,
+    // so skip the lower bound.
     if (this.#wrongByMs < 0 && quorum < 3) return;
     const began = this.#began.get(showBallot(ballot))!;
     invariant(time >= began - skewMs, `block ${height} is dated ${began - time} ms before its round`);

@@ -1,3 +1,9 @@
+// Keeps the balances, and ensures that no money is spent twice. Each account has one *home*, the only server that may
+// debit it. The home executes a transfer without asking its peers, and keeps it in its local log until a block commits
+// it. That is safe because a debit counts at once (`reserve`), while a credit counts only with its block (`apply`).
+//
+// Say that an account at S1 has 100, and pays 70 to an account at S2. S1 has only 30 left to spend from then on, and S2
+// cannot spend the 70 before the block. If S1 loses its log with its disk, no other server has relied on that payment.
 import { compareNatural, invariant, SynodError, stringInterner, type NodeId } from '@synod/kernel';
 import { normalName } from '../account-names.js';
 import type { LedgerBlock } from '../protocol.js';
@@ -7,48 +13,53 @@ import { openingOf, type AccountId, type LoggedTransfer, type NewAccount, type T
 /** One account as the configuration names it. */
 export interface Account {
   readonly id: AccountId;
-  /** The only server that executes its outgoing transfers. */
+  /** The only server that executes this account's outgoing transfers. */
   readonly home: NodeId;
   readonly initial: bigint;
 }
 
-/** The accounts of one home, and their sums. */
+/** The accounts of one home server, and the sums of their balances. */
 interface HomeAccounts {
-  /** The configured ones, then the opened ones. */
+  /** The accounts from the configuration, followed by those that blocks have opened. */
   readonly accounts: Holding[];
   configured: number;
   committed: bigint;
   outgoing: bigint;
 }
 
-/** An account, and what moves with its transfers. */
+/** An account with its current balance. */
 interface Holding extends Account {
   committed: bigint;
-  /** What has left in transfers that no block holds yet. */
+  /** The sum of the account's payments that are in this server's local log, and in no block yet. */
   outgoing: bigint;
-  /** The height of the last block that named it; 0: none has since the start. */
+  /** The height of the last block that debited or credited the account; 0 if none has since this process started. */
   changedAt: number;
   readonly ofHome: HomeAccounts;
 }
 
 /**
- * The balances as one server knows them. Committed: initial plus the blocks of the chain. Spendable, for the accounts
- * of which it is the home: committed less what has left in transfers that no block holds yet, those not durable yet
- * included, or two of them could spend the same money.
+ * The balances as one server knows them.
+ *
+ * - The *committed* balance is the initial balance, changed by all transfers in committed blocks.
+ * - The *spendable* balance is the committed one minus the account's payments in this server's local log. A payment
+ *   counts even before it is durable, because otherwise two payments could spend the same money.
  */
 export class Accounts {
   /** The sum of all balances: no transfer changes it. */
   readonly total: bigint;
   readonly #holdings = new Map<AccountId, Holding>();
-  /** The accounts whose names are not in the normal spelling, by that spelling. Few ledgers have any. */
+  /** The accounts whose names are not in Unicode NFC, keyed by the NFC form of the name. Few ledgers have any. */
   readonly #irregular = new Map<AccountId, Holding>();
   /** The configured accounts, then the others in the order of their opening, which is the same on every server. */
   readonly #listed: Holding[] = [];
-  /** The same in natural order. It lags behind until `all` is called. */
+  /** The accounts of `#listed`, sorted by name. New accounts are added only when `all` is called. */
   #sorted: Holding[] = [];
   readonly #homes = new Map<NodeId, HomeAccounts>();
   readonly #configured: number;
-  /** What the disk calls an account, and is none here. */
+  /**
+   * An account that a stored record names, but that is neither configured nor opened by a block. This happens if the
+   * disk was written with another configuration, and makes `recovered` refuse the start.
+   */
   #strange: AccountId | undefined;
 
   constructor(accounts: readonly Account[]) {
@@ -76,7 +87,10 @@ export class Accounts {
     if (!this.#holdings.has(id)) this.#add({ id, home, initial: 0n });
   }
 
-  /** What the disk holds of an account: its balance, a transfer in the log, or one that waits. */
+  /**
+   * Restores one stored fact about an account at the start: its `committed` balance, or the `outgoing` amount of a
+   * transfer in the local log. With neither, as for a pending transfer, the call only checks that the account exists.
+   */
   recover(account: AccountId, { committed, outgoing = 0n }: { committed?: bigint; outgoing?: bigint }): void {
     const holding = this.#holdings.get(account);
     if (!holding) {
@@ -89,7 +103,10 @@ export class Accounts {
     holding.outgoing += outgoing;
   }
 
-  /** Everything is recovered. Throws `SynodError` `config` if the disk was written with other accounts. */
+  /**
+   * Checks the accounts after the last stored record has been restored. Throws `SynodError` `config` if the disk was
+   * written with other accounts.
+   */
   recovered(): void {
     const refuse = (why: string) =>
       new SynodError('config', `accounts: ${why}: this disk was written with different accounts`);
@@ -103,7 +120,7 @@ export class Accounts {
     return new Map(Array.from(this.#holdings, ([id, { committed }]) => [id, committed]));
   }
 
-  /** In natural order. */
+  /** Returns all accounts, sorted by name in natural order (S2 before S10). */
   all(): Iterable<Account> {
     if (this.#sorted.length < this.size) {
       this.#sorted = this.#sorted.concat(this.#listed.slice(this.#sorted.length)).sort(byName);
@@ -116,7 +133,10 @@ export class Accounts {
     return this.#listed.slice(after, after + limit);
   }
 
-  /** The configured accounts of a home and the first `mostOpened` others, with the sums over all of its accounts. */
+  /**
+   * Lists a home's configured accounts and the first `mostOpened` of its opened ones. The count and the sums in the
+   * result cover all of the home's accounts, listed or not.
+   */
   ofHome(
     home: NodeId,
     mostOpened: number,
@@ -131,8 +151,8 @@ export class Accounts {
   }
 
   /**
-   * The account that a caller means: the one of exactly this name, or else one whose name differs only in its Unicode
-   * form. Never for the entries of a block, which name their accounts exactly.
+   * Finds the account that a caller means: the one of exactly this name, or else one whose name differs only in its
+   * Unicode form. Do not use this to apply a block, whose entries name their accounts exactly.
    */
   find(name: string): Account | undefined {
     const exact = this.#holdings.get(name);
@@ -142,8 +162,9 @@ export class Accounts {
   }
 
   /**
-   * The entries for a new block. An opening of a name that is taken in another Unicode form gets the spelling that came
-   * first, and so opens nothing in any release. Two servers can log such openings without knowing of each other.
+   * Rewrites the entries of a block that this server is about to propose, so that two Unicode forms of one name do not
+   * open two accounts. Say that S1 logs the opening of `café` in composed form while S2 logs it in decomposed form. The
+   * later entry gets the earlier spelling. That makes it a repeated opening, which has no effect in any release.
    */
   withoutSecondSpellings(entries: readonly LoggedTransfer[]): readonly LoggedTransfer[] {
     const openedHere = new Map<string, AccountId>();
@@ -157,7 +178,10 @@ export class Accounts {
     });
   }
 
-  /** The same transfer between the accounts as they are known here: to rest in memory it needs no names of its own. */
+  /**
+   * Copies a transfer, using the name strings that the accounts already hold. A transfer can stay in memory for a long
+   * time, and sharing the strings saves space.
+   */
   named({ id, from, to, amount, memo }: Transfer): Transfer {
     const transfer = { id, from: this.#holding(from).id, to: this.#holding(to).id, amount };
     return memo ? { ...transfer, memo } : transfer;
@@ -176,15 +200,18 @@ export class Accounts {
     return this.spendable(from) >= amount;
   }
 
-  /** The transfer stands in the local log: its money is gone from the sender, and reaches nobody before its block. */
+  /**
+   * Deducts a transfer that enters the local log from the sender's spendable balance. The receiver is credited only
+   * when a block commits the transfer.
+   */
   reserve({ from, amount }: Transfer): void {
     this.#holding(from).outgoing += amount;
     this.#holding(from).ofHome.outgoing += amount;
   }
 
   /**
-   * Takes over the committed balances of another server that is further; `own`: what left the local log with them.
-   * Returns the balances that changed.
+   * Replaces the committed balances with those of a peer's snapshot, and returns the balances that changed. `own` lists
+   * the entries of the local log that the snapshot already includes, whose amounts must not stay reserved.
    */
   adopt(balances: ReadonlyMap<AccountId, bigint>, own: readonly LoggedTransfer[]): Balance[] {
     const sum = sumOf([...balances.values()]);
@@ -193,7 +220,7 @@ export class Accounts {
       isOurs && sum === this.total,
       `a snapshot holds ${sum} in ${balances.size} accounts, not our ${this.total}`,
     );
-    // An opening reserves nothing, and its spelling names no account if another one has won.
+    // Skip openings: they reserve no money, and their name may be unknown if another Unicode form was opened first.
     const transfers = own.filter(({ value }) => value.opensAt === undefined);
     for (const { value } of transfers) this.#holding(value.from).outgoing -= value.amount;
     for (const { value } of transfers) this.#holding(value.from).ofHome.outgoing -= value.amount;
@@ -209,8 +236,11 @@ export class Accounts {
   }
 
   /**
-   * Applies a committed block; `self`'s own transfers leave the reserve, where they stood in it. Returns the balances that
-   * changed. This runs for every transfer on every server: each of its two accounts is looked up once.
+   * Applies a committed block, and returns the balances that changed. The amounts that `self` had reserved for its own
+   * transfers are released. `self` is undefined while a replacement reads its predecessor's transfers, for which it has
+   * reserved nothing.
+   *
+   * The loop runs for every transfer on every server, so it looks up each of the two accounts only once.
    */
   apply({ height, entries }: LedgerBlock, self: NodeId | undefined): Balance[] {
     const changed: Holding[] = [];
@@ -263,7 +293,10 @@ export class Accounts {
   }
 }
 
-/** Its names are the very strings that are read from the wire: these are compared without a look into them. */
+/**
+ * Creates the state of an account. Its names are interned, like the names in decoded messages, so that comparing equal
+ * names needs only a comparison of pointers.
+ */
 function newHolding({ id, home, initial }: Account, ofHome: HomeAccounts): Holding {
   return {
     id: stringInterner.of(id),

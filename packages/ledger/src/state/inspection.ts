@@ -18,12 +18,15 @@ import type {
 } from '../protocol.js';
 import type { AccountId, Transfer } from '../transfer.js';
 
-/** A report is made after every block, so it must not grow with the opened accounts. */
+/** The most opened accounts that a server's report lists. A report follows every block, so its size must be bounded. */
 const mostOpenedInReport = 100;
 
 type Query = Extract<LedgerCommand, { type: 'balance' | 'balance-map' | 'own' | 'log' | 'blocks' | 'status' }>;
 
-/** A server's reports about itself. They are released like any other answer, so they show only what is durable. */
+/**
+ * Answers queries about this server's own state. Like all answers, these are held back until the preceding writes are
+ * on disk, so they show only durable state.
+ */
 export class Inspection {
   readonly #self: NodeId;
   readonly #state: LedgerState;
@@ -35,7 +38,9 @@ export class Inspection {
     this.#consensus = consensus;
   }
 
-  /** `undecided`: how many transfers wait for a round. */
+  /**
+   * Answers a read-only query. `undecided` is the number of transfers that wait for a round, which the status shows.
+   */
   answer(query: Query, undecided: number): LedgerResult {
     switch (query.type) {
       case 'balance': {
@@ -69,7 +74,9 @@ export class Inspection {
     };
   }
 
-  /** `home`: only the accounts of that server. */
+  /**
+   * Returns the balances of the selected accounts, by default of all. `home` restricts them to that server's accounts.
+   */
   balanceMap(home?: NodeId, { after = 0, limit, accounts: names }: AccountSelection = {}): BalanceMap {
     const { accounts } = this.#state;
     const isAll = limit === undefined && names === undefined;
@@ -85,7 +92,7 @@ export class Inspection {
     return { own: listed.map((account) => this.balance(account)), ...(listed.length < totals.accounts && { totals }) };
   }
 
-  /** A decided or pending transfer of an own account. */
+  /** Finds an executed, rejected or pending transfer by its sender and id. This server must be the sender's home. */
   lookup(account: AccountId, id: string): FoundTransfer | undefined {
     const { height, log } = this.#consensus;
     const outcome = this.#state.outcomes.find(account, id);
@@ -96,7 +103,7 @@ export class Inspection {
     return { ...transfer, status, sequence, reason, committed: sequence > 0 && !log.has(sequence), height };
   }
 
-  /** One page of the queue of an own account. */
+  /** Returns one page of an account's pending transfers. This server must be the account's home. */
   pending({ account, after, limit }: PendingCommand): PendingPage {
     const transfers: Transfer[] = [];
     let last = after;

@@ -15,7 +15,9 @@ import { Waiting } from './waiting.js';
 export class Queues extends Waiting<PendingRecord> {
   #last = 0;
 
-  /** Records arrive in the order of their numbers. */
+  /**
+   * Restores a stored pending transfer. Records arrive in the order of their numbers, so each queue keeps its order.
+   */
   recover(record: PendingRecord): void {
     this.#last = record.number;
     this.push(record);
@@ -31,15 +33,17 @@ export class Queues extends Waiting<PendingRecord> {
 type LedgerEffects = Effects<LedgerProtocol>;
 
 /**
- * The state of one home: balances, queues, outcomes and, inside `consensus`, the local log. Every change of it is
- * complete in one call and one durable write: check and append are one step, leaving the queue and entering the log
- * are one write.
+ * The state of one ledger server: balances, queues of pending transfers, outcomes and, inside `consensus`, the local
+ * log.
+ *
+ * Each change is made in one call and stored in one atomic write. So no other transfer can spend the money between the
+ * check of a balance and the debit, and a crash cannot leave a transfer in both its queue and the log, or in neither.
  */
 export class LedgerState {
   readonly accounts: Accounts;
   readonly queues = new Queues();
   readonly outcomes: Outcomes;
-  /** The normal forms of the names that the local log is to open and that no block has opened yet. */
+  /** The account names, in Unicode NFC, whose openings are in the local log and that no block has opened yet. */
   readonly opening = new Set<AccountId>();
   readonly #stored: StoredBalances;
   readonly #self: NodeId;
@@ -79,7 +83,8 @@ export class LedgerState {
         this.accounts.recover(record.transfer.from, {});
         return this.queues.recover(record);
       default:
-        return; // Paxos recovers its own
+        // The remaining records belong to Paxos, which restores them itself.
+        return;
     }
   }
 
@@ -101,7 +106,10 @@ export class LedgerState {
     return this.accounts.find(name) !== undefined || this.opening.has(normalName(name));
   }
 
-  /** Logs an opening, unless an earlier one of that name would win anyway. The account exists once a block holds it. */
+  /**
+   * Appends the opening of an account to the local log. Does nothing if the name is taken, because only the first
+   * opening of a name has an effect. The account exists once a block holds the opening.
+   */
   open({ id, home }: NewAccount, effects: LedgerEffects): void {
     if (this.isTaken(id)) return;
     this.opening.add(normalName(id));
@@ -127,7 +135,10 @@ export class LedgerState {
     return record;
   }
 
-  /** Executes the heads of one account's queue for as long as they are covered. */
+  /**
+   * Executes an account's pending transfers in queue order, and stops at the first for which the money does not
+   * suffice.
+   */
   executeHeads(account: AccountId, effects: LedgerEffects): Outcome[] {
     const executed: Outcome[] = [];
     for (;;) {
@@ -139,20 +150,24 @@ export class LedgerState {
     }
   }
 
-  /** A block is committed: its transfers move the money, and the heads that it covers are executed. */
+  /**
+   * Applies a committed block to the balances. Then executes the pending transfers for which the money suffices, and
+   * returns their outcomes.
+   */
   apply(block: LedgerBlock, effects: LedgerEffects): Outcome[] {
     const { waits } = this.#consensus.disk;
     if (waits) this.#inherit(block, effects);
     const { openedCount } = this.accounts;
     const changed = this.accounts.apply(block, waits ? undefined : this.#self);
     this.#storeOpened(openedCount, effects);
-    // Only a credit can cover the head of a queue, so only the accounts that the block changed need a check.
+    // A pending transfer becomes payable only through a credit, so check only the accounts that the block changed.
     const waiting = this.queues.isEmpty ? [] : this.queues.accounts(changed.map(({ account }) => account));
     return this.#committed(changed, waiting, effects);
   }
 
   /**
-   * Takes over the balances of a snapshot, which includes the entries `own` of the local log. Executes covered heads.
+   * Takes over the accounts and balances of a peer's snapshot. `own` lists the entries of the local log that the
+   * snapshot includes. Then executes the pending transfers for which the money suffices, and returns their outcomes.
    */
   adopt({ balances, opened }: LedgerSnapshot, own: readonly LoggedTransfer[], effects: LedgerEffects): Outcome[] {
     const { openedCount } = this.accounts;
@@ -163,7 +178,9 @@ export class LedgerState {
     return this.#committed(changed, this.queues.accounts(), effects);
   }
 
-  /** Stores the accounts that were opened after the first `before`. */
+  /**
+   * Stores the accounts that a block or snapshot has just opened. `before` is the number of accounts opened earlier.
+   */
   #storeOpened(before: number, effects: LedgerEffects): void {
     if (this.accounts.openedCount === before) return;
     const accounts = this.accounts.opened(before);
@@ -171,15 +188,16 @@ export class LedgerState {
     effects.put(ledgerKeys.opened(before), { kind: 'opened', accounts });
   }
 
-  /** `waiting`: the accounts whose heads may be covered now. */
+  /** Stores the changed balances, and executes the pending transfers that the `waiting` accounts can pay. */
   #committed(changed: readonly Balance[], waiting: readonly AccountId[], effects: LedgerEffects): Outcome[] {
     this.#stored.store(changed, effects);
     return waiting.flatMap((account) => this.executeHeads(account, effects));
   }
 
   /**
-   * Records the transfers that the former disk executed, so that a repeat is not executed twice. Their original status
-   * is lost.
+   * On a replacement server, stores an outcome for each transfer in the block that its predecessor executed. Otherwise
+   * a client that repeats such a transfer would pay twice. A block does not say whether the original status was
+   * `local`, so all get the status `consensus`.
    */
   #inherit({ entries }: LedgerBlock, effects: LedgerEffects): void {
     for (const { owner, sequence, value: transfer } of entries) {

@@ -3,15 +3,21 @@ import type { LedgerProtocol } from '../protocol.js';
 import type { LedgerRecord, Outcome, OutcomeRecord } from '../encoding/records.js';
 import type { AccountId } from '../transfer.js';
 
-/** Consecutive ids per bucket, and the most outcomes in one. Every write of a bucket rewrites all of them. */
+/**
+ * How many consecutive ids share one record (a bucket), and the most outcomes that a bucket holds. Adding an outcome
+ * rewrites the whole bucket.
+ */
 const bucketSize = 25;
-/** Records that stay in memory from step to step. */
+/** The cache is cleared at the start of a step if it holds more records than this. */
 const mostRecent = 256;
 
 /**
- * What became of each transfer that was decided here, on disk for ever. A key costs the store many times what an outcome
- * does, so ids that follow one another share a record (docs/internals/ledger-paxos.md#transfers). Where many accounts use
- * the same ids their bucket overflows: from then on each has a key of its own.
+ * Stores the outcome of every transfer that this server has executed or rejected. Outcomes are never deleted, because a
+ * repeated transfer whose id was forgotten would be paid twice.
+ *
+ * A key costs the store much more than an outcome does, so consecutive ids share one record, called a bucket
+ * (docs/internals/ledger-paxos.md#transfers). A bucket can fill up if many accounts use the same ids. Each further
+ * outcome then gets a key of its own.
  */
 export class Outcomes {
   readonly #reader: RecordReader<LedgerRecord>;
@@ -22,7 +28,10 @@ export class Outcomes {
     this.#reader = reader;
   }
 
-  /** Called when a step begins, which is the only safe time to clear the cache. */
+  /**
+   * Clears the cache if it has grown too large. Call this only when a step begins: later in the step, the cache may
+   * hold writes that the reader does not show yet.
+   */
   begin(): void {
     if (this.#recent.size > mostRecent) this.#recent = new Map();
   }
@@ -68,10 +77,17 @@ function isFull(bucket: OutcomeRecord | undefined): boolean {
   return size >= bucketSize;
 }
 
-/** The bucket that was named last: its key is made, and hashed, once. */
+/**
+ * The last key that `bucketKey` built for a numbered id. Consecutive ids reuse the string, which is so hashed only
+ * once.
+ */
 let last = { stem: '', part: -1, key: '' };
 
-/** Not among what a start reads. Counted ids come nearly in this order, the shorter ones first: LevelDB has little to sort. */
+/**
+ * Returns the key of the bucket for a transfer id. Ids that end in two digits share buckets: `c-175` to `c-199` have
+ * one. These keys lie outside the range that is loaded at the start. They begin with the id's length, so that ids which
+ * count up are written nearly in key order, and LevelDB has little to sort.
+ */
 function bucketKey(id: string): string {
   const count = 10 * digitAt(id, id.length - 2) + digitAt(id, id.length - 1);
   if (Number.isNaN(count)) return `outcome/${id.length}/${keyPart(id)}`;
@@ -87,7 +103,7 @@ function overflowKey(account: AccountId, id: string): string {
   return `outcome/${id.length}/${keyPart(id)}/${keyPart(account)}`;
 }
 
-/** NaN if there is none. */
+/** The value of the decimal digit at this position, or NaN if there is no digit. */
 function digitAt(text: string, at: number): number {
   const digit = text.charCodeAt(at) - 0x30;
   return digit >= 0 && digit <= 9 ? digit : NaN;

@@ -15,26 +15,29 @@ import type { Accounts } from './accounts.js';
 
 /** Movements per page. Part of the stored format. */
 const pageSize = 16;
-/** The work of one slice, in entries. Reading a block counts as `blockCost` entries. */
+/** The most entries that one call of `advance` indexes (a slice). Reading a block counts as `blockCost` entries. */
 const sliceEntries = 8192;
 const blockCost = 16;
 
-/** The records of the index, apart from its pages. Each holds a position in the chain. */
+/** The keys of the index's bookkeeping records. Each record holds a position in the chain. */
 export const indexKeys = {
   cursor: 'movement/cursor',
   /**
-   * Releases up to 0.4.0 could read an old page and append to it, which no later check can rule out. They do not write this
-   * copy of the cursor, so an index without a matching copy is built again.
+   * A copy of the cursor, which shows that a release after 0.4.0 wrote the index. Earlier releases could append to an
+   * outdated page, and no later check can rule that damage out. So an index without a matching copy is rebuilt.
    */
   cursorCopy: 'movement/cursor-copy',
   /** Where the index stood when it was last found to disagree with a balance. */
   disagreed: 'movement/disagreed',
 } as const;
 
-/** Marks a time in place of the height, which is never 0, so that movements without one keep their original encoding. */
+/**
+ * A stored movement that has a time begins with this marker. One without a time begins with its block's height, which
+ * is never 0, and so keeps the encoding of earlier releases.
+ */
 const timeFollows = 0;
 
-/** The last page of an account while a slice appends to it. */
+/** The last page of an account's movements, held in memory while `advance` appends to it. */
 interface OpenPage {
   count: number;
   balance: bigint;
@@ -49,22 +52,28 @@ export interface IndexContext {
 }
 
 /**
- * The movements of this server's accounts, on disk in numbered pages, so that any part of a statement is found without
- * a search. It follows the stored chain in slices. Each slice is one write with its cursor, so a crash repeats nothing.
+ * Indexes the movements (committed debits and credits) of this server's accounts. They are stored in numbered pages, so
+ * that any part of a statement is found without a search.
+ *
+ * The index reads the stored chain in *slices* of bounded size. The pages of a slice are written atomically with the
+ * cursor, the position reached in the chain, so no movement is indexed twice after a crash.
  */
 export class StatementIndex {
   readonly #context: IndexContext;
   #height = 0;
   /** How many entries of the block after `#height` are indexed. */
   #entries = 0;
-  /** That block, while it is partly indexed. */
+  /** The block after `#height`, cached while only some of its entries are indexed. */
   #block: LedgerBlock | undefined;
   #firstTime: number | undefined;
   /** The pages that the last slice has changed. The store shows them only from the next step on. */
   #lastSlice = new Map<AccountId, OpenPage>();
   /**
-   * The writer of the stored pages: `this-process` alone, from the first block on; an `earlier-process` of this release
-   * or a later one; or perhaps an `earlier-release`.
+   * Records who wrote the stored pages, which decides how far they are trusted.
+   *
+   * - `this-process`: this process has built the whole index, from the first block on.
+   * - `earlier-process`: the index was on disk at the start, with a matching copy of its cursor.
+   * - `earlier-release`: that copy was missing or different, so a release up to 0.4.0 may have written pages.
    */
   #writer: 'this-process' | 'earlier-process' | 'earlier-release' = 'this-process';
 
@@ -90,25 +99,29 @@ export class StatementIndex {
     return this.#firstTime;
   }
 
-  /** Whether the next block is stored. It is not at the end of the chain, nor where a snapshot left a gap. */
+  /**
+   * Whether the next block to index is on disk. False at the end of the chain, and at a gap that a snapshot has left.
+   */
   get canAdvance(): boolean {
     const { height, missing } = this.#context.consensus;
     return this.#height < (missing ? missing.from - 1 : height);
   }
 
-  /** Whether it must be discarded before it is read or continued. */
+  /**
+   * Whether a release up to 0.4.0 may have written the index. If so, discard the index before reading or extending it.
+   */
   get isOfEarlierRelease(): boolean {
     return this.#writer === 'earlier-release';
   }
 
-  /** Whether it has all blocks of the chain, and so can be compared with the balances. */
+  /** Whether the index covers all committed blocks, and so can be compared with the balances. */
   get isComplete(): boolean {
     return this.#height === this.#context.consensus.height;
   }
 
   /**
-   * An account whose movements do not lead to its committed balance, among these and those of the last slice. The index
-   * must be complete.
+   * Returns an account whose indexed movements do not add up to its committed balance, if there is one. Checks the
+   * `asked` accounts and those that the last `advance` changed. The index must be complete.
    */
   findDisagreement(asked: readonly AccountId[]): AccountId | undefined {
     const { accounts } = this.#context;
@@ -121,13 +134,16 @@ export class StatementIndex {
 
   /** Discards the index because it disagrees with the balance of this account, and notes that on the disk. */
   discardAsWrong(account: AccountId, effects: Effects<LedgerProtocol>): void {
-    // Building it once more would give the same result, so it is the balance that is wrong.
+    // If this process built the whole index, a rebuild would give the same result. The balance itself is then wrong.
     invariant(this.#writer !== 'this-process', () => `the balance of ${account} follows from the stored blocks`);
     effects.put(indexKeys.disagreed, this.#cursor);
     this.discard(effects);
   }
 
-  /** Begins again at the first block, in one write. Full pages stay, because each is replaced before it is read. */
+  /**
+   * Resets the index to the start of the chain, in one write. Full pages need not be deleted, because the rebuild
+   * overwrites each of them before it is read.
+   */
   discard(effects: Effects<LedgerProtocol>): void {
     const { accounts, self } = this.#context;
     for (const { id } of accounts.ofHome(self, Infinity).listed) effects.put(lastPageKey(id), undefined);
@@ -141,7 +157,10 @@ export class StatementIndex {
     this.#writer = 'this-process';
   }
 
-  /** Indexes one slice. Call it at most once in a step, before the step changes the chain. */
+  /**
+   * Indexes up to `sliceEntries` further entries. Call this at most once in a step, and before the step changes the
+   * chain, because the store shows only the writes of earlier steps.
+   */
   advance(effects: Effects<LedgerProtocol>): void {
     const pages = new Map<AccountId, OpenPage>();
     for (let left = sliceEntries; left > 0 && this.canAdvance;) {
@@ -164,12 +183,17 @@ export class StatementIndex {
     effects.put(indexKeys.cursorCopy, this.#cursor);
   }
 
-  /** How many movements of the account are indexed. Like `read`, it does not see a slice of the same step. */
+  /**
+   * Counts the account's indexed movements. Like `read`, this does not see what `advance` has added in the same step.
+   */
   count(account: AccountId): number {
     return this.#page(lastPageKey(account))?.count ?? 0;
   }
 
-  /** How many of them are earlier than `time`, or have none. Times never fall, so it is a binary search. */
+  /**
+   * Counts the account's movements that are dated before `time` or have no time. The times of blocks never decrease,
+   * which allows a binary search.
+   */
   countBefore(account: AccountId, time: number): number {
     let low = 0;
     let high = this.count(account);
@@ -182,7 +206,7 @@ export class StatementIndex {
     return low;
   }
 
-  /** The balance after this many movements. */
+  /** The account's committed balance after its first `count` movements. */
   balanceAfter(account: AccountId, count: number): bigint {
     return count === 0 ? this.#context.accounts.get(account)!.initial : this.read(account, count - 1, 1)[0]!.balance;
   }
@@ -258,12 +282,12 @@ function recordOf({ count, balance, writer }: OpenPage): MovementsRecord {
   return { kind: 'movements', count, balance, bytes: writer.finish() };
 }
 
-/** Holds the movements that do not fill a page yet, which may be none. */
+/** The key of an account's last page, which holds the movements that do not fill a page yet. That page may be empty. */
 export function lastPageKey(account: AccountId): string {
   return `movement/of/${keyPart(account)}`;
 }
 
-/** `count`: the number of the page's last movement. */
+/** The key of a full page of an account's movements. `count` is the number of the page's last movement. */
 function fullPageKey(account: AccountId, count: number): string {
   return `movement/of/${keyPart(account)}/${count}`;
 }

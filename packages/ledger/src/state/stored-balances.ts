@@ -4,13 +4,17 @@ import type { LedgerProtocol } from '../protocol.js';
 import { ledgerKeys, type Balance, type BalancesRecord } from '../encoding/records.js';
 import type { AccountId } from '../transfer.js';
 
-/** Lists are folded when they hold so many balances for each account that there is, or so many in all. */
+/**
+ * The stored lists of changed balances are merged into one record per account once they hold more than `mostPerAccount`
+ * balances per existing account, or more than `mostListed` in all.
+ */
 const mostPerAccount = 16;
 const mostListed = 16_384;
 
 /**
- * Committed balances on disk. What a block changes is one record, a list: a record for each balance would be two for each
- * transfer, on every server. Now and then the lists are folded into one record for each account that they name, in one write.
+ * Stores the committed balances. All balances that a block changes are written as one record, a *list*, because a
+ * record per balance would cost every server up to two records per transfer. When the lists grow too long, one atomic
+ * write *folds* them: it stores a record for each account that they name, and deletes the lists.
  */
 export class StoredBalances {
   readonly #accounts: Accounts;
@@ -26,7 +30,10 @@ export class StoredBalances {
     return Math.min(mostListed, mostPerAccount * this.#accounts.size);
   }
 
-  /** In the order of their keys lists come after the records of accounts, and the later ones later. */
+  /**
+   * Restores one list of balances. Records are restored in key order: first those of single accounts, then the lists
+   * from the oldest to the newest. So each account ends up with its latest balance.
+   */
   recover({ balances }: BalancesRecord): void {
     this.#lists++;
     for (const { account, balance } of balances) {

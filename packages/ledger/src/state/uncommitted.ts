@@ -12,13 +12,17 @@ interface Mark {
 }
 
 /**
- * Finds the payments of an account that are in no block yet. They have no time of their own, so it notes which blocks
- * came before them. That reads no clock and writes nothing. After a restart, it is unknown for the entries on disk.
+ * Finds the payments of an account that are in no block yet, so that a statement can warn of them. Such payments have
+ * no time of their own, so this class remembers the time of the last block before each. That needs no clock and no
+ * write. After a restart, this time is unknown for the entries that were already in the log.
  */
 export class Uncommitted {
   readonly #accounts: Accounts;
   readonly #consensus: Consensus<Transfer>;
-  /** In the order of their sequences. Only the first may lie below the log, so there is at most one for each entry. */
+  /**
+   * The marks, ordered by sequence number. Only the first may refer to an entry that has left the local log, so the
+   * length of the log bounds their number.
+   */
   #marks: Mark[] = [];
 
   constructor(accounts: Accounts, consensus: Consensus<Transfer>) {
@@ -26,7 +30,7 @@ export class Uncommitted {
     this.#consensus = consensus;
   }
 
-  /** Call it after the recovery, and after every step. */
+  /** Notes the time of the last block, and drops obsolete marks. Call this after recovery, and after every step. */
   update(): void {
     const { time, log } = this.#consensus;
     const last = this.#marks.at(-1);
@@ -38,7 +42,7 @@ export class Uncommitted {
     if (firstNeeded > 0) this.#marks = this.#marks.slice(firstNeeded);
   }
 
-  /** Undefined if there are none. The account must be one of this server's. */
+  /** Returns the account's payments that are in no block, or undefined if it has none. This server must be its home. */
   of(account: AccountId): UncommittedPayments | undefined {
     const amount = this.#accounts.committed(account) - this.#accounts.spendable(account);
     if (amount === 0n) return undefined;

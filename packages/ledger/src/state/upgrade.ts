@@ -2,7 +2,10 @@ import type { Effects, RecordReader } from '@synod/kernel';
 import type { LedgerRecord } from '../encoding/records.js';
 import type { LedgerProtocol } from '../protocol.js';
 
-/** Outside the keys that are read at start, so that an earlier release still opens a store that uses no new format. */
+/**
+ * The keys that record which formats are enabled. They lie outside the range that is loaded at the start, so that an
+ * earlier release can still open a store in which no new format has been used.
+ */
 const keys = {
   /** Releases up to 0.2.0 cannot read memos and openings. */
   openings: 'format/upgraded',
@@ -11,8 +14,8 @@ const keys = {
 };
 
 /**
- * Whether a format may be used that earlier releases cannot read. The switch is durable, so that using the format
- * never again needs all servers.
+ * Decides whether this server may use a format that earlier releases cannot read. The format is enabled once all
+ * members are known to read it. That fact is stored, so that the format stays usable while a member is down.
  */
 export class Upgrade {
   readonly #key: string;
@@ -29,13 +32,13 @@ export class Upgrade {
     return this.#isDone;
   }
 
-  /** Makes the switch if it is possible now, and returns whether it is made. */
+  /** Enables the format if all members are known to read it. Returns whether the format is enabled. */
   check(effects: Effects<LedgerProtocol>): boolean {
     if (!this.#isDone && this.#allUpgraded?.()) this.record(effects);
     return this.#isDone;
   }
 
-  /** Makes the switch. */
+  /** Enables the format permanently, by storing a record. */
   record(effects: Effects<LedgerProtocol>): void {
     this.#isDone = true;
     effects.put(this.#key, { kind: 'upgraded' });

@@ -1,7 +1,7 @@
 import { compareNatural, invariant, ChurnMap } from '@synod/kernel';
 import type { AccountId, Transfer } from '../transfer.js';
 
-/** Transfers that wait: one line per account, first in first out, in which each can be found by its id. */
+/** Holds waiting transfers in one FIFO queue (a `Line`) per sending account. A transfer can also be found by its id. */
 export class Waiting<T extends { readonly transfer: Transfer }> {
   readonly #lines = new ChurnMap<AccountId, Line<T>>();
   #length = 0;
@@ -26,7 +26,7 @@ export class Waiting<T extends { readonly transfer: Transfer }> {
     return this.#lines.get(account)?.first;
   }
 
-  /** The line of one account, first in first out. */
+  /** The waiting transfers of one account, oldest first. */
   of(account: AccountId): Iterable<T> {
     return this.#lines.get(account)?.all() ?? [];
   }
@@ -56,7 +56,9 @@ export class Waiting<T extends { readonly transfer: Transfer }> {
     return item;
   }
 
-  /** The accounts with waiting transfers, in natural order. `among` restricts them to these. */
+  /**
+   * The accounts that have waiting transfers, sorted by name. If `among` is given, only those accounts are considered.
+   */
   accounts(among?: readonly AccountId[]): AccountId[] {
     return (among?.filter((account) => this.#lines.has(account)) ?? [...this.#lines.keys()]).sort(compareNatural);
   }
@@ -68,7 +70,7 @@ export class Waiting<T extends { readonly transfer: Transfer }> {
     return items;
   }
 
-  /** By account in natural order, then first in first out. */
+  /** Yields all waiting transfers, sorted by account name, and oldest first within each account. */
   *all(): Iterable<T> {
     for (const account of this.accounts()) yield* this.#lines.get(account)!.all();
   }
@@ -86,7 +88,10 @@ class Line<T> {
   length = 0;
   #first: Place<T> | undefined;
   #last: Place<T> | undefined;
-  /** Indexes the items that joined behind another. Created on demand, because most lines never have one. */
+  /**
+   * Finds items by transfer id, except for an item that was pushed onto the empty list, which is `#first`. The map is
+   * created on demand, because most lists never hold two items.
+   */
   #byId: Map<string, Place<T>> | undefined;
 
   get first(): T | undefined {

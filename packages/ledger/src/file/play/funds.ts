@@ -46,7 +46,7 @@ export class Funds {
     if (funds) funds.pending++;
   }
 
-  /** Call after a block was committed. */
+  /** Discards the cached balances. Call this after a block was committed, which may have credited any account. */
   forget(): void {
     this.#known.clear();
   }

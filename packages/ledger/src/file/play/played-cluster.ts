@@ -9,7 +9,10 @@ interface Limited {
   readonly timeoutMs?: number;
 }
 
-/** The calls that a set makes. Those that name an account go to its home. Each rejects with `SynodError`. */
+/**
+ * The ledger calls that playing a set of a transaction file needs. A call that names an account goes to the account's
+ * home. Failed calls reject with `SynodError`.
+ */
 export interface PlayedLedger {
   balance(account: AccountId, options?: Limited): Promise<AccountBalance>;
   balanceMap(server: NodeId, options?: Limited): Promise<BalanceMap>;

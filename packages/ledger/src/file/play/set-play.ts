@@ -7,7 +7,9 @@ import { isRefusal, type PlayedTransfer, type PlayObserver } from './played-tran
 
 export interface PlayOptions {
   readonly short: ShortPolicy;
-  /** Accounts in parallel, each in its own order: faster, and not reproducible. */
+  /**
+   * Plays different accounts in parallel, keeping the order within each account. This is faster, but not reproducible.
+   */
   readonly concurrent: boolean;
   /** Prepended to the ids of the file, so that two runs on the same data never share an id. */
   readonly prefix: string;
@@ -25,11 +27,13 @@ export class SetPlay {
   readonly #set: TransactionSet;
   readonly #options: PlayOptions;
   readonly #funds: Funds;
-  /** Listed and running. */
+  /** The servers that the set lists as live, and that are running. */
   readonly live: readonly NodeId[];
-  /** Listed, but not running. */
+  /** The servers that the set lists as live, but that are not running. */
   readonly crashed: readonly NodeId[];
-  /** In file order, unless accounts are played in parallel. */
+  /**
+   * The transfers played so far, with their results. They are in file order, unless accounts are played in parallel.
+   */
   readonly played: PlayedTransfer[] = [];
   /** The transfers reported to the observer so far. Unlike `played`, it is complete even if the set fails. */
   readonly reported: PlayedTransfer[] = [];
@@ -60,7 +64,7 @@ export class SetPlay {
     if (this.#options.concurrent) await this.#cluster.settle(this.live);
   }
 
-  /** The live servers hold the same chain by now, so one of them speaks for all. */
+  /** Fetches the list of accounts. After `setLinks` the live servers hold the same chain, so asking one is enough. */
   async #learnAccounts(): Promise<void> {
     const [first] = this.live;
     if (first === undefined) return;
@@ -82,15 +86,17 @@ export class SetPlay {
     for (const account of homes.keys()) {
       if (!accounts.has(account)) continue;
       const { pending } = await ledger.balance(account, { timeoutMs: waitLimitMs });
-      if (pending === 0) continue; // an earlier attempt has funded it
+      // A round for an earlier account may have funded and emptied this queue too.
+      if (pending === 0) continue;
       const { height } = await ledger.attemptQueue(account, this.live);
       await this.#cluster.reached(height, this.live);
     }
   }
 
   /**
-   * Behaves as if transfers ran one at a time. It waits for a transfer before sending the next, unless the disposition
-   * is certain without a round, so that later transfers cannot observe a difference.
+   * Plays one transfer, with the same result as if transfers ran one at a time. If the result is certain without a
+   * round, the transfer is pipelined: the next one is sent without waiting for the answer. Otherwise all answers are
+   * awaited.
    */
   async #playInOrder(transfer: FileTransfer): Promise<void> {
     const skip = this.#skipIfUnplayable(transfer);
@@ -127,7 +133,9 @@ export class SetPlay {
     const { short } = this.#options;
     let isStopped = false;
     const inItsOrder = async (transfers: readonly FileTransfer[]) => {
-      let mayJoin = short === 'reject'; // only an earlier run can have left a queue
+      // Even with `reject`, a transfer queues behind any pending transfers that an earlier run has left. Once the queue
+      // is empty it stays empty, and need not be checked again.
+      let mayJoin = short === 'reject';
       for (const transfer of transfers) {
         if (isStopped) return;
         mayJoin &&= (await this.#cluster.ledger.balance(transfer.from)).pending > 0;
@@ -148,7 +156,8 @@ export class SetPlay {
   }
 
   async #takeAhead(played: Promise<PlayedTransfer>): Promise<void> {
-    played.catch(() => {}); // #drain rethrows it
+    // Prevent an unhandled rejection. `#drain` awaits the promise later, and throws its error.
+    played.catch(() => {});
     this.#sentAhead.push(played);
     if (this.#sentAhead.length >= sentAheadMost) await this.#drain();
   }
@@ -159,7 +168,10 @@ export class SetPlay {
     for (const played of await Promise.all(sent)) this.played.push(played);
   }
 
-  /** `height` is that of the home server when it responded, or 0 if it refused the transfer as invalid. */
+  /**
+   * Sends a transfer, and reports its result. The returned `height` is the home's committed height when it responded,
+   * or 0 if it refused the transfer as invalid.
+   */
   async #send(
     transfer: FileTransfer,
     gather: readonly NodeId[] | undefined,
