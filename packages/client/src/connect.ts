@@ -5,7 +5,8 @@ import type { ConnectOptions } from './options.js';
 import { SynodClient } from './synod-client.js';
 
 /**
- * Creates a client. It opens no connection until the first call.
+ * Creates a client for a cluster of ledger, register or token servers. It opens no connection until the first call, so
+ * an unreachable server shows only then. Call `close()` when you are done, to let the process exit.
  *
  * @param options - The servers to contact, and defaults for calls. Or only the servers: one `host:port`, several
  *   separated by commas, or a list.

@@ -21,7 +21,7 @@ export type ReadSource = (typeof readSources)[number];
 export interface ConnectOptions {
   /** Servers to contact first. One is enough, because the client learns of the rest; more help when some are down. */
   readonly servers: readonly (string | ServerAddress)[];
-  /** The expected cluster id. Servers of a different cluster refuse the client. */
+  /** The expected cluster id. Servers of a different cluster refuse the client. By default any cluster is accepted. */
   readonly cluster?: string;
   /** The time limit of calls that do not set their own, in milliseconds. Default 10,000. */
   readonly timeoutMs?: number;
@@ -53,6 +53,7 @@ export interface ConnectOptions {
   /**
    * Connects with TLS: `{ ca, cert, key }` as PEM, or a function that returns them, which is called for every new
    * connection. Omit `cert` and `key` if the servers do not require a client certificate. `false` means no TLS.
+   * By default connections are not encrypted.
    */
   readonly tls?: TlsOptions;
 }
@@ -90,7 +91,7 @@ export interface TransferRequest {
   readonly to: AccountId;
   /** The amount, from 1 to 2^64-1. */
   readonly amount: bigint;
-  /** A note of up to 256 bytes of UTF-8, which the statements of both accounts show. */
+  /** A note of up to 256 bytes of UTF-8, which the statements of both accounts show. Default: none. */
   readonly memo?: string | undefined;
 }
 
@@ -122,20 +123,22 @@ export interface AccountReadOptions extends CallOptions {
 
 /** Options of {@link LedgerClient.statement}. */
 export interface StatementOptions extends AccountReadOptions {
-  /** The start of the period, which is included: a date, or Unix milliseconds. */
+  /** The inclusive start of the period, as a date or in Unix milliseconds. By default the period has no start. */
   readonly since?: Date | number | undefined;
-  /** The end of the period, which is not included. */
+  /** The exclusive end of the period, as a date or in Unix milliseconds. By default the period has no end. */
   readonly until?: Date | number | undefined;
-  /** Leaves out the movements up to this `number`. */
+  /** Leaves out the movements up to and including this `number`. Default 0. */
   readonly after?: number;
-  /** Leaves out all but this many of the period's latest movements. */
+  /** Returns only this many of the period's latest movements. Default: all. */
   readonly last?: number;
-  /** The most movements to return. */
+  /** The most movements to return. Default: no limit. */
   readonly limit?: number;
   /**
-   * Goes on with each new movement, once and in order, until `signal` fires or `limit` is reached. It warns and waits
-   * while the home is down or cut off, and fails with `refused` if a restore has undone a movement that it has passed.
-   * To resume in another process, pass the last `number` as `after`. It excludes `until` and `onSummary`.
+   * Keeps the stream open, and yields each new movement once and in order, until `signal` fires or `limit` is reached.
+   * Default false. It cannot be combined with `until` or `onSummary`.
+   *
+   * The stream warns and waits while the home is down or cut off. It fails with `refused` if a restore has undone a
+   * movement that it has passed. To resume in another process, pass the last `number` as `after`.
    *
    * A payment arrives only when a block holds it. So pay with `durability: 'committed'`, or start the servers with
    * `--commit-interval-ms`, which is off by default.
@@ -155,7 +158,7 @@ export interface StatementOptions extends AccountReadOptions {
   readonly onSummary?: (summary: StatementSummary) => void;
 }
 
-/** What follows the movements of a statement. */
+/** Facts about a statement as a whole, which {@link StatementOptions.onSummary} gets after the last movement. */
 export interface StatementSummary {
   /**
    * The statement will never change, and its closing balance opens the next period. That takes a committed block that is
@@ -165,8 +168,8 @@ export interface StatementSummary {
   /** `limit` has ended the statement before the end of its period. */
   readonly isCutShort: boolean;
   /**
-   * What the account had paid at the call in transfers that no block held, whatever the period: the oldest 1,000, and the
-   * sum of all. They are no movements yet. Undefined if the home runs a release up to 0.4.0.
+   * The account's payments that were in no block at the time of the call, whatever the period: the oldest 1,000, and
+   * the sum of all. They are not among the movements. Undefined if the home runs a release up to 0.4.0.
    */
   readonly uncommitted: { readonly transfers: readonly Transfer[]; readonly amount: bigint } | undefined;
 }

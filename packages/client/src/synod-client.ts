@@ -34,7 +34,11 @@ export class SynodClient {
   readonly tokens: TokensClient;
   readonly #core: ClientCore;
 
-  /** @throws {@link SynodError} `invalid_argument` if an option is invalid. */
+  /**
+   * Creates a client without opening a connection. Applications call {@link connect} instead.
+   *
+   * @throws {@link SynodError} `invalid_argument` if an option is invalid.
+   */
   constructor(options: ConnectOptions) {
     this.#core = new ClientCore(options);
     this.ledger = new LedgerClient(this.#core);
@@ -57,7 +61,12 @@ export class SynodClient {
     return this.#core.servers.all.map(({ id, address }) => ({ id, address }));
   }
 
-  /** Returns a server's identity, its peers and what it serves. The client remembers the peers. */
+  /**
+   * Returns a server's identity, its peers and what it serves. The client remembers the peers.
+   *
+   * @throws {@link SynodError} `unknown_server` if the cluster has no such server, or `unavailable` if it cannot be
+   *   reached.
+   */
   async describe(server: string, options: CallOptions = {}): Promise<NodeDescription> {
     warnOfUnknownOptions('describe', options, callOptions);
     const { servers } = this.#core;
@@ -69,7 +78,12 @@ export class SynodClient {
     return description;
   }
 
-  /** Returns a server's measurements, with details of its last `options.recent` requests (default 20). */
+  /**
+   * Returns a server's measurements, with details of its last `options.recent` requests (default 20).
+   *
+   * @throws {@link SynodError} `unknown_server` if the cluster has no such server, or `unavailable` if it cannot be
+   *   reached.
+   */
   async performance(
     server: string,
     options: CallOptions & { readonly recent?: number } = {},
@@ -86,7 +100,7 @@ export class SynodClient {
    *
    * @param server - The server's id or address.
    * @param signal - Ends the stream.
-   * @param last - How many past events to yield first, if the server still has them.
+   * @param last - How many past events to yield first, if the server still has them. Default 0.
    * @throws {@link SynodError} if the connection to the server is lost.
    */
   watchEvents(server: string, signal?: AbortSignal, last = 0): AsyncGenerator<WatchedEvent> {

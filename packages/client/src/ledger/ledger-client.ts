@@ -89,12 +89,29 @@ export class LedgerClient {
   }
 
   /**
-   * Makes a transfer, at most once per id.
+   * Moves money from one account to another, at most once per id. By default the call resolves once the transfer is
+   * durable on the sender's home server, and a transfer that lacks the money is queued; see {@link TransferOptions}.
    *
    * @returns The outcome. Insufficient funds are not an error: the status is then `pending` or `rejected`.
-   * @throws {@link SynodError} with `definite: false` if the transfer was sent but not answered in time; repeat it with
-   *   the same id to learn the outcome. With `unavailable` and `definite: true` it was never sent. `id_conflict` means
-   *   that the id was used for a different transfer.
+   * @throws {@link SynodError} `unknown_account` if either account does not exist, `invalid_argument` if a field is
+   *   invalid, or `id_conflict` if the id was used for a different transfer. With `unavailable` and `definite: true`,
+   *   this call has executed nothing. With `definite: false`, the transfer was sent but not answered in time; repeat it
+   *   with the same id to learn the outcome.
+   *
+   * @example
+   * ```ts
+   * import { connect } from '@synod/client';
+   *
+   * const client = connect('127.0.0.1:7001');
+   * try {
+   *   const rent = { id: 'rent-may', from: 'S1', to: 'S2', amount: 45n };
+   *   const outcome = await client.ledger.transfer(rent, { short: 'reject', durability: 'committed' });
+   *   if (outcome.committed) console.log('paid');
+   *   else console.log(outcome.status, outcome.reason);
+   * } finally {
+   *   client.close();
+   * }
+   * ```
    */
   transfer(transfer: TransferRequest, options: TransferOptions = {}): Promise<TransferOutcome> {
     warnOfUnknownOptions('transfer', options, transferOptions);
@@ -106,7 +123,12 @@ export class LedgerClient {
     });
   }
 
-  /** Makes several independent transfers. Returns an outcome or a {@link SynodError} for each, in order. */
+  /**
+   * Makes several transfers, each of which succeeds or fails independently.
+   *
+   * @returns For each transfer, in order, its outcome or the error that {@link LedgerClient.transfer} would throw.
+   * @throws {@link SynodError} `invalid_argument` if `transfers` is not a list.
+   */
   async transferBatch(transfers: readonly TransferRequest[], options: TransferOptions = {}): Promise<TransferResult[]> {
     warnOfUnknownOptions('transferBatch', options, transferOptions);
     const deadline = this.#core.deadline(options);
@@ -172,7 +194,10 @@ export class LedgerClient {
 
   /**
    * Streams all accounts that the caller may read: the configured ones, then the others in the order of their opening.
-   * Each page has the time limit to itself, and comes from the first server that answers, which may be behind.
+   * The time limit applies to each page separately. A page comes from the first server that answers, which may be
+   * behind.
+   *
+   * @throws {@link SynodError} `unavailable` if no server can be reached.
    */
   async *accounts(options: CallOptions = {}): AsyncGenerator<AccountBalance> {
     warnOfUnknownOptions('accounts', options, callOptions);
@@ -186,6 +211,9 @@ export class LedgerClient {
   /**
    * Returns a transfer of the sending `account` with its present outcome, or undefined if its home has none with this
    * id. It executes nothing. It waits for a transfer that is being decided.
+   *
+   * @throws {@link SynodError} `unknown_account` if the account does not exist, or `unavailable` if its home server
+   *   cannot be reached. With `requireMajority`, `no_quorum` if no majority confirms the answer.
    */
   async lookup(account: AccountId, id: string, options: AccountReadOptions = {}): Promise<FoundTransfer | undefined> {
     warnOfUnknownOptions('lookup', options, accountReadOptions);
@@ -196,11 +224,14 @@ export class LedgerClient {
   }
 
   /**
-   * Streams an account's committed movements from its home, in block order. It holds every transfer that was committed
-   * before the call, or warns that it may be incomplete. That of an ended period is final, or warns too. Each page has the
-   * time limit to itself. With {@link StatementOptions.follow} it goes on with new movements.
+   * Streams an account's committed debits and credits (its movements) from its home server, in block order. The
+   * statement holds every transfer that was committed before the call, or warns that it may be incomplete. It also
+   * warns if its period has ended but can still change. The time limit applies to each page separately. With
+   * {@link StatementOptions.follow}, the stream goes on with new movements.
    *
-   * @throws {@link SynodError} `not_ready` if the home caught up by a snapshot and still lacks the earlier blocks.
+   * @throws {@link SynodError} `unknown_account` if the account does not exist, or `unavailable` if its home server
+   *   cannot be reached. `not_ready` if the home caught up by a snapshot and still lacks the earlier blocks. With
+   *   `requireMajority`, `no_quorum` if no majority confirms the answer.
    */
   statement(account: AccountId, options: StatementOptions = {}): AsyncGenerator<Movement> {
     warnOfUnknownOptions('statement', options, statementOptions);
@@ -217,8 +248,9 @@ export class LedgerClient {
    * Returns an account's committed balance from any server, so it also works while the home is down. It ignores the
    * account's payments that are in no block yet, so never use it to decide whether the account can pay.
    *
-   * @param options - `requireMajority` is true by default. Without it, a later call may return an older balance.
-   * @throws {@link SynodError} `no_quorum` if no majority confirms the balance.
+   * @param options - `requireMajority` is true by default. If it is false, a later call may return an older balance.
+   * @throws {@link SynodError} `unknown_account` if the account does not exist, or `no_quorum` if no majority confirms
+   *   the balance.
    */
   async committedBalance(account: AccountId, options: AccountReadOptions = {}): Promise<bigint> {
     checkString('account', account);
@@ -237,7 +269,12 @@ export class LedgerClient {
     });
   }
 
-  /** Returns an account's balance from its home server, including what can be spent now. */
+  /**
+   * Returns an account's balance from its home server, including what can be spent now.
+   *
+   * @throws {@link SynodError} `unknown_account` if the account does not exist, or `unavailable` if its home server
+   *   cannot be reached. With `requireMajority`, `no_quorum` if no majority confirms the answer.
+   */
   balance(account: AccountId, options: AccountReadOptions = {}): Promise<AccountBalance> {
     warnOfUnknownOptions('balance', options, accountReadOptions);
     return this.#atHome(account, options, (calls, rest) =>
@@ -248,6 +285,9 @@ export class LedgerClient {
   /**
    * Returns all balances as one server knows them, or a `selection` of up to 10,000. Without `server`, it uses the first
    * server that answers.
+   *
+   * @throws {@link SynodError} `unknown_server` if the cluster has no such server, or `unavailable` if it cannot be
+   *   reached.
    */
   async balanceMap(server?: string, options: CallOptions = {}, selection: AccountSelection = {}): Promise<BalanceMap> {
     warnOfUnknownOptions('balanceMap', options, callOptions);
@@ -260,7 +300,12 @@ export class LedgerClient {
     return calls.ledger.balanceMap(deadline.rest(), selected);
   }
 
-  /** Returns a server's uncommitted transfers with a sequence number above `options.after` (default 0). */
+  /**
+   * Returns a server's uncommitted transfers with a sequence number above `options.after` (default 0).
+   *
+   * @throws {@link SynodError} `unknown_server` if the cluster has no such server, or `unavailable` if it cannot be
+   *   reached.
+   */
   async log(server: string, options: CallOptions & { readonly after?: number } = {}): Promise<LocalLog> {
     checkNotNull('options', options);
     warnOfUnknownOptions('log', options, { ...callOptions, after: true });
@@ -270,7 +315,13 @@ export class LedgerClient {
     return calls.ledger.log({ ...deadline.rest(), after: options.after });
   }
 
-  /** Streams a server's committed blocks from height `range.from` (default 1), up to `range.limit` (default: all). */
+  /**
+   * Streams a server's committed blocks from height `range.from` (default 1), at most `range.limit` of them (default:
+   * all). The stream has no time limit unless `options.timeoutMs` sets one.
+   *
+   * @throws {@link SynodError} `unknown_server` if the cluster has no such server, or `unavailable` if it cannot be
+   *   reached.
+   */
   async *blocks(
     server: string,
     range: { readonly from?: number; readonly limit?: number } = {},
@@ -295,6 +346,8 @@ export class LedgerClient {
    * @param account - The sending account.
    * @param gather - Servers whose logs the round must collect; see {@link TransferOptions.gather}.
    * @returns The ids of the executed transfers, and the height of the chain afterwards.
+   * @throws {@link SynodError} `unknown_account` if the account does not exist, or `unavailable` if its home server
+   *   cannot be reached. `no_quorum` if a server in `gather` does not answer.
    */
   async attemptQueue(
     account: AccountId,
@@ -309,8 +362,11 @@ export class LedgerClient {
   }
 
   /**
-   * Streams an account's pending transfers from its home, in the order in which they will be paid. Each page has the
-   * time limit to itself.
+   * Streams an account's pending transfers from its home, in the order in which they will be paid. The time limit
+   * applies to each page separately.
+   *
+   * @throws {@link SynodError} `unknown_account` if the account does not exist, or `unavailable` if its home server
+   *   cannot be reached.
    */
   async *pending(account: AccountId, options: CallOptions = {}): AsyncGenerator<Omit<Transfer, 'opensAt'>> {
     warnOfUnknownOptions('pending', options, callOptions);
@@ -331,6 +387,8 @@ export class LedgerClient {
    * @param account - The sending account.
    * @param id - The id of the transfer.
    * @returns A `rejected` outcome, or the existing outcome if the transfer was already decided.
+   * @throws {@link SynodError} `invalid_argument` if the account has no transfer with this id, `unknown_account` if the
+   *   account does not exist, or `unavailable` if its home server cannot be reached.
    */
   async withdraw(account: AccountId, id: string, options: CallOptions = {}): Promise<TransferOutcome> {
     warnOfUnknownOptions('withdraw', options, callOptions);
@@ -340,7 +398,12 @@ export class LedgerClient {
     );
   }
 
-  /** Returns a server's status report. */
+  /**
+   * Returns a server's status report.
+   *
+   * @throws {@link SynodError} `unknown_server` if the cluster has no such server, or `unavailable` if it cannot be
+   *   reached.
+   */
   async status(server: string, options: CallOptions = {}): Promise<ServerReport> {
     warnOfUnknownOptions('status', options, callOptions);
     const deadline = this.#core.deadline(options);

@@ -45,7 +45,12 @@ export class RegistersClient {
     this.#core = core;
   }
 
-  /** Reads several registers. Returns a value or an error for each key, in order. */
+  /**
+   * Reads several registers, each independently of the others.
+   *
+   * @returns For each key, in order, its value or the error that {@link RegisterHandle.read} would throw.
+   * @throws {@link SynodError} `invalid_argument` if `keys` is not a list.
+   */
   async readMany(keys: readonly string[], options: CallOptions = {}): Promise<(RegisterValue | SynodError)[]> {
     warnOfUnknownOptions('readMany', options, callOptions);
     const commands = checkList('keys', keys).map((key) => commandOf('read', key, 'each of keys'));
@@ -53,8 +58,11 @@ export class RegistersClient {
   }
 
   /**
-   * Writes several registers. Returns a result or an error for each write, in order. Two writes to the same key are
-   * both applied, in either order.
+   * Writes several registers, each independently of the others. Two writes to the same key are both applied, in either
+   * order.
+   *
+   * @returns For each write, in order, its result or the error that {@link RegisterHandle.write} would throw.
+   * @throws {@link SynodError} `invalid_argument` if `writes` is not a list.
    */
   async writeMany(
     writes: readonly RegisterWrite[],
@@ -68,6 +76,9 @@ export class RegistersClient {
   /**
    * Returns the configured registers and tokens with their writers and replicas. Without `server`, it uses the first
    * server that answers.
+   *
+   * @throws {@link SynodError} `unknown_server` if the cluster has no such server, or `unavailable` if it cannot be
+   *   reached.
    */
   async layout(server?: string, options: CallOptions = {}): Promise<RegisterLayout> {
     warnOfUnknownOptions('layout', options, callOptions);
@@ -79,7 +90,12 @@ export class RegistersClient {
     return calls.registers.layout(deadline.rest());
   }
 
-  /** Returns one server's local copy of a register, which may be stale, or undefined if it has none. */
+  /**
+   * Returns one server's local copy of a register, which may be stale, or undefined if it has none.
+   *
+   * @throws {@link SynodError} `unknown_server` if the cluster has no such server, or `unavailable` if it cannot be
+   *   reached.
+   */
   async inspect(server: string, key: string, options: CallOptions = {}): Promise<Cell | undefined> {
     warnOfUnknownOptions('inspect', options, callOptions);
     const deadline = this.#core.deadline(options);
@@ -87,7 +103,12 @@ export class RegistersClient {
     return calls.registers.inspect(nameOf('key', key), deadline.rest());
   }
 
-  /** Streams all local copies that one server holds, including deleted registers and tokens. */
+  /**
+   * Streams all local copies that one server holds, including deleted registers and tokens.
+   *
+   * @throws {@link SynodError} `unknown_server` if the cluster has no such server, or `unavailable` if it cannot be
+   *   reached.
+   */
   async *cells(server: string, options: CallOptions = {}): AsyncGenerator<KeyedCell> {
     warnOfUnknownOptions('cells', options, callOptions);
     const deadline = this.#core.deadline(options);
@@ -95,7 +116,12 @@ export class RegistersClient {
     yield* calls.registers.cells(deadline.rest());
   }
 
-  /** Returns a server's status report. */
+  /**
+   * Returns a server's status report.
+   *
+   * @throws {@link SynodError} `unknown_server` if the cluster has no such server, or `unavailable` if it cannot be
+   *   reached.
+   */
   async status(server: string, options: CallOptions = {}): Promise<RegisterReport> {
     warnOfUnknownOptions('status', options, callOptions);
     const deadline = this.#core.deadline(options);
@@ -143,7 +169,8 @@ export class RegisterHandle {
    * The call is retried on other replicas until its time limit.
    *
    * @returns The value and its tag. The value is undefined if the register was deleted or never written.
-   * @throws {@link SynodError}, always with `definite: true`.
+   * @throws {@link SynodError} `unknown_key` if the register is not configured, or `no_quorum`, `unavailable` or
+   *   `deadline` if too few replicas answer in time. The error always has `definite: true`.
    */
   read(options: CallOptions = {}): Promise<RegisterValue> {
     warnOfUnknownOptions('read', options, callOptions);
@@ -154,8 +181,9 @@ export class RegisterHandle {
    * Writes the register. Resolves once the value is durable on a majority.
    *
    * @param value - Bytes, or a string to store as UTF-8.
-   * @throws {@link SynodError} with `definite: false` if the outcome is unknown: the value may have been written, or
-   *   may still be.
+   * @throws {@link SynodError} `unknown_key` if the register is not configured, `unavailable` if its writer cannot be
+   *   reached, or `no_quorum` if no majority answers. With `definite: false` the outcome is unknown: the value may have
+   *   been written, or may still be.
    */
   write(value: Uint8Array | string, options: ChangeOptions = {}): Promise<RegisterWritten> {
     warnOfUnknownOptions('write', options, changeOptions);
@@ -173,6 +201,8 @@ export class RegisterHandle {
    * Streams the current value, then newer values once a majority holds them. Tags increase, but values may be skipped.
    * If the replica fails or lags, the stream moves to another one, without a time limit. It ends when `options.signal`
    * aborts.
+   *
+   * @throws {@link SynodError} `unknown_key` if the register is not configured.
    */
   watch(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<RegisterValue> {
     warnOfUnknownOptions('watch', options, { signal: true });

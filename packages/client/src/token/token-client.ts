@@ -27,7 +27,11 @@ export class TokensClient {
     this.#core = core;
   }
 
-  /** Returns the configured tokens and the nodes that may write and read each. Rejects with {@link SynodError}. */
+  /**
+   * Returns the configured tokens and the nodes that may write and read each.
+   *
+   * @throws {@link SynodError} `unavailable` if no server can be reached.
+   */
   async list(options: CallOptions = {}): Promise<readonly TokenLayout[]> {
     warnOfUnknownOptions('list', options, callOptions);
     const deadline = this.#core.deadline(options);
@@ -61,21 +65,38 @@ export class TokenHandle {
   }
 
   /**
-   * Creates the token again after a `drop`. Configured tokens exist from the start, so this otherwise fails with
-   * `exists`.
+   * Creates the token again after a `drop`. Configured tokens exist from the start, and need no `create`.
+   *
+   * @throws {@link SynodError} `exists` if the token was not dropped, `unknown_token` if it is not configured,
+   *   `unavailable` if its writer cannot be reached, or `no_quorum` if no majority answers. With `definite: false`, the
+   *   change may have happened.
    */
   create(options: ChangeOptions = {}): Promise<TokenChanged> {
     warnOfUnknownOptions('create', options, changeOptions);
     return this.#ask({ type: 'create', id: this.id }, options, changedAs('created'));
   }
 
-  /** Removes the token's name, domain and state. The token cannot be used until it is created again. */
+  /**
+   * Removes the token's name, domain and state. The token cannot be used until it is created again.
+   *
+   * @throws {@link SynodError} `dropped` if the token is dropped already, `unknown_token` if it is not configured,
+   *   `unavailable` if its writer cannot be reached, or `no_quorum` if no majority answers. With `definite: false`, the
+   *   change may have happened.
+   */
   drop(options: ChangeOptions = {}): Promise<TokenChanged> {
     warnOfUnknownOptions('drop', options, changeOptions);
     return this.#ask({ type: 'drop', id: this.id }, options, changedAs('dropped'));
   }
 
-  /** Sets the token's name and domain. Returns its partial state, which is undefined if `low` equals `mid`. */
+  /**
+   * Sets the token's name and domain.
+   *
+   * @returns The tag and the partial state: the number in [low, mid) with the smallest hash, or undefined if `low`
+   *   equals `mid`.
+   * @throws {@link SynodError} `invalid_argument` if the name or domain is invalid, `dropped` if the token was dropped,
+   *   `unknown_token` if it is not configured, `unavailable` if its writer cannot be reached, or `no_quorum` if no
+   *   majority answers. With `definite: false`, the change may have happened.
+   */
   async write(
     token: { readonly name: string; readonly domain: Domain },
     options: ChangeOptions = {},
@@ -91,9 +112,11 @@ export class TokenHandle {
   }
 
   /**
-   * Reads the token with its final state. The call is retried on other readers until its time limit.
+   * Reads the token with its final state: the number in [low, high) with the smallest hash. The call is retried on
+   * other readers until its time limit.
    *
-   * @throws {@link SynodError}, always with `definite: true`.
+   * @throws {@link SynodError} `never_written` if the token has no name and domain yet, `dropped` if it was dropped, or
+   *   `unknown_token` if it is not configured. The error always has `definite: true`.
    */
   read(options: CallOptions = {}): Promise<TokenRead> {
     warnOfUnknownOptions('read', options, callOptions);
