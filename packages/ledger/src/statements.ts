@@ -26,7 +26,7 @@ interface Request {
    * The fields for the first page, captured together with `height`. So each payment executed by then is either in a
    * block that the answer covers, or counted here as uncommitted.
    */
-  readonly standing: Finality;
+  readonly finality: Finality;
   /** Whether the index has been found to agree with the account's balance since the request arrived. */
   isChecked: boolean;
 }
@@ -63,8 +63,8 @@ export class Statements {
    */
   ask(id: OperationId, command: StatementCommand, confirmed: boolean, now: Time): void {
     const { height } = this.#context.consensus;
-    const standing = command.isLaterPage ? {} : this.#standingOf(command);
-    this.#requests.push({ id, command, height, confirmed, standing, isChecked: false });
+    const finality = command.isLaterPage ? {} : this.#finalityOf(command);
+    this.#requests.push({ id, command, height, confirmed, finality, isChecked: false });
     this.#dueAt = Math.min(this.#dueAt, now);
   }
 
@@ -93,7 +93,7 @@ export class Statements {
    * times of blocks never decrease, so no later block can fall into the period. That test needs no clock and no
    * majority.
    */
-  #standingOf({ account, until }: StatementCommand): Finality {
+  #finalityOf({ account, until }: StatementCommand): Finality {
     const { consensus, timeOfDay } = this.#context;
     const chainTime = consensus.time;
     const final = until !== undefined && chainTime !== undefined && chainTime >= until;
@@ -134,7 +134,7 @@ export class Statements {
    * Builds the requested page. `isCovered` is false if the index is stuck at blocks that a snapshot skipped. A page is
    * then returned only if further indexed movements follow it, so that the client cannot take the gap for the end.
    */
-  #answer({ command, confirmed, standing }: Request, isCovered: boolean): LedgerResult {
+  #answer({ command, confirmed, finality }: Request, isCovered: boolean): LedgerResult {
     const { account, after, last, limit, since, until } = command;
     const index = this.#index;
     const end = until === undefined ? index.count(account) : index.countBefore(account, until);
@@ -146,7 +146,7 @@ export class Statements {
       const movements = index.read(account, start, Math.min(limit, end - start));
       const openingBalance = index.balanceAfter(account, start);
       const undated = this.#undated(command);
-      return { type: 'statement', movements, more, confirmed, openingBalance, undated, ...standing };
+      return { type: 'statement', movements, more, confirmed, openingBalance, undated, ...finality };
     }
     const { self, consensus } = this.#context;
     const gap = `blocks ${consensus.missing?.from} to ${consensus.missing?.to}`;

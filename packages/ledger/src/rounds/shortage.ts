@@ -80,13 +80,13 @@ export class Shortage {
     const { transfer, short, durability, gather } = command;
     const askers = [{ id: asker, durability }];
     this.undecided.push({ transfer, short, gather, askers, asked: this.#consensus.nextRequestNumber() });
-    if (this.#hasRound(gather)) this.#consensus.requestRound(gather, effects, now);
+    if (this.#allowsQuorum(gather)) this.#consensus.requestRound(gather, effects, now);
     else this.#decide(transfer.from, { kind: 'other' }, effects);
   }
 
   attemptQueue(account: AccountId, gather: GatherFrom, asker: OperationId, effects: LedgerEffects, now: Time): void {
     const attempt = { asker, account, gather, executed: [], asked: this.#consensus.nextRequestNumber() };
-    const isWorthARound = this.#state.queues.lengthOf(account) > 0 && this.#hasRound(gather);
+    const isWorthARound = this.#state.queues.lengthOf(account) > 0 && this.#allowsQuorum(gather);
     if (!isWorthARound) return this.#answerQueue(attempt, effects);
     this.#attempts.add(attempt);
     this.#consensus.requestRound(gather, effects, now);
@@ -101,7 +101,7 @@ export class Shortage {
   /** Answers `asker` when a block holds the executed transfer; a round is started for it. */
   awaitCommit(outcome: Outcome, asker: OperationId, gather: GatherFrom, effects: LedgerEffects, now: Time): void {
     this.#commits.add(outcome, [asker]);
-    this.#consensus.requestRound(this.#hasRound(gather) ? gather : undefined, effects, now);
+    this.#consensus.requestRound(this.#allowsQuorum(gather) ? gather : undefined, effects, now);
   }
 
   /** Answers the callers that wait for these committed entries, and records the queued transfers that were executed. */
@@ -119,14 +119,14 @@ export class Shortage {
     if (noQuorum) this.#giveUpCommits(effects);
     const isOver = (attempt: QueueAttempt): boolean =>
       (noQuorum && !attempt.gather) ||
-      fails(end, attempt.gather) ||
-      decides(end, attempt) ||
+      lacksRequiredServer(end, attempt.gather) ||
+      provesShortage(end, attempt) ||
       this.#state.queues.lengthOf(attempt.account) === 0;
     for (const attempt of this.#attempts.take(isOver)) this.#answerQueue(attempt, effects, end);
     const asked = this.#queuesAsked ?? 0;
-    if (noQuorum || decides(end, { asked, gather: undefined }) || this.#state.queues.isEmpty)
+    if (noQuorum || provesShortage(end, { asked, gather: undefined }) || this.#state.queues.isEmpty)
       this.#queuesAsked = undefined;
-    this.#wantMore(effects, now);
+    this.#requestNextRounds(effects, now);
   }
 
   /** Fails all waiting calls, because this server was replaced. Its uncommitted and pending transfers are lost. */
@@ -157,9 +157,9 @@ export class Shortage {
       const { transfer, gather } = item;
       if (this.#state.canExecute(transfer)) this.#execute(item, effects);
       else if (end.kind === 'no-quorum' && !gather) this.#decideShort(item, this.#noMajority(), effects);
-      else if (!this.#hasRound(gather)) this.#decideShort(item, this.#tooFew(), effects);
-      else if (fails(end, gather)) this.#fail(item, end.missing, effects);
-      else if (decides(end, item) || this.#joinsQueue(item)) {
+      else if (!this.#allowsQuorum(gather)) this.#decideShort(item, this.#tooFew(), effects);
+      else if (lacksRequiredServer(end, gather)) this.#fail(item, end.missing, effects);
+      else if (provesShortage(end, item) || this.#joinsQueue(item)) {
         this.#decideShort(item, this.#shortBy(item, end), effects);
       } else return;
     }
@@ -203,20 +203,20 @@ export class Shortage {
     const { height } = this.#consensus;
     effects.answer(
       asker,
-      end && fails(end, gather) ? { type: 'error', error: silent(end.missing) } : { type: 'queue', executed, height },
+      end && lacksRequiredServer(end, gather) ? { type: 'error', error: silent(end.missing) } : { type: 'queue', executed, height },
     );
   }
 
-  #wantMore(effects: LedgerEffects, now: Time): void {
+  #requestNextRounds(effects: LedgerEffects, now: Time): void {
     const heads = this.undecided.accounts().map((account) => this.undecided.first(account)!);
     const waiting = [...heads, ...this.#attempts];
-    const strict = waiting.find(({ gather }) => gather !== undefined && this.#hasRound(gather));
+    const strict = waiting.find(({ gather }) => gather !== undefined && this.#allowsQuorum(gather));
     if (strict) this.#consensus.requestRound(strict.gather, effects, now);
     const isServedByAny = this.#queuesAsked !== undefined || !this.#commits.isEmpty;
     if (isServedByAny || waiting.some(({ gather }) => !gather)) this.#consensus.requestRound(undefined, effects, now);
   }
 
-  #hasRound(gather: GatherFrom): boolean {
+  #allowsQuorum(gather: GatherFrom): boolean {
     return !isMinority(gather, this.#members);
   }
 
@@ -258,13 +258,13 @@ export class Shortage {
  * Whether the round that has ended proves that a request's money is missing. The round must have begun after the
  * request, and have collected logs without leaving entries over, including the logs of all servers in `gather`.
  */
-function decides(end: RoundEnd, { asked, gather }: { readonly asked: number; readonly gather: GatherFrom }): boolean {
+function provesShortage(end: RoundEnd, { asked, gather }: { readonly asked: number; readonly gather: GatherFrom }): boolean {
   if ((end.kind !== 'empty' && end.kind !== 'fresh') || end.more) return false;
   return asked <= end.asked && (!gather || gather.every((server) => end.gathered.includes(server)));
 }
 
 /** Whether the round failed because a server in `gather` stayed silent. Requests without `gather` are unaffected. */
-function fails(end: RoundEnd, gather: GatherFrom): end is Extract<RoundEnd, { kind: 'silent' }> {
+function lacksRequiredServer(end: RoundEnd, gather: GatherFrom): end is Extract<RoundEnd, { kind: 'silent' }> {
   return end.kind === 'silent' && gather !== undefined && gather.some((server) => end.missing.includes(server));
 }
 

@@ -116,7 +116,7 @@ export class SimulatedBank {
       observer: (node) => ({
         stepped: (_input, { persist, send }) => {
           for (const { message } of send) if (message.type === 'prepare') this.clocks.prepared(message.ballot);
-          if (this.#isWorthless(node)) return;
+          if (this.#hasLostDisk(node)) return;
           for (const { value } of persist) {
             if (value?.kind === 'block') this.#committed(node, value.block);
             else if (value?.kind === 'head') this.audit.stands(this.#nameOf(node), value.height, value.hash);
@@ -125,7 +125,7 @@ export class SimulatedBank {
         released: ({ persist }) => {
           // The audit ignores the log entries of a node that has lost its disk or was replaced, because they count as
           // lost.
-          if (this.#isWorthless(node) || this.nodeOf(this.#nameOf(node)) !== node) return;
+          if (this.#hasLostDisk(node) || this.nodeOf(this.#nameOf(node)) !== node) return;
           for (const { value } of persist) if (value?.kind === 'entry') this.audit.logged(value.entry);
         },
       }),
@@ -172,7 +172,7 @@ export class SimulatedBank {
   upgrade(server: NodeId): boolean {
     const { simulation } = this;
     if (!this.#outdated.delete(server)) return false;
-    if (!simulation.isUp(server) || this.#isWorthless(server)) return true;
+    if (!simulation.isUp(server) || this.#hasLostDisk(server)) return true;
     this.#crash(server, upgradeMs);
     simulation.after(upgradeMs, () => {
       if (simulation.isCrashed(server) && server !== this.#abandoned) simulation.restart(server);
@@ -185,10 +185,10 @@ export class SimulatedBank {
    * there is lost.
    */
   isLost(server: NodeId): boolean {
-    return this.#isWorthless(this.nodeOf(server));
+    return this.#hasLostDisk(this.nodeOf(server));
   }
 
-  #isWorthless(node: NodeId): boolean {
+  #hasLostDisk(node: NodeId): boolean {
     if (node === this.#abandoned) return true;
     const { damaged, cut } = this.simulation.disk(node);
     return damaged || cut || (this.#identities.has(node) && this.#disk(node) !== this.#identities.get(node));
@@ -325,7 +325,7 @@ export class SimulatedBank {
 
   #mayEnd(node: NodeId, code: string): boolean {
     const server = this.#nameOf(node);
-    if (this.#isWorthless(node) && (code === 'disk_lost' || code === 'disk_cut')) return true;
+    if (this.#hasLostDisk(node) && (code === 'disk_lost' || code === 'disk_cut')) return true;
     // To a peer that knows only the replacement, the former disk looks like a lost one.
     return this.nodeOf(server) !== node && (code === 'replaced' || code === 'disk_lost');
   }

@@ -60,7 +60,7 @@ export class Accounts {
    * An account that a stored record names, but that is neither configured nor opened by a block. This happens if the
    * disk was written with another configuration, and makes `recovered` refuse the start.
    */
-  #strange: AccountId | undefined;
+  #unknownOnDisk: AccountId | undefined;
 
   constructor(accounts: readonly Account[]) {
     for (const account of accounts.toSorted(byName)) this.#add(account).configured++;
@@ -94,7 +94,7 @@ export class Accounts {
   recover(account: AccountId, { committed, outgoing = 0n }: { committed?: bigint; outgoing?: bigint }): void {
     const holding = this.#holdings.get(account);
     if (!holding) {
-      this.#strange = account;
+      this.#unknownOnDisk = account;
       return;
     }
     holding.ofHome.committed += (committed ?? holding.committed) - holding.committed;
@@ -110,7 +110,7 @@ export class Accounts {
   recovered(): void {
     const refuse = (why: string) =>
       new SynodError('config', `accounts: ${why}: this disk was written with different accounts`);
-    if (this.#strange !== undefined) throw refuse(`${this.#strange} is on disk but not in the configuration`);
+    if (this.#unknownOnDisk !== undefined) throw refuse(`${this.#unknownOnDisk} is on disk but not in the configuration`);
     const sum = sumOf([...this.balances().values()]);
     if (sum !== this.total) throw refuse(`the balances on disk add up to ${sum}, the configured ones to ${this.total}`);
   }
