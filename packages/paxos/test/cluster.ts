@@ -18,11 +18,11 @@ export interface ClusterOptions extends Pick<
   readonly limits?: Partial<Limits>;
   /** The servers that are reachable during the introductions. Default: all. */
   readonly reach?: readonly NodeId[];
-  /** Hears every message that is sent. */
+  /** Called with every message that is sent. */
   readonly sent?: (message: LogProtocol<string>['message']) => void;
 }
 
-/** A simulated cluster of replicated logs under the eyes of an invariant checker. */
+/** A simulated cluster of replicated logs that an `InvariantChecker` watches. */
 export class Cluster {
   readonly servers: readonly NodeId[];
   readonly simulation: Simulation<LogProtocol<string>>;
@@ -38,7 +38,7 @@ export class Cluster {
   constructor({ seed, servers, timing, limits, reach, sent, ...conditions }: ClusterOptions) {
     this.servers = Array.from({ length: servers }, (_, i) => `S${i + 1}`);
     this.checker = new InvariantChecker(this.servers);
-    // What follows the log on each server: it keeps the hash of the last block.
+    // Each server's application state is just the hash of its last block.
     const heads = new Map<NodeId, string>();
     const observers = new Map(this.servers.map((server) => [server, this.checker.observer(server, sent)]));
     this.simulation = new Simulation({
@@ -69,7 +69,7 @@ export class Cluster {
           },
         }),
       observer: (server) => ({
-        // Nobody may count the votes of a backup: a block that rests on one is a block that no quorum chose.
+        // Hide the votes of a rolled-back disk from the checker, so that it rejects a block that depends on them.
         released: (output, input) => {
           if (!this.simulation.disk(server).cut) observers.get(server)!.released!(output, input);
         },
@@ -77,7 +77,7 @@ export class Cluster {
     });
     if (reach) this.simulation.partition([reach]);
     this.simulation.start();
-    this.simulation.run({ for: 200 }); // everybody gets to know everybody
+    this.simulation.run({ for: 200 }); // the servers record each other's disks
   }
 
   /** A backup is started only where all peers know that it is one, and only one server is on a wrong disk at a time. */
@@ -88,7 +88,7 @@ export class Cluster {
     return !simulation.disk(fault.node).cut || simulation.isKnownOutdated(fault.node);
   }
 
-  /** Appends a value of its own at a server that is up. */
+  /** Appends a unique value at a server that is up. */
   append(server: NodeId, done: (result: Result) => void = () => {}): void {
     const value = `${server}#${++this.#appends}`;
     this.simulation.invoke(server, { type: 'append', value }, (result) => {
@@ -101,7 +101,7 @@ export class Cluster {
     });
   }
 
-  /** Syncs a server that is up: no older than what was acknowledged anywhere before. */
+  /** Syncs a server that is up, and checks that its height includes every append acknowledged before. */
   sync(server: NodeId): void {
     const before = this.#acknowledgedHeight;
     this.simulation.invoke(server, { type: 'sync' }, (result) => {
@@ -120,7 +120,7 @@ export class Cluster {
     this.#atRandom('syncs', count, forMs, (server) => this.sync(server));
   }
 
-  /** What a server answers. Lets time pass. */
+  /** Invokes a command, and runs the simulation until the server answers. */
   ask(server: NodeId, command: LogProtocol<string>['command'], within = 10_000): Result {
     let answer: Result | undefined;
     this.simulation.invoke(server, command, (result) => (answer = result));
@@ -139,7 +139,7 @@ export class Cluster {
     }
   }
 
-  /** Waits until all servers hold all that is chosen, and that is all that was acknowledged. */
+  /** Waits until all servers hold all chosen blocks, and checks that these include every acknowledged value. */
   settle(within: number): void {
     const everybodyAppends = this.servers.map((server) => {
       let ended: Result | undefined;

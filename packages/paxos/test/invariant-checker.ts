@@ -33,7 +33,7 @@ export class InvariantChecker {
     };
   }
 
-  /** A server applied a block: its height's one chosen block, and nothing that was not chosen. */
+  /** Checks that the block which a server has applied is the one that was chosen at its height. */
   applied(server: NodeId, block: Block<string>): void {
     const chosen = this.chosen.get(block.height);
     invariant(chosen, `${server} commits block ${block.height}, for which no quorum voted`);

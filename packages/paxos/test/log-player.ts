@@ -30,7 +30,7 @@ export class LogPlayer implements Player {
   #members: NodeId[] = [];
   #timing = quiet;
   #limits: Partial<Limits> = {};
-  /** What the state machine that follows the log amounts to. */
+  /** The application's state: the value of the last committed entry. */
   #state = 'nothing';
   #isReplacement = false;
   #machine: Machine<LogProtocol<string>> | undefined;

@@ -15,7 +15,7 @@ export class LoneServer {
   readonly applied: Block<string>[] = [];
   readonly adopted: { readonly state: string; readonly own: readonly Entry<string>[]; readonly height: number }[] = [];
   readonly ends: RoundEnd[] = [];
-  /** All it sent to others. */
+  /** The messages that the server has sent to its peers. */
   sent: { readonly to: NodeId; readonly message: Message }[] = [];
   readonly stored: Map<string, PaxosRecord<string>>;
   now: Time = 0;
@@ -56,7 +56,7 @@ export class LoneServer {
     for (const [key, record] of records) this.consensus.recover(key, record);
   }
 
-  /** One step, and what it sends to itself. */
+  /** Runs one step, and then delivers the messages that the server has sent to itself. */
   step(act: (consensus: Consensus<string>, effects: Effects<LogProtocol<string>>, now: Time) => void): void {
     const effects = new Effects<LogProtocol<string>>();
     this.consensus.begin(effects, this.now);
@@ -126,7 +126,7 @@ export class LoneServer {
     this.deliver(from, { type: 'accepted', ballot, height: this.consensus.height + 1, asked: 0, more: false });
   }
 
-  /** What it sent of one type, and forgets. */
+  /** Removes and returns the sent messages of one type. */
   take<K extends Message['type']>(type: K): { to: NodeId; message: Extract<Message, { type: K }> }[] {
     const taken = this.sent.filter(({ message }) => message.type === type);
     this.sent = this.sent.filter(({ message }) => message.type !== type);

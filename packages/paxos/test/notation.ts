@@ -6,7 +6,7 @@ import type { PaxosMessage, RoundCoverage } from '../src/messages.js';
 import { entriesOf, type PaxosRecord } from '../src/encoding/records.js';
 import { genesis, textCodec } from './text-codec.js';
 
-/** Askings are numbered from a random place, which is this one in a scenario. */
+/** Requests are numbered from a random start. The fixed random source of a scenario gives this one. */
 const firstAsk = 2 ** 51;
 
 /**
@@ -186,7 +186,7 @@ export class Notation {
     return text.all().map((name) => this.block(name));
   }
 
-  /** `of S1 S2 more for S1/1`: gathered from these, after the first asking of S1. */
+  /** `of S1 S2 more for S1/1`: gathered from these, after the first request of S1. */
   #survey(text: Words): RoundCoverage | undefined {
     if (!text.accept('of')) return undefined;
     const gathered = text.servers();
@@ -285,7 +285,7 @@ class Words {
     return sequences;
   }
 
-  /** How often was asked; 0 if nothing says so. */
+  /** Reads the request number of an optional `asked N`; 0 if there is none. */
   asked(): number {
     return this.accept('asked') ? firstAsk + Number(this.word()) : 0;
   }
@@ -296,7 +296,7 @@ class Words {
     return servers;
   }
 
-  /** `replaced S2 h1 <disk> <address> after 0`, of each. */
+  /** Reads any number of clauses like `replaced S2 h1 <disk> <address> after 0`. */
   members(): [server: string, member: Member][] {
     const members: [string, Member][] = [];
     while (this.accept('replaced')) {

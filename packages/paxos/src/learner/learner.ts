@@ -66,9 +66,9 @@ export class Learner<T> {
     this.reportMembers(changed);
     // A replaced disk must not adopt the snapshot. The skipped blocks may hold entries that its successor made under
     // the same name and sequence numbers, and this server would mistake them for its own.
+    // The error is not definite, because a skipped block may hold the entry of a waiting caller.
     const { replaced } = this.#registration;
     if (replaced) {
-      // The error is not definite, because a skipped block may hold the entry of a waiting caller.
       const error = new SynodError('replaced', replaced.message, { definite: false });
       return this.ended({ kind: 'replaced', error }, effects, now);
     }
