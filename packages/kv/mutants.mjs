@@ -32,7 +32,7 @@ const heapLimit = (test) => ({ file: 'src/common/heap-limit.test.ts', test });
 const lockCommands = (test) => ({ file: 'src/store/lock-commands.slow.test.ts', test });
 const joining = (test) => ({ file: 'src/client/locks/join-and-leave.slow.test.ts', test });
 const randomRuns = { file: 'src/simulation/simulation.slow.test.ts', test: 'no call of a random run fails' };
-/** Random runs must kill these as well as their tests, or they could pass by doing nothing. */
+/** The simulation must catch these mutants too, besides their named tests. That proves that its checks can fail. */
 const inRandomRunsToo = (mutant) => [
   mutant,
   { ...mutant, name: `${mutant.name}, in random runs`, killedBy: randomRuns },

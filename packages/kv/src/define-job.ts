@@ -3,10 +3,12 @@ import type { Job, JobContext, JobOptions } from './jobs/api.js';
 import { jobsOf } from './jobs/client-jobs.js';
 
 /**
- * Makes this process a worker of a job, until the client closes or `signal` fires. Once `run(id)` of any process has reached the store, the
- * processes that define the job take that run up: through a deploy, a crash and a full stop.
+ * Makes this process a worker of a job, until the client closes or `signal` fires. Once `run(id)` of any process has
+ * reached the store, the processes that define the job work on that run until it ends, even across a deploy, a crash or
+ * a restart of all processes.
  *
- * Runs of one job do not overlap, and wait in order. A task can start several times for one run, so make its effects safe to repeat.
+ * Runs of one job do not overlap, and wait in order. A task can start several times for one run, so make its effects
+ * safe to repeat.
  *
  * @param kv - A client from {@link openKv} or `startTestKv`.
  * @throws {@link SynodError} `invalid_argument`, or `cancelled` if the client is closed.

@@ -3,8 +3,8 @@ import type { JobRun, JobRunsOptions } from './jobs/api.js';
 import { jobsOf } from './jobs/client-jobs.js';
 
 /**
- * The runs of a job that the store remembers, newest first, as {@link Job.runs} gives them. Unlike {@link defineJob}, it does
- * not make this process a worker, so it suits a dashboard. An unknown job has no runs.
+ * Lists the runs of a job that the store remembers, newest first, as {@link Job.runs} gives them. Unlike
+ * {@link defineJob}, it does not make this process a worker, so it suits a dashboard. An unknown job has no runs.
  *
  * @param kv - A client from {@link openKv} or `startTestKv`.
  * @throws {@link SynodError} `invalid_argument`, or the error of an outage.

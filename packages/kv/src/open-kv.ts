@@ -29,21 +29,23 @@ type ServerOptions =
   | MemoryOptions;
 type MayBeShared = { readonly [Name in keyof SharedOptions]?: unknown };
 
-// The next three types let no further value through. They decide what an editor offers, and which option an error names.
+// The next three types do not widen what `openKv` accepts. They only decide which options an editor suggests, and which
+// option a compile error names.
 
 /** In a valid call, an editor offers only the options of the overload that matches, so each one must name `shared`. */
 type NotShared<O> = O | (O & { readonly [Name in keyof SharedOptions]?: undefined });
 
 /**
- * In an unfinished call, an editor merges the overloads, and drops each type that only adds options to another one.
- * This type adds to none. No value has it, because the symbol does not exist.
+ * Keeps `shared` among an editor's suggestions while a call is still being typed. The editor then merges the overloads,
+ * and drops each type that only adds options to another one. This type extends no other, so it stays. No value can have
+ * it, because the symbol does not exist at run time.
  */
 type Unfinished = Partial<SharedOptions> & { readonly [unfinished]: never };
 declare const unfinished: unique symbol;
 
 /**
- * The compiler reports the first option that the last overload does not know, so that one must know them all. It cannot
- * accept them all, because programs also read it as `Parameters<typeof openKv>`.
+ * The parameter of the last overload. The compiler reports the first option that the last overload does not know, so
+ * that one must know them all. It cannot accept them all, because programs also read it as `Parameters<typeof openKv>`.
  */
 type OpenKvOptions = MayBeShared &
   (
@@ -81,7 +83,8 @@ export async function openKv(given: object): Promise<FullKv> {
     return await open(given as TlsMayBeOff<RemoteOptions> | ServerOptions);
   } catch (error) {
     if (!(error instanceof SynodError && error.code === 'config')) throw error;
-    // A warning would come too late, because the error ends most programs first.
+    // Name a misspelt option in the error itself. A warning would come too late, because the error ends most programs
+    // first.
     const typo = likelyTypo({ ...given });
     if (typo === undefined) throw error;
     throw new SynodError('config', `${error.message}; ${typo}`, { cause: error });
@@ -110,10 +113,11 @@ async function open(given: TlsMayBeOff<RemoteOptions> | ServerOptions): Promise<
     return withJobs(new KvClient(new PortBackend(options), timeoutMs, realClock, undefined, remoteReporter(options)));
   const embedded = { ...(options as object), timeoutMs: undefined } as EmbeddedOptions & MayBeShared;
   const { shared, ...serverOptions } = embedded;
-  // Any other value may be a setting of the program itself, but this one comes from an environment variable.
+  // The text "true" most likely comes from an environment variable and means true, so it must not be ignored. Other
+  // wrong values only get a warning, because `shared` may be an unrelated setting of the program.
   if (shared === 'true') throw new SynodError('config', 'shared: must be true or false, got the text "true"');
   checkShared({ shared });
-  // A remote client does not load the server and its native modules.
+  // The imports below are dynamic, so that a remote client does not load the server and its native modules.
   if (shared === true) {
     const { openShared } = await import('./shared/open-shared.js');
     return withJobs(await openShared(serverOptions, timeoutMs));
@@ -135,7 +139,7 @@ async function open(given: TlsMayBeOff<RemoteOptions> | ServerOptions): Promise<
   );
   let left: Promise<void> | undefined;
   const leave = async (): Promise<void> => {
-    // The client closes first, because only a member can release its locks.
+    // Close the client before leaving the cluster, because it can release its locks only while its server is a member.
     end = () => (left ??= replica.leave({ timeoutMs })).then(stop, stop);
     await kv.close();
     if (!left) throw new SynodError('cancelled', 'the store was closed before it could leave');

@@ -3,14 +3,18 @@ import type { Job, JobContext, ScheduleOptions } from './jobs/api.js';
 import { jobsOf } from './jobs/client-jobs.js';
 
 /**
- * {@link defineJob} with a clock: at each tick of a cron pattern, one of the processes that call this queues a run, whose id is
- * the tick's `toISOString()`. If no process was running at a tick, the next one to start catches up the latest that was missed.
+ * Runs a task on a cron schedule, in one of many processes. This is {@link defineJob} with a clock: at each time that
+ * the pattern matches (a tick), one of the processes that call this queues a run, whose id is the tick's
+ * `toISOString()`. If no process was running at a tick, the next one to start catches up the latest that was missed.
  *
- * It keeps the process alive until the client closes or `signal` fires. A task can start several times for one run, so make it safe to repeat.
+ * The schedule keeps the process alive until the client closes or `signal` fires. A task can start several times for
+ * one run, so make it safe to repeat.
  *
  * @param kv - A client from {@link openKv} or `startTestKv`.
- * @param pattern - Minute, hour, day, month and day of the week. A sixth field in front of them gives the second. Or `@daily` and its kin.
- * @throws {@link SynodError} `invalid_argument`, or `cancelled` if the client is closed.
+ * @param pattern - Minute, hour, day, month and day of the week. A sixth field in front of them gives the second.
+ * Nicknames such as `@daily` work too.
+ * @throws {@link SynodError} `invalid_argument` for a wrong pattern, time zone or option, or `cancelled` if the client
+ * is closed.
  *
  * @example
  * ```ts

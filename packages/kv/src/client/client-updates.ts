@@ -1,4 +1,4 @@
-// A client's side of `update` and `increment`: their arguments, and the way of their requests.
+// The client's side of `update` and `increment`: checks their arguments, and connects `Updates` to the backend.
 import { checkSignal } from '@synod/kernel/internal/arguments';
 import type { Entry, UpdateOptions, Value } from '../protocol/api.js';
 import { rowOf } from '../protocol/error-table.js';
@@ -11,7 +11,10 @@ import type { ClientContext } from './context.js';
 import type { TtlLeases } from '../updates/ttl-leases.js';
 import { checkTtl, bytesOf, invalid, keyValuesOf, rangeOf, StoredEntry } from '../protocol/requests.js';
 
-/** `store` must not keep the client's order of writes, because later writes wait for these requests. */
+/**
+ * Creates the `Updates` of a client. `store` must be the raw backend, without the client's ordering of writes. Later
+ * writes wait for an update, so its requests would deadlock if they queued behind them.
+ */
 export function clientUpdates(store: Backend, { clock, ownValues }: ClientContext, ttls: TtlLeases): Updates {
   return new Updates({
     clock,
@@ -29,7 +32,8 @@ export function clientUpdates(store: Backend, { clock, ownValues }: ClientContex
       return succeeded ? 'written' : { entry: keyValuesOf(responses[0]!)[0] };
     },
     server: {
-      // A registration must see the value that its own client writes.
+      // A key that this client has registered is incremented by a transaction instead, so that the registration sees
+      // the new value.
       takesIncrements: (key) => store.hasIncrement?.() === true && !ownValues.has(key),
       increment: (request, limits) => store.call('increment', request, limits),
     },
@@ -46,11 +50,11 @@ export function updateOf<T extends Value | undefined>(
     // The bytes are a copy, because a function that changes them and then throws must not change what is written.
     const result = compute(current && new StoredEntry({ ...current, value: Buffer.from(current.value) }));
     if (isThenable(result)) {
-      // The call fails already, and a rejection must not end the process too.
+      // The call fails below. Handle the promise's rejection, so that it does not also crash the process.
       result.then(undefined, () => {});
       throw invalid('change', 'be synchronous, and return no promise', compute);
     }
-    // It is meant to leave the value as it is, but would replace it with the entry's fields as JSON.
+    // A function that returns the entry means to keep the value, but would replace it with the entry's fields as JSON.
     if (result instanceof StoredEntry)
       throw invalid('change', 'return a value, such as entry.bytes, and not the entry', compute);
     return { value: result === undefined ? undefined : bytesOf(result, 'the result of change'), result };

@@ -10,7 +10,7 @@ import type { TtlLeases } from '../updates/ttl-leases.js';
 import type { LockQueues } from './locks/waiters.js';
 import type { OutageWarner } from './outage-warner.js';
 
-/** What the parts of a client share. */
+/** The services and signals that all parts of one client share. */
 export interface ClientContext {
   readonly backend: Backend;
   readonly clock: KvClock;
@@ -21,7 +21,7 @@ export interface ClientContext {
   readonly ownValues: OwnValues;
   readonly tasks: RunningTasks;
   readonly attempts: RunningAttempts;
-  /** Never throws. */
+  /** Sends a warning to the user's logger, or emits it as a process warning. Never throws. */
   readonly warn: (kind: WarningKind, message: string, thrown?: Thrown) => void;
   /** `synod kv jobs` with these arguments for this store, in backticks. Undefined if that command cannot reach the store. */
   readonly jobsCommand: (...args: string[]) => string | undefined;

@@ -90,7 +90,10 @@ const check = {
   elect: optionCheck('elect', 'signal', 'ttl', 'value'),
 };
 
-/** A hidden property, which unlike a private field is also found through a proxy. */
+/**
+ * The key under which a client keeps its `ClientParts`. Unlike a private field, a symbol property is also found through
+ * a proxy.
+ */
 const partsKey = Symbol('parts');
 
 /** The inner parts of a client, for jobs, tests and the simulation. */
@@ -100,7 +103,10 @@ export function partsOf(kv: api.Kv): ClientParts {
 
 /** Implements {@link api.FullKv} on any backend. */
 export class KvClient implements api.FullKv {
-  /** The backend as it was given, and with this client's time limit and order of writes. */
+  /**
+   * `#store` is the raw backend. `#backend` wraps it, and adds this client's default timeout and its ordering of
+   * writes.
+   */
   readonly #store: Backend;
   readonly #backend: Backend;
   readonly #defaultTimeoutMs: number | undefined;
@@ -254,7 +260,8 @@ export class KvClient implements api.FullKv {
   async transaction(transaction: api.Transaction, options: CallOptions = {}): Promise<api.TransactionResult> {
     check.transaction(options);
     const request = txnOf(transaction);
-    // Without any operation, etcd would answer from a state that may be old. This one needs no access right.
+    // etcd may answer a transaction without operations from stale state. An empty nested transaction prevents that, and
+    // needs no access right.
     const isBare = request.success.length + request.failure.length === 0;
     if (isBare) request.success = [{ request: { $case: 'requestTxn', value: txnOf({}) } }];
     const response = await this.#transact(transaction, request, options);
@@ -423,12 +430,14 @@ export class KvClient implements api.FullKv {
   }
 
   close(options?: api.CloseOptions): Promise<void> {
-    // As a listener, it is given other things than options, such as the name of a signal.
+    // Check only plain objects. If `close` is used as an event listener, it gets other arguments, such as a signal's
+    // name.
     if (typeof options === 'object' && options?.constructor?.name === 'Object') check.close(options);
     const graceMs = options?.graceMs ?? 0;
     if (!(typeof graceMs === 'number' && graceMs >= 0))
       return Promise.reject(invalid('graceMs', 'be 0 or more milliseconds, or Infinity', graceMs));
-    // Signals fire before the promise is made, because their listeners may call `close` too.
+    // Fire the signals before `#closed` is assigned. Their listeners may call `close` too, and `#close` must run only
+    // once.
     if (graceMs > 0) this.#draining.abort(endReason());
     else if (!this.#closed) this.end();
     this.#closed ??= this.#close(graceMs);
@@ -454,26 +463,36 @@ export class KvClient implements api.FullKv {
       this.end();
     }
     await cleanups.idle(closeMs);
-    // A task that is still running keeps others out until its lease expires.
+    // Stop all renewals and retries. The lock of a task that still runs is not released, and keeps others out until it
+    // expires.
     cleanups.stop();
     await this.#backend.close();
     // The callers of the last tasks get their results first, because a program may exit as soon as this resolves.
     if (graceMs > 0) await nextTurn(this.#context.clock);
   }
 
-  /** A task that has made the call must not count as done. */
+  /**
+   * Throws if the client is closed. The running attempts of jobs are told first, because a task whose call was refused
+   * may have left out work, and must not count as done.
+   */
   #refuseIfClosed(): void {
     const { attempts, closing } = this.#context;
     if (closing.aborted) attempts.callFailed(closing.reason);
     closing.throwIfAborted();
   }
 
-  /** An update makes several requests, so it cannot leave its time limit to the backend. */
+  /**
+   * The default time limit of a whole update. An update makes several requests, so it cannot leave its time limit to
+   * the backend.
+   */
   get #updateTimeoutMs(): number {
     return this.#defaultTimeoutMs ?? this.#store.defaultTimeoutMs ?? embeddedTimeoutMs;
   }
 
-  /** An update begins when the earlier writes are on their way. From then on, only writes to its key wait for it. */
+  /**
+   * Starts an update once this client's earlier writes have been sent. From then on, only writes to the same key wait
+   * for it.
+   */
   async #updateInTurn<T>(key: Buffer, update: Update<T>): Promise<T> {
     if (this.#order.isFree) return this.#updates.run(key, update);
     const { turn, leave } = this.#order.take();
@@ -495,7 +514,10 @@ export class KvClient implements api.FullKv {
     return response;
   }
 
-  /** The write takes its place before the grant of its leases, so that later writes do not overtake it. */
+  /**
+   * Grants the leases for the puts that have a `ttl`, and then writes. The write takes its place in the client's order
+   * before the grants, so that later writes do not overtake it.
+   */
   async #writeWithTtls<M extends 'put' | 'txn'>(
     method: M,
     request: Request<M>,
@@ -514,7 +536,10 @@ export class KvClient implements api.FullKv {
     }
   }
 
-  /** Waits for the earlier writes and for the updates of its keys, and leaves the place as soon as the request is on its way. */
+  /**
+   * Sends a request once the earlier writes are sent and the pending updates of its keys have ended. Later writes may
+   * follow as soon as it is sent, without waiting for its answer.
+   */
   async #callAt<M extends Method>(
     { turn, leave }: Place,
     method: M,
@@ -535,7 +560,8 @@ export class KvClient implements api.FullKv {
   }
 
   #withTimeout<M extends Method>(options: BackendOptions<M>): BackendOptions<M> {
-    // Every call passes here, and V8 is slow to add properties to a copy that a spread has made.
+    // The fields are listed instead of spread, for speed. Every call passes here, and V8 is slow to add properties to a
+    // copy that a spread has made.
     const { signal, timeoutMs, isIdempotent, maxSilenceMs, onLate } = options;
     return { signal, timeoutMs: timeoutMs ?? this.#defaultTimeoutMs, isIdempotent, maxSilenceMs, onLate };
   }

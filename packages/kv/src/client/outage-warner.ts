@@ -13,20 +13,21 @@ const timing = {
 };
 
 /**
- * How many probes in a row must fail. A stall of this process can fail one. If the store has just answered, the outage may
- * have begun with the first probe, and gets ten seconds too: the takeover of a shared store on a busy host needs several.
+ * How many probes in a row must fail before a warning. One is too few, because a stall of this process can fail it. If
+ * the previous check succeeded, the outage may only just have begun, so four probes give it ten seconds: the takeover
+ * of a shared store on a busy host takes several seconds.
  */
 const probesToFail = { usually: 2, afterAnswer: 4 };
 
 interface Wait {
-  /** The words before the key in a warning. */
+  /** Describes the wait in a warning, in front of its key, for example `the watch of`. */
   readonly kind: string;
   readonly key: Key;
 }
 
 /**
- * Warns when a client's waits cannot reach a working store. A wait cannot tell an outage from a busy lock or a quiet key,
- * so while there is any, one read for all of them asks a majority now and then.
+ * Warns when a client's waits cannot reach a working store. A wait cannot tell an outage from a busy lock or a quiet
+ * key, so while any call waits, this class probes the store with a periodic linearizable read.
  */
 export class OutageWarner {
   readonly #backend: Backend;
@@ -36,7 +37,7 @@ export class OutageWarner {
   readonly #open = new Set<Wait>();
   #stopProbes = (): void => {};
 
-  /** Without a reporter it does nothing. */
+  /** Without a reporter, no probe is sent and no warning is given. */
   constructor(backend: Backend, clock: KvClock, reporter: Reporter | undefined) {
     this.#backend = backend;
     this.#clock = clock;
@@ -44,7 +45,10 @@ export class OutageWarner {
     this.#throttle = new WarningThrottle(clock, timing.warnEveryMs);
   }
 
-  /** Returns the function that ends the wait. A probe reads `key`, so that it needs no further access right. */
+  /**
+   * Registers a wait, and returns the function that ends it. A probe reads `key`, so that it needs no further access
+   * right.
+   */
   begin(kind: string, key: Key): () => void {
     const wait = { kind, key };
     if (this.#open.size === 0 && this.#reporter) this.#probeLater(this.#reporter, probesToFail.usually);
@@ -55,7 +59,7 @@ export class OutageWarner {
     };
   }
 
-  /** Drops the message if there has just been one. */
+  /** Gives a warning, unless there has been one within the last minute. */
   warn(message: string): void {
     if (this.#throttle.tryPass('outage')) this.#reporter?.warn(message);
   }
@@ -80,7 +84,10 @@ export class OutageWarner {
     this.warn(`${subject} cannot reach a working store, and keeps trying: ${reporter.explain(failure)}`);
   }
 
-  /** Resolves to the error of an outage. A refusal is none, and the wait itself fails by it. */
+  /**
+   * Reads the key once, and resolves to the error if that shows an outage. Other errors are ignored, because the
+   * waiting call gets them itself.
+   */
   async #probe(key: Key, signal: AbortSignal): Promise<Error | undefined> {
     try {
       await this.#backend.call('range', rangeOf(keysOf(key), { countOnly: true }), {

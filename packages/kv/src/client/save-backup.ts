@@ -1,4 +1,4 @@
-// Gives a backup its name only when it is whole and durable.
+// Writes a backup to a temporary file, and renames it only when it is complete and durable.
 import { randomBytes } from 'node:crypto';
 import type { Stats } from 'node:fs';
 import { open, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';

@@ -16,7 +16,10 @@ export class Watches {
     this.#waits = waits;
   }
 
-  /** `begin` is called at once, and `source` with its result when the loop begins. `itemsOf` unpacks each batch. */
+  /**
+   * Opens a watch. `begin` is called at once, and finds the start revision. `source` is called with that result when
+   * the caller starts to iterate, and yields batches, which `itemsOf` unpacks.
+   */
   open<Batch, T>(
     key: Buffer,
     given: AbortSignal | undefined,
@@ -28,7 +31,7 @@ export class Watches {
     const { signal } = controller;
     const unfollow = follow(controller, given, closing);
     const start = begin(signal);
-    // Later writes wait until the watch has found its first revision.
+    // This client's later writes wait until the watch has found its start revision, so that the watch includes them.
     const { leave } = this.#order.take();
     start.then(leave, leave);
     const waits = this.#waits;
@@ -38,7 +41,7 @@ export class Watches {
       let isAborted = false;
       const abort = (): void => {
         isAborted = true;
-        // A reader that has stopped asking never reaches the end of the generator.
+        // End the wait here too, because the `finally` below never runs if the reader has stopped calling `next`.
         endWait();
       };
       follow({ abort }, signal);
@@ -57,11 +60,11 @@ export class Watches {
       }
       if (signal.reason === closing.reason && (closing.reason as SynodError).code !== 'cancelled') throw closing.reason;
     })();
-    // A generator would wait for its next item before it returns.
+    // Make `return` abort the watch first. A generator's own `return` would wait until the next item arrives.
     const end = items.return.bind(items);
     return Object.assign(items, {
       return: () => {
-        controller.abort('returned'); // without a reason, it would build an error
+        controller.abort('returned'); // without a reason, `abort` would build an error
         unfollow();
         return end(undefined);
       },

@@ -40,7 +40,10 @@ export function every(clock: KvClock, ms: number, task: () => void, options?: Ti
   return () => cancel();
 }
 
-/** Like `every` in the background, at the times that the other polls of this process keep to. */
+/**
+ * Like `every`, but does not keep the process alive. Its times are aligned with the other polls of this process, so
+ * that they share a wake-up.
+ */
 export function poll(clock: KvClock, ms: number, task: () => void): () => void {
   const wait = (): (() => void) => after(clock, nextBeat(clock.now(), ms) - clock.now(), tick, { background: true });
   const tick = (): void => {

@@ -2,9 +2,12 @@
 import { totalmem } from 'node:os';
 
 export const MiB: number = 1 << 20;
-/** What a server needs beside its store: its code, and the requests in flight. */
+/** The heap that a server needs beside its store: its code, and the requests in flight. */
 export const reservedBytes: number = 48 * MiB;
-/** The heap that a counted byte takes at worst, which is in a store of leases. Keys and history take 0.7 to 1.2. */
+/**
+ * The most bytes of heap per byte that the quota counts. A store full of leases is the worst case; keys and history
+ * take 0.7 to 1.2.
+ */
 const heapPerCountedByte = 1.9;
 
 /** The memory of the container, or else of the machine. */

@@ -18,7 +18,10 @@ export function follow(
   return () => present.forEach((signal) => unfollow(signal, abort));
 }
 
-/** They share one listener, because Node walks over all listeners of a signal to add another. */
+/**
+ * The callbacks that `follow` has registered for each signal. They share one listener, because Node walks over all
+ * listeners of a signal to add another.
+ */
 const followers = new WeakMap<AbortSignal, Set<() => void>>();
 
 function followersOf(signal: AbortSignal): Set<() => void> {
@@ -34,7 +37,7 @@ function unfollow(signal: AbortSignal, follower: () => void): void {
   const all = followers.get(signal);
   if (!all?.delete(follower) || all.size > 0) return;
   followers.delete(signal);
-  // An imitated signal may lack it, and this runs while the answers of other calls are delivered.
+  // A hand-made signal may lack `removeEventListener`. A throw here would disturb the delivery of other calls' answers.
   signal.removeEventListener?.('abort', notifyFollowers);
 }
 
@@ -55,7 +58,10 @@ export function sleepUnless(
   return slept.finally(() => undo.forEach((each) => each()));
 }
 
-/** Waits for `ready` within the limits of a call that has sent nothing yet. Resolves to the limits that are left. */
+/**
+ * Waits for `ready`, and rejects with a definite error if the signal or the timeout comes first, so the call must not
+ * have sent anything yet. Resolves to the call's options with the remaining time.
+ */
 export async function waitWithin(
   clock: KvClock,
   ready: Promise<void>,
@@ -77,7 +83,7 @@ export async function waitWithin(
   return { signal, timeoutMs: isLimited ? Math.max(1, Math.ceil(timeoutMs - (clock.now() - began))) : timeoutMs };
 }
 
-/** Controllers whose signal has not fired, and which nothing uses any more. A new signal is costly. */
+/** A pool of unused controllers whose signals have not fired. They are reused, because creating a signal is costly. */
 class ControllerPool {
   readonly #controllers: AbortController[] = [];
 
@@ -90,7 +96,7 @@ class ControllerPool {
     return controller;
   }
 
-  /** Every call that was given its signal must have ended. */
+  /** Returns a controller to the pool. Every call that was given its signal must have ended. */
   giveBack(controller: AbortController): void {
     const isWorthKeeping = !controller.signal.aborted && this.#controllers.length < maxUnusedControllers;
     if (isWorthKeeping) this.#controllers.push(controller);
@@ -106,7 +112,10 @@ export class LazyController {
   #controller: AbortController | undefined;
   #makeReason: (() => unknown) | undefined;
 
-  /** `check` is called before it or its signal says whether it has fired. */
+  /**
+   * `check` runs before each read of `aborted`, here or on the signal, so that it can abort first if a deadline has
+   * passed.
+   */
   constructor(check: () => unknown = () => {}) {
     this.#check = check;
   }

@@ -9,7 +9,7 @@ export interface JobOptions extends Pick<LockOptions, 'ttl'> {
   readonly pauseMs?: number | undefined;
   /** Fires the signal of an attempt after so many milliseconds. Default: no limit, but an attempt counts as stuck after an hour. */
   readonly limitMs?: number | undefined;
-  /** What becomes of a run while a worker attends to an earlier one. Default `wait`. */
+  /** Whether a new run waits or is skipped while a live worker is working on an earlier one. Default `wait`. */
   readonly overlap?: 'wait' | 'skip' | undefined;
   /** Seconds for which a run is remembered after its end; at least 2. `Infinity` keeps it for ever. Default: a week. */
   readonly keep?: number | undefined;
@@ -26,9 +26,9 @@ export interface ScheduleOptions extends JobOptions {
   readonly missed?: 'once' | 'skip' | undefined;
 }
 
-/** What the task of a job is called with. */
+/** The argument of a job's task. */
 export interface JobContext extends Holding {
-  /** As it was given to {@link Job.run}. For a tick of a schedule, its `toISOString()`. */
+  /** The id of the run, as it was given to {@link Job.run}. For a tick of a schedule, its `toISOString()`. */
   readonly id: string;
   /** Counts the starts of this run, from 1. */
   readonly attempt: number;
@@ -36,16 +36,16 @@ export interface JobContext extends Holding {
 
 /** One start of a task. Times are in milliseconds since 1970, on the clock of the process that has recorded them. */
 export interface JobAttempt {
-  /** From 1. */
+  /** The position of this attempt among those of its run, from 1. */
   readonly number: number;
   readonly host: string;
   readonly pid: number;
   readonly startedAt: number;
-  /** For a lost attempt, when the next worker has found it. */
+  /** When the attempt ended. For a lost attempt, this is when the next worker noticed the loss. */
   readonly endedAt?: number | undefined;
   /**
-   * `stuck`: it is still running, long after its signal or its expected time. `interrupted`: its process was stopping.
-   * `lost`: its process has died, or has lost the lock.
+   * The state of the attempt. `stuck`: the task is still running, long after its signal or its expected time.
+   * `interrupted`: its process was stopping. `lost`: its process has died, or has lost the lock.
    */
   readonly outcome: 'running' | 'stuck' | 'done' | 'failed' | 'interrupted' | 'lost';
   /** The first line of what the task has thrown, with its code and its first cause. */
@@ -55,30 +55,38 @@ export interface JobAttempt {
 /** One run of a job. */
 export interface JobRun {
   readonly id: string;
-  /** `waiting`: for an earlier run, for its next attempt, or for a process that defines the job. */
+  /**
+   * The state of the run. A run is `waiting` for an earlier run, for its next attempt, or for a process that defines
+   * the job.
+   */
   readonly state: 'waiting' | 'running' | 'stuck' | 'done' | 'failed' | 'skipped';
   readonly queuedAt: number;
   readonly endedAt?: number | undefined;
-  /** The latest ten, oldest first. */
+  /** The latest ten attempts, oldest first. */
   readonly attempts: readonly JobAttempt[];
 }
 
 export interface JobRunsOptions extends CallOptions {
-  /** Default 100. */
+  /** The most runs to return, or `Infinity`. Default 100. */
   readonly limit?: number | undefined;
 }
 
-/** What {@link defineJob} and {@link scheduleJob} return. Later releases may add methods. */
+/** The handle of a job, as {@link defineJob} and {@link scheduleJob} return it. Later releases may add methods. */
 export interface Job<T> {
   readonly name: string;
   /**
    * Queues the run with this id unless the store knows it, and waits for its end. `ran` says whether this process has
    * completed it for this caller. The options end only the wait: a run that has reached the store goes on.
    *
-   * @throws The task's last error if that was thrown in this process, or a `SynodError`: `refused` with the last failure,
-   * `cancelled` by the signal or by `close`, and `deadline` or the error of an outage after `timeoutMs`.
+   * @throws The task's last error if that was thrown in this process, or a `SynodError`: `refused` with the last
+   * failure, `unknown_key` if the run was deleted, `cancelled` by the signal or by `close`, and `deadline` or the error
+   * of an outage after `timeoutMs`.
    */
   run(id: string, options?: CallOptions): Promise<RunOnceResult<T>>;
-  /** The runs that the store remembers, newest first. */
+  /**
+   * Lists the runs that the store remembers, newest first.
+   *
+   * @throws `SynodError` `invalid_argument` for a wrong `limit`, or the error of an outage.
+   */
   runs(options?: JobRunsOptions): Promise<JobRun[]>;
 }

@@ -15,26 +15,33 @@ import type { GuardedRecord } from './guarded-record.js';
 import { outcomeOf, type Facts, type OutcomeRules } from './outcome.js';
 import type { RecordStore } from './record-store.js';
 
-/** The time for one try of a note. The end of the attempt waits for a try that has begun. */
+/**
+ * The timeout for writing a note (`stuck` or `isStopping`) into the record, and the pause before a retry. It is short,
+ * because the end of the attempt waits for a write in flight.
+ */
 const noteMs = 2_000;
-/** The time that a runner which has lost its lock gets to note its completion. */
+/** How long a new holder of the lock waits for the previous holder to record that its task has completed. */
 const lateRunnerMs = 1_000;
 
 /**
- * - `queued`: it waits for the lock.
+ * The states of an attempt. Its *runner* is the process that makes it.
+ *
+ * - `queued`: the attempt waits for the lock.
  * - `reading`: it holds the lock, and reads the record.
- * - `awaitingLateRunner`: the record shows another attempt without an end. Its runner may be alive and done, because an outage
- *   can end a lock just before the last write arrives. That runner gets a second to say so.
+ * - `awaitingLateRunner`: the record shows another attempt without an end. Its runner may be alive and done, because an
+ *   outage can end a lock just before the last write arrives. That runner gets a second to say so.
  * - `settling`: it records what has become of the attempt before, and the end of the run if that follows.
- * - `starting`: the task is needed. After a job's pause, the start is recorded, so that a crash in the task leaves a trace.
+ * - `starting`: the task is needed. After a job's backoff, the start is recorded, so that a crash in the task leaves a
+ *   trace.
  * - `running`: the task runs.
  * - `stopping`: the task runs, and the client has begun to close. Unless it is done, it will count as interrupted.
- * - `overdue`: the task runs beyond its limit, or long after its signal. A restart is the remedy for that, so a close no
- *   longer excuses it.
+ * - `overdue`: the task runs beyond its limit, or long after its signal. A restart is the remedy for that, so a close
+ *   no longer excuses it.
  * - `ending`: the task has ended, `outcomeOf` has judged it, and that is being recorded.
- * - `released`: the lock is given up. Any state that waits for the store leads here if the run is over or the lock is lost.
- * - `notingCompletion`: a task is done, but the lock was lost before that was recorded. A note without the guard keeps the
- *   next holder from starting the task again.
+ * - `released`: the lock is given up. Any state that waits for the store leads here if the run is over or the lock is
+ *   lost.
+ * - `notingCompletion`: a task is done, but the lock was lost before that was recorded. A note without the guard keeps
+ *   the next holder from starting the task again.
  */
 export type AttemptState =
   | 'queued'
@@ -64,7 +71,7 @@ const successors: Readonly<Record<AttemptState, readonly AttemptState[]>> = {
   notingCompletion: [],
 };
 
-/** What an attempt has under its lock. */
+/** The lock that an attempt holds, and the run's record, whose writes are conditional on that lock. */
 export interface Hold {
   readonly contender: Contender;
   readonly held: Holding;
@@ -79,19 +86,22 @@ export type Result<T> =
 export interface TaskEnd<T> {
   readonly outcome: Ending['outcome'];
   readonly result: Result<T>;
-  /** If not, the result is the reason for that. */
+  /** Whether the task was called at all. If not, `result` has the error that prevented the call. */
   readonly wasCalled: boolean;
-  /** The lock was lost or in doubt by then. That has been reported, together with what the task has thrown. */
+  /**
+   * Whether the lock was lost, or not renewed in time, when the task ended. If the task was called, `Attempt` has
+   * already given any warning about that, with the task's error.
+   */
   readonly wasLockLost: boolean;
-  /** Why it was told to stop, or had a call refused. Undefined if neither has happened. */
+  /** Why the task was told to stop, or had a call refused by the closing client. Undefined if neither has happened. */
   readonly stop: { readonly reason: unknown } | undefined;
 }
 
 /** A run as one process sees it over all its attempts. It knows the run's keys, and how long to wait for the store. */
 export interface Run<T> {
-  /** Names it in warnings, for example `the task invoices`. */
+  /** Names the run in warnings, for example `the task invoices`. */
   readonly subject: string;
-  /** The end of this process's last attempt, until the store has it. */
+  /** How this process's last attempt has ended, as long as that is not recorded in the store. */
   readonly unrecorded: Ending | undefined;
   /** Waits for the lock. Resolves to undefined if the run has ended meanwhile. */
   acquire(): Promise<Contender | undefined>;
@@ -102,7 +112,7 @@ export interface Run<T> {
   patience(): { readonly ms: number; readonly signal: AbortSignal };
   /** Records what is known of earlier attempts. Resolves to whether the task is still needed. */
   settle(hold: Hold): Promise<boolean>;
-  /** Resolves to whether the record has this attempt, so that the task may start. */
+  /** Records the start of this attempt. Resolves to whether the record has this attempt, so that the task may start. */
   recordStart(hold: Hold): Promise<boolean>;
   /** Calls the task. `observed` is `hold.held`, but tells the attempt what the task reads. */
   callTask(hold: Hold, observed: Holding): T | PromiseLike<T>;
@@ -127,9 +137,9 @@ export class Attempt<T> {
   #state: AttemptState = 'queued';
   #wasCalled = false;
   #isBlind = true;
-  /** The first call that the closing client has refused while the task ran. */
+  /** The error of the first call that the closing client has refused while the task ran. */
   #refusal: { readonly reason: unknown } | undefined;
-  /** The tries of notes that have not ended. */
+  /** The writes of `#note` that are in flight. The attempt waits for them before it records its end. */
   readonly #notes = new Set<Promise<unknown>>();
 
   constructor(store: RecordStore, run: Run<T>, options: AttemptOptions) {
@@ -138,7 +148,10 @@ export class Attempt<T> {
     this.#options = options;
   }
 
-  /** Resolves to the error of the lock if that was lost. The run may have been recorded all the same. */
+  /**
+   * Makes the attempt. Resolves to a `lock_lost` error if the lock was lost, and otherwise to undefined. The run's end
+   * may have been recorded despite a loss.
+   */
   async make(): Promise<SynodError | undefined> {
     const lost = await this.#underLock();
     this.#enter('released');
@@ -159,7 +172,8 @@ export class Attempt<T> {
   async #underLock(): Promise<SynodError | undefined> {
     const contender = await this.#run.acquire();
     if (!contender) return undefined;
-    // The task may not be able to stop. If its lease outlives an outage, nobody must start it a second time meanwhile.
+    // Keep renewing the lease after its deadline. The task may be unable to stop, and if the lease survives an outage,
+    // the lock still keeps other workers from starting the task a second time.
     contender.keepRenewingInDoubt();
     const end = await contender.run((held) => {
       const record = this.#run.recordUnder(held.guard);
@@ -185,19 +199,24 @@ export class Attempt<T> {
     await this.#run.recordEnd(hold, end);
   }
 
-  /** Resolves to whether the run is still open. */
+  /**
+   * Reads the record, a second time if the previous holder may be about to record a completion. Resolves to whether the
+   * run is still open.
+   */
   async #read(hold: Hold): Promise<boolean> {
     this.#enter('reading');
     const isOpen = await this.#run.read(hold);
     if (!isOpen) return false;
-    // An attempt without an end is this process's own if it has an end to record. Its runner is long gone if the lock was free.
+    // If the record has an unfinished attempt, its process may be about to record a completion. Waiting for that is
+    // pointless if the attempt is our own (`unrecorded` is set), or if the lock was free, so that the process is long
+    // gone.
     const followsAnother = hold.contender.wasBlocked && this.#run.unrecorded === undefined;
     const mayHaveLateRunner = followsAnother && openAttemptOf(hold.record.record) !== undefined;
     const { ms, signal } = this.#run.patience();
     if (!mayHaveLateRunner || ms === 0) return true;
 
     this.#enter('awaitingLateRunner');
-    // Half of the time that is left remains for the start.
+    // Wait for at most half of the caller's remaining time, so that the rest is left for recording the start.
     await sleepUnless(this.#store.context.clock, Math.min(lateRunnerMs, ms / 2), signal);
     return this.#run.read(hold);
   }
@@ -216,7 +235,8 @@ export class Attempt<T> {
     cancelLimit();
     unfollow();
     const end = this.#judge(hold, result);
-    // This may end the waits for locks, whose refusal is no longer this attempt's concern.
+    // Unregister only after judging. On a closing client this may cancel the waits for locks, and those refusals must
+    // not count against this attempt.
     endCount();
     return end;
   }
@@ -225,12 +245,12 @@ export class Attempt<T> {
     const { contender, held } = hold;
     const start = (): T | PromiseLike<T> => this.#run.callTask(hold, this.#observed(held));
     const observer = {
-      // A task that never looks at its signal is at work as usual, and nothing but an outage has told it to stop.
+      // Do not report a task as stuck if it has never read its signal, and only a late renewal has fired that signal.
       isExcused: (): boolean => this.#isBlind && contender.isOnlyInDoubt,
       stuck: (): void => this.#becomeOverdue(hold, true),
     };
     try {
-      // Either may have happened while the start was being recorded.
+      // The client may have closed, or the signal may have fired, while the start was being recorded.
       this.#options.closed.throwIfAborted();
       held.signal.throwIfAborted();
       this.#wasCalled = true;
@@ -268,20 +288,23 @@ export class Attempt<T> {
     }
   }
 
-  /** The process may be killed before its grace period ends, so the record must know of the stop from its beginning. */
+  /**
+   * Records at once that the client has begun to close. If the process is killed during its grace period, the next
+   * holder then counts the attempt as interrupted, and not as lost.
+   */
   #beginToStop(hold: Hold): void {
     if (this.#state === 'overdue') return;
     this.#enter('stopping');
     this.#note(hold, { isStopping: true });
   }
 
-  /** An attempt that is stopping stays so, because its process was asked to stop first. */
+  /** Marks a running attempt as overdue. One that is `stopping` keeps that state, because the close came first. */
   #becomeOverdue(hold: Hold, isStuck: boolean): void {
     if (this.#state === 'running') this.#enter('overdue');
     if (isStuck) this.#note(hold, { outcome: 'stuck' });
   }
 
-  /** Returns the function that cancels it. */
+  /** Starts the timer for the attempt's time limit, if it has one. Returns a function that cancels the timer. */
   #startLimit(hold: Hold): () => void {
     const { limit } = this.#options;
     if (!limit) return () => {};
@@ -292,7 +315,10 @@ export class Attempt<T> {
     return after(this.#store.context.clock, limit.ms, exceed, { background: true });
   }
 
-  /** It is repeated through an outage. The lock outlasts that, and a monitor must not take a stuck task for a running one. */
+  /**
+   * Writes into the record that the attempt is stuck or stopping. The write is retried while the task runs, because the
+   * lock can survive an outage, and monitoring must not show a stuck task as running normally.
+   */
   #note(hold: Hold, note: Note): void {
     const { record, held } = hold;
     const repeat = (): void => {

@@ -12,13 +12,16 @@ const neverCalled = 'its task was never called';
 export type Runner = Pick<JobAttempt, 'host' | 'pid'>;
 
 export interface StoredAttempt extends JobAttempt {
-  /** The token of the lock under which it runs, which no other attempt has. */
+  /** The token of the lock under which the attempt runs, which no other attempt has. */
   readonly token: number;
-  /** Its process has begun to close the client, so its end is no fault of the task. */
+  /**
+   * The attempt's process has begun to close its client. If it then dies, the attempt counts as interrupted, and not as
+   * lost.
+   */
   readonly isStopping?: boolean;
 }
 
-/** This is stored as JSON, so later releases may only add fields. */
+/** The state of one run. It is stored as JSON, so later releases may only add fields. */
 export interface RunRecord {
   readonly queuedAt: number;
   /** The latest attempts, oldest first. */
@@ -33,7 +36,7 @@ export interface RunRecord {
   readonly order?: number;
   /** Only for a job: how the run has ended, and when. */
   readonly end?: { readonly state: EndState; readonly at: number };
-  /** Only in the last outcome of a job, whose key does not have it. */
+  /** The id of the run. Set only in a job's last outcome, whose key does not include the id. */
   readonly id?: string | undefined;
 }
 
@@ -47,7 +50,7 @@ export interface Ending {
   readonly error?: string | undefined;
 }
 
-/** `error` is recorded unless the attempt is done. */
+/** Builds the `Ending` of an attempt. It includes a summary of `error`, unless the attempt is done. */
 export function endingOf(token: number, outcome: Ending['outcome'], endedAt: number, error?: unknown): Ending {
   const ending = { token, outcome, endedAt };
   return outcome === 'done' ? ending : { ...ending, error: summaryOf(error) };
@@ -66,14 +69,14 @@ export function newRecord(queuedAt: number): RunRecord {
   return { queuedAt, attempts: [], failures: 0 };
 }
 
-/** A value that somebody has overwritten reads as a new record, so that it cannot stop the job for good. */
+/** Parses a stored record. A malformed value reads as a new record, so that it cannot block the job permanently. */
 export function parseRecord(value: string): RunRecord {
   try {
     const record = JSON.parse(value) as RunRecord;
     const hasAttempts = record.attempts.every((attempt) => typeof attempt.number === 'number');
     if (hasAttempts && typeof record.failures === 'number') return record;
   } catch {
-    // It is no JSON, or has another shape.
+    // The value is not JSON, or does not have the shape of a record.
   }
   return newRecord(0);
 }
@@ -94,10 +97,13 @@ export function withStart(record: RunRecord, token: number, { host, pid }: Runne
   return { ...record, attempts: [...record.attempts, attempt].slice(-keptAttempts) };
 }
 
-/** What a runner may say about its attempt before the end. */
+/** A status that a process adds to the record of its attempt while the task is still running. */
 export type Note = { readonly outcome: 'stuck' } | { readonly isStopping: true };
 
-/** Returns the record itself if the attempt has ended, or has that note. */
+/**
+ * Adds a note to the attempt with this token. Returns the same object if that attempt has ended, or already has the
+ * note.
+ */
 export function withNote(record: RunRecord, token: number, note: Note): RunRecord {
   const open = openAttemptOf(record);
   if (open?.token !== token) return record;
@@ -105,7 +111,11 @@ export function withNote(record: RunRecord, token: number, note: Note): RunRecor
   return isNoted ? record : withAttempt(record, { ...open, ...note });
 }
 
-/** Returns the record itself if the attempt has ended before. One that was given up as lost may still prove to be done. */
+/**
+ * Records the end of an attempt, and counts it if it is a failure. Returns the same object if the attempt is unknown or
+ * has already ended. There are two exceptions: an ended attempt may prove to be done, and a lost one may prove never to
+ * have called its task.
+ */
 export function withEnding(record: RunRecord, ending: Ending): RunRecord {
   const attempt = attemptOf(record, ending.token);
   if (!attempt) return record;
@@ -117,11 +127,15 @@ export function withEnding(record: RunRecord, ending: Ending): RunRecord {
   return isFailure(ending) ? { ...ended, failures: record.failures + 1 } : ended;
 }
 
-/** Takes the attempt out of the counts, even if the next holder has given it up as lost. */
+/**
+ * Ends an attempt whose task was never called, and takes it out of `failures` and `round`, even if the next holder of
+ * the lock has already counted it as lost.
+ */
 function withUncalled(record: RunRecord, attempt: StoredAttempt, ending: Ending): RunRecord {
   if (attempt.outcome !== 'running' && attempt.outcome !== 'lost') return record;
   const { failures, round = 0 } = record;
-  // A retry and a new round begin their counts afresh, so each count covers only the latest attempts.
+  // A retry resets `failures`, and a new group of `runOnce` callers resets `round`. So a counter includes this attempt
+  // only if the later attempts do not account for all of it.
   const later = record.attempts.filter(({ number }) => number > attempt.number);
   const isAmongFailures = attempt.outcome === 'lost' && later.filter(isFailure).length < failures;
   const isInRound = later.filter((each) => !isUncalled(each)).length < round;
@@ -141,13 +155,18 @@ export function needsPause({ failures, attempts }: RunRecord): boolean {
   return failures > 0 && attempts.at(-1)?.outcome !== 'interrupted';
 }
 
-/** Returns the record itself if it has a completion, or does not know the attempt. */
+/**
+ * Marks the run as completed by an attempt that has lost its lock. Returns the same object if the record already has a
+ * completion, or does not know the attempt.
+ */
 export function withCompletion(record: RunRecord, ending: Ending): RunRecord {
   const isNews = record.completedBy === undefined && attemptOf(record, ending.token) !== undefined;
   return isNews ? { ...withEnding(record, ending), completedBy: ending.token } : record;
 }
 
-/** Ends the open attempt, if there is one. Only the next holder of the lock may do that. */
+/**
+ * Ends the unfinished attempt, if there is one, as lost or interrupted. Only the next holder of the lock may do that.
+ */
 export function withoutRunner(record: RunRecord, now: number): RunRecord {
   const open = openAttemptOf(record);
   return open ? withEnding(record, { token: open.token, outcome: outcomeWithoutRunner(open), endedAt: now }) : record;
@@ -157,14 +176,17 @@ export function outcomeWithoutRunner({ isStopping }: StoredAttempt): Ending['out
   return isStopping ? 'interrupted' : 'lost';
 }
 
-/** A first line such as `fetch failed` says too little, so the error's code and its first cause follow. */
+/**
+ * Summarises an error in one line for the record. A first line such as `fetch failed` says too little, so the error's
+ * code and its first cause follow.
+ */
 function summaryOf(error: unknown): string {
   const line = lineWithCodeOf(error);
-  // An error of Synod tells its cause itself.
+  // The message of a `SynodError` already describes its cause.
   if (error instanceof SynodError) return line;
   const cause = causeOf(error);
   if (cause === undefined) return line;
-  // A connection that has failed on every address has only a list of errors.
+  // A connection that has failed on every address gives an `AggregateError` without a message, so use its first error.
   const first = propertyOf(cause, 'message') === '' ? (causeOf(cause) ?? cause) : cause;
   const reason = lineWithCodeOf(first);
   return line.includes(reason) ? line : `${line}, caused by: ${reason}`;
@@ -181,7 +203,7 @@ function causeOf(error: unknown): unknown {
   return propertyOf(error, 'cause') ?? propertyOf(propertyOf(error, 'errors'), '0');
 }
 
-/** A task may throw any value, also one whose getters throw. */
+/** Reads a property without ever throwing. A task may throw any value, also one whose getters throw. */
 function propertyOf(value: unknown, name: string): unknown {
   try {
     return typeof value === 'object' ? (value as Record<string, unknown> | null)?.[name] : undefined;

@@ -21,9 +21,9 @@ import { TickOrder } from './queue/tick-order.js';
 const jobsKey = Symbol.for('synod.kv.jobs');
 
 const defaultLimit = 100;
-/** More runs of one job than this take a large part of a store's room. */
+/** A schedule that would keep more runs than this gets a warning, because they take a large part of a store's quota. */
 const manyRuns = 100_000;
-/** Runs that are kept for ever are counted over ten years. */
+/** The estimate of kept runs covers at most ten years, so that it is finite with `keep: Infinity`. */
 const longestKeepDays = 3_650;
 const checkRunsOptions = optionCheck('runs', 'limit', 'signal', 'timeoutMs');
 
@@ -47,7 +47,7 @@ export class ClientJobs {
   readonly #defined = new Map<string, { readonly order: TickOrder; workers: number }>();
   #store: RecordStore | undefined;
 
-  /** For `holder` see `RecordStore`. */
+  /** `holder` replaces the host name and process id in locks and records, which keeps a simulation deterministic. */
   constructor(kv: Kv, parts: ClientParts, holder?: string) {
     this.#kv = kv;
     this.#parts = parts;
@@ -119,7 +119,10 @@ export class ClientJobs {
     return worker;
   }
 
-  /** A signal that fires with a step of the client's close, or with the job's own signal. */
+  /**
+   * Returns a signal that fires with `ofClient`, which is one of the client's closing signals, or with the job's own
+   * signal.
+   */
   #endOf<T>({ name, signal }: Definition<T>, ofClient: AbortSignal): AbortSignal {
     if (!signal) return ofClient;
     const controller = new AbortController();
@@ -128,7 +131,7 @@ export class ClientJobs {
       controller.abort(ofClient.aborted ? ofClient.reason : stop);
     };
     const unfollow = follow({ abort }, ofClient, signal);
-    // Either signal may outlive many jobs.
+    // Unsubscribe once the job has stopped. Either signal may outlive many jobs, and would collect their listeners.
     follow({ abort: unfollow }, controller.signal);
     return controller.signal;
   }

@@ -7,7 +7,7 @@ import { readPattern, type Reading } from './schedule/patterns.js';
 import type { Ticks } from './schedule/ticks.js';
 import { isTimeZone } from './schedule/zones.js';
 
-/** About 25 days. */
+/** The largest `pauseMs`, about 25 days. */
 const maxPauseMs = 2 ** 31 - 2;
 const optionNames = ['ttl', 'keep', 'attempts', 'pauseMs', 'limitMs', 'overlap', 'signal'];
 const checkNames = {
@@ -26,18 +26,21 @@ export interface Definition<T> {
   readonly keep: number;
   readonly attempts: number;
   readonly pauseMs: number;
-  /** Undefined if there is none. `Infinity` also turns off the report of a stuck attempt. */
+  /** The time limit of one attempt, or undefined for none. `Infinity` also turns off the report of a stuck attempt. */
   readonly limitMs: number | undefined;
   readonly overlap: 'wait' | 'skip';
   readonly signal: AbortSignal | undefined;
 }
 
-/** What `scheduleJob` takes beyond a definition. */
+/** The checked arguments that `scheduleJob` has in addition to those of `defineJob`. */
 export interface Schedule extends Reading {
   readonly missed: 'once' | 'skip';
   /** Whether the caller has named the zone. */
   readonly hasZone: boolean;
-  /** What release 0.7.0 has stored for the same arguments. */
+  /**
+   * The pattern and zone that release 0.7.0 stores for the same arguments. Used to warn if an upgrade changes the
+   * ticks.
+   */
   readonly earlierReading: Pick<Ticks, 'pattern' | 'timeZone'>;
 }
 
@@ -53,13 +56,13 @@ export function definitionOf<T>(
   checkNames[caller](options);
   checkRunOptions(options);
   const { ttl, keep = defaultKeep, attempts = 3, pauseMs = 1_000, limitMs, overlap = 'wait' } = options;
-  // A worker has no caller to whom the store's refusal could go.
+  // Check the upper bound here. The store would refuse it only in the background, where no caller gets the error.
   if (ttl !== undefined && ttl > maxKeep) throw invalid('ttl', `be at most ${maxKeep} seconds`, ttl);
   if (!isPause(pauseMs)) throw invalid('pauseMs', `be 0 to ${maxPauseMs} milliseconds`, pauseMs);
   const isLimit = limitMs === undefined || (typeof limitMs === 'number' && limitMs > 0);
   if (!isLimit) throw invalid('limitMs', 'be a positive number of milliseconds, or Infinity', limitMs);
   if (overlap !== 'wait' && overlap !== 'skip') throw invalid('overlap', 'be wait or skip', overlap);
-  // Programs could pass anything under this name before it was an option, so it is no error.
+  // A wrong `signal` only gets a warning, because programs for earlier releases could pass anything under this name.
   const signal = typeof options.signal?.addEventListener === 'function' ? options.signal : undefined;
   if (options.signal && !signal) warnOfIgnored(`${caller}: signal is ignored: it must be an AbortSignal`);
   return { name, keys: keysOfJob(name), task, ttl, keep, attempts, pauseMs, limitMs, overlap, signal };
@@ -74,7 +77,10 @@ export function scheduleFrom(pattern: string, options: ScheduleOptions): Schedul
   return { ...reading, missed, hasZone: zone !== undefined, earlierReading };
 }
 
-/** Release 0.7.0 has ignored node-cron's spelling, so a wrong value of that is no error. */
+/**
+ * Picks the zone from `timeZone`, or else from node-cron's spelling `timezone`. Release 0.7.0 ignores the latter, so a
+ * wrong value there only gets a warning.
+ */
 function zoneIn({ timeZone, timezone }: ScheduleOptions): string | undefined {
   if (!timezone || timezone === timeZone) return timeZone;
   if (timeZone === undefined && isTimeZone(timezone)) return timezone;

@@ -4,7 +4,10 @@ import { isTtlLease, type KeyValue } from '../protocol/protocol.js';
 import { newRecord, parseRecord, withCompletion, type Ending, type RunRecord } from './attempts.js';
 import type { RecordStore } from './record-store.js';
 
-/** A note is tried once. Without it, the attempt only reads as lost. */
+/**
+ * The timeout of each request of `tryToNote`. It does not retry, because a missing note only makes the attempt count as
+ * lost.
+ */
 const noteMs = 2_000;
 
 /** The record of one run, written only while some conditions hold, such as the guard of its lock. */
@@ -41,8 +44,9 @@ export class GuardedRecord {
   }
 
   /**
-   * Writes what `change` makes of the record, until it returns the record itself. A write also demands the version that it has
-   * changed, so a late copy of it changes nothing. Resolves to false if the guards or `conditions` do not hold.
+   * Applies `change` to the record and writes the result, repeating until `change` returns its argument unchanged. Each
+   * write is a compare-and-set on the key's revision, so a delayed copy of it changes nothing. Resolves to false if the
+   * guards or `conditions` do not hold.
    */
   async update(
     change: (record: RunRecord) => RunRecord,
@@ -85,14 +89,17 @@ export class GuardedRecord {
       await this.read(limits);
       await this.update(change, limits);
     } catch {
-      // See `noteMs`.
+      // The note is best effort. Without it, the attempt counts as lost.
     }
   }
 
-  /** Takes the key from an answer. Each version has a lease of its own, which has no further use once the key has left it. */
+  /**
+   * Updates the cached key from a response of the store. Each expiring version of the record has its own lease, so the
+   * lease of the replaced version is revoked.
+   */
   saw(stored: KeyValue | undefined): void {
     const former = this.#stored;
-    // The answers to two writes may overtake each other.
+    // Ignore a version older than the cached one. The answers to two writes may overtake each other.
     if (former && stored && stored.modRevision < former.modRevision) return;
     this.#stored = stored;
     const hasLeftLease = former && stored && former.lease !== stored.lease && isTtlLease(former.lease);

@@ -1,4 +1,4 @@
-// What the worker of a job tells its user. Each warning names the run and the next step.
+// The warnings of a job's worker. Each warning names the run and the next step.
 import { hangingTaskAdvice, type Thrown } from '../protocol/reporter.js';
 import { WarningThrottle } from '../common/warning-throttle.js';
 import { describeAttempt, firstLineOf, isUncalled, type RunRecord } from './attempts.js';
@@ -6,9 +6,12 @@ import { subjectOf, type Definition } from './definition.js';
 import type { RecordStore } from './record-store.js';
 import { idOfTick, type TickRange, type Ticks } from './schedule/ticks.js';
 
-/** A backlog, a refusal, a pause and a wrong clock last, and are reported at most once in this time. */
+/** Lasting problems (a backlog, a refusal, a pause or a wrong clock) are each reported at most once in this time. */
 const repeatMs = 60_000;
-/** One interruption is a deploy. More of the same run may mean that the run itself ends its workers. */
+/**
+ * Warn when a run has been interrupted this often. Once is normal in a deploy, but more may mean that the run itself
+ * brings its workers down.
+ */
 const suspiciousInterruptions = 2;
 const shownTicks = 3;
 
@@ -31,7 +34,10 @@ export class JobWarnings {
     this.#throttle = new WarningThrottle(store.context.clock, repeatMs);
   }
 
-  /** The last attempt in the record has ended, and is not done. `thrown`: what its task has thrown in this process. */
+  /**
+   * Warns that the last attempt in the record has ended without success. `thrown` is its task's error, if it ran in
+   * this process.
+   */
   attemptEnded(id: string, record: RunRecord, thrown?: Thrown): void {
     const last = record.attempts.at(-1);
     const isFinal = record.failures >= this.#job.attempts;
@@ -41,7 +47,10 @@ export class JobWarnings {
     this.#store.context.warn('job-failed', `${this.#subjectOf(id)}: ${failure}. ${next}`, thrown);
   }
 
-  /** The task has thrown an error of its own, which uses up no attempt because the client was closing or the run is gone. */
+  /**
+   * Warns that the task has thrown an error of its own, which uses up no attempt because the client was closing or the
+   * run is gone.
+   */
   threwAfterStop(id: string, thrown: Thrown): void {
     const message = `${this.#subjectOf(id)} was being stopped when its task threw: ${firstLineOf(thrown.error)}`;
     this.#store.context.warn('job-interrupted', `${message}. That uses up no attempt`, thrown);
@@ -108,7 +117,10 @@ export class JobWarnings {
     this.#store.context.warn('job-pattern', `${problem}. ${effect}. ${this.#nextTicksOf(ticks)}`);
   }
 
-  /** `runs`: undefined if they grow without end. */
+  /**
+   * Warns that a schedule's kept runs may fill the store. `runs` is their estimated number, or undefined if they never
+   * expire.
+   */
   keepsMany(runs: number | undefined): void {
     const count = runs === undefined ? 'ever more' : `about ${Math.round(runs).toLocaleString('en-US')}`;
     const problem = `the job ${this.#job.name} will keep ${count} runs, which may fill the store`;

@@ -4,24 +4,27 @@ import { untilEvents } from '../protocol/scans.js';
 import { isTime } from './schedule/ticks.js';
 import type { RecordStore } from './record-store.js';
 
-/** This is stored as JSON, so later releases may only add fields. */
+/** The value of a job's pause key. It is stored as JSON, so later releases may only add fields. */
 export interface Pause {
-  /** In Unix milliseconds, on the operator's clock. */
+  /** When the pause began, in Unix milliseconds, on the operator's clock. */
   readonly since: number;
 }
 
-/** Any value pauses the job, also one that somebody has put by hand. */
+/** Parses the value of a pause key. Any value pauses the job, so a malformed one gives a pause since time 0. */
 export function parsePause(value: string): Pause {
   try {
     const { since } = JSON.parse(value) as Pause;
     if (isTime(since)) return { since };
   } catch {
-    // It is no JSON, or has another shape.
+    // The value is not JSON, or does not have the shape of a pause.
   }
   return { since: 0 };
 }
 
-/** Resolves when the key is absent. Only a job that is paused and has a waiting run pays for this watch. */
+/**
+ * Resolves when the pause key is absent, or the worker stops. Calls `onPaused` whenever it finds the key. Only a paused
+ * job with a waiting run needs this watch.
+ */
 export async function untilResumed(store: RecordStore, key: string, onPaused: () => void): Promise<void> {
   const { backend, draining: signal } = store.context;
   while (!signal.aborted) {

@@ -12,10 +12,13 @@ import type { KeyValue } from '../protocol/protocol.js';
 import type { Runner } from './attempts.js';
 
 const retryMs = 200;
-/** A request gets a fair chance even at the end of the time limit, or a healthy store would fail it. */
+/**
+ * The bounds of one request's timeout. Without the lower one, a request near the end of a call's time limit would fail
+ * even on a healthy store.
+ */
 const requestMs = { least: 1_000, most: 10_000 };
 
-/** How long a call goes on trying. */
+/** Tells `throughOutages` how long to retry a request, and how to name it in a warning. */
 export interface Patience {
   /** Names the call in the warning about an outage, before its key. */
   readonly kind: string;
@@ -23,7 +26,7 @@ export interface Patience {
   readonly signal?: AbortSignal | undefined;
   /** The time that is left. Default: no limit. */
   readonly leftMs?: () => number;
-  /** There is one try, under the client's own time limit. */
+  /** If true, the request has the client's default timeout. Used for `timeoutMs: 0`, which allows only one try. */
   readonly isImmediate?: boolean;
 }
 
@@ -31,7 +34,7 @@ export interface Patience {
 export interface Commit {
   readonly conditions: readonly Condition[];
   readonly writes: (lease: bigint | undefined) => Operation[];
-  /** Seconds for which its lease lasts. With `Infinity` it gets none. */
+  /** The TTL in seconds of the lease that is passed to `writes`. With `Infinity`, no lease is granted. */
   readonly keep: number;
   /** The keys to read afterwards, whether or not the conditions held. */
   readonly reads: readonly string[];
@@ -41,9 +44,9 @@ export interface Commit {
 export type Try<R> = (limits: CallOptions) => Promise<R>;
 
 export interface Committed {
-  /** The keys of `reads`, as they are afterwards. */
+  /** The entries for the keys in `Commit.reads`, as they are after the transaction. */
   readonly found: (KeyValue | undefined)[];
-  /** It may be false although an earlier copy of the request has written. */
+  /** Whether the conditions held. This may be false although an earlier copy of the same request has written. */
   readonly hasWritten: boolean;
 }
 
@@ -51,11 +54,14 @@ export interface Committed {
 export class RecordStore {
   readonly context: ClientContext;
   readonly runner: Runner;
-  /** The value of its locks. Undefined for the default, which names the process. */
+  /** The value of the lock keys of attempts. Undefined for the default, which names the process. */
   readonly holder: string | undefined;
   readonly #ttls: TtlLeases;
 
-  /** A simulation gives `holder`, because it must not depend on the name of its process. */
+  /**
+   * Only simulations give `holder`. It replaces the host name and the process id, on which they must not
+   * depend.
+   */
   constructor({ context, ttls }: ClientParts, holder?: string) {
     this.context = context;
     this.runner = holder === undefined ? { host: hostname(), pid: process.pid } : { host: holder, pid: 0 };
@@ -81,13 +87,19 @@ export class RecordStore {
     return responses.map((response) => keyValuesOf(response)[0]);
   }
 
-  /** Resolves to the keys as they are afterwards, so a repeat settles the unknown outcome of an earlier try. */
+  /**
+   * Runs the transaction, and resolves to the keys in `reads` as they are afterwards. So a retry also shows whether an
+   * earlier try with an unknown outcome has written.
+   */
   async commit(commit: Commit, limits: CallOptions): Promise<(KeyValue | undefined)[]> {
     const { found } = await this.tryCommit(commit, limits);
     return found;
   }
 
-  /** Like `commit`, for a caller that competes with others for the write. */
+  /**
+   * Like `commit`, but also says whether this request has written, for a caller that competes with others for the
+   * write.
+   */
   tryCommit(commit: Commit, limits: CallOptions): Promise<Committed> {
     if (commit.keep === Infinity) return this.#transact(commit, undefined, limits);
     const transact = (lease: bigint): Promise<Committed> => this.#transact(commit, lease, limits);
@@ -106,9 +118,11 @@ export class RecordStore {
         try {
           return await request({ signal, timeoutMs });
         } catch (error) {
-          // The lease of a short `keep` can expire before the record arrives.
+          // Also retry after `unknown_lease`: with a short `keep`, the record's lease can expire before the write
+          // arrives.
           if (!mayPass(error) && !hasCode(error, 'unknown_lease')) throw error;
-          // The call would have outlasted the outage, so it is the close that ends it.
+          // On a closed client, report the close and not the outage, because the call would otherwise have kept
+          // retrying.
           closing.throwIfAborted();
           await sleepUnless(clock, Math.min(retryMs, leftMs()), signal, closing);
           if (leftMs() === 0) throw error;
@@ -136,7 +150,8 @@ export class RecordStore {
     } catch (cause) {
       if (isTransient(cause)) throw cause;
       const error = cause as SynodError;
-      // The store may have refused only a second copy. A definite error would revoke the lease, and the record with it.
+      // Mark the outcome as unknown: the request may have been sent twice, and only its second copy refused. After a
+      // definite error the lease would be revoked, which would delete the record that the first copy has written.
       throw restate(error, error.code, { definite: false, cause });
     }
   }

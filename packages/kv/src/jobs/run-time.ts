@@ -1,5 +1,5 @@
-// Which of two runs is the newer one. Workers and `synod kv jobs --check` use the same rule, so that making up an older night
-// neither hides the failure of the latest night nor counts as a recent success.
+// Decides which of two runs is newer. Workers and `synod kv jobs --check` use the same rule, so that running an old
+// tick late neither hides the failure of the latest tick nor counts as a recent success.
 import { tickInId } from './schedule/ticks.js';
 
 interface TimedRun {
@@ -12,7 +12,10 @@ export function timeOfRun({ id, queuedAt }: TimedRun): number {
   return Math.min(tickInId(id) ?? Infinity, queuedAt);
 }
 
-/** Whether `run` takes the place of `last` as the newest. A time in the future comes from a wrong clock, and keeps no place. */
+/**
+ * Whether `run` replaces `last` as the newest run. If the time of `last` is in the future, it comes from a wrong clock,
+ * and any run replaces it.
+ */
 export function supersedes(run: TimedRun, last: TimedRun, now: number): boolean {
   return timeOfRun(run) >= timeOfRun(last) || timeOfRun(last) > now;
 }

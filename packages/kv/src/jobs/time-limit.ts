@@ -26,12 +26,14 @@ export class TimeLimit {
     this.#deadline = this.#clock.now() + this.#timeoutMs;
   }
 
-  /** For the timer of the deadline, which may run a little early. */
+  /**
+   * Marks the time as used up. The deadline's timer calls this, because it may fire slightly before `leftMs` reaches 0.
+   */
   expire(): void {
     this.#deadline = -Infinity;
   }
 
-  /** Makes a request go on through outages for as long as this limit allows. */
+  /** Returns the settings with which `throughOutages` retries a request for as long as this limit allows. */
   patienceFor(wait: Pick<Patience, 'kind' | 'key' | 'signal'>): Patience {
     return { ...wait, leftMs: () => this.leftMs, isImmediate: this.isImmediate };
   }

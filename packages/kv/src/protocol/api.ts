@@ -21,42 +21,53 @@ export interface Entry {
   readonly createRevision: number;
   /** The revision that wrote this value. */
   readonly modRevision: number;
-  /** The id of the lease that the key ends with. */
+  /** The id of the lease to which the key is attached, if any. The key is deleted when that lease ends. */
   readonly lease: bigint | undefined;
-  /** The value as JSON. Throws `SynodError` `invalid_argument` if it is not JSON. */
+  /** Parses the value as JSON. Throws `SynodError` `invalid_argument` if it is not JSON. */
   json<T = unknown>(): T;
 }
 
 export interface ReadOptions extends CallOptions {
-  /** Reads the store as it was at this revision. Fails with `compacted` if that is too old. */
+  /**
+   * Reads the store as it was at this revision. Fails with `compacted` if that is too old. Default: the current
+   * revision.
+   */
   readonly revision?: number | undefined;
-  /** Reads one server's state, which is quicker and needs no majority, but may be out of date. */
+  /** Reads one server's state, which is quicker and needs no majority, but may be out of date. Default false. */
   readonly stale?: boolean | undefined;
 }
 
 export interface ListOptions extends ReadOptions {
+  /** The most entries to return; at least 1. Default: no limit. */
   readonly limit?: number | undefined;
-  /** Default `key`. */
+  /** The field by which the entries are sorted. Default `key`. */
   readonly sortBy?: 'key' | 'version' | 'createRevision' | 'modRevision' | 'value' | undefined;
+  /** Sorts in descending order. Default false. */
   readonly reverse?: boolean | undefined;
-  /** Leaves the values empty. */
+  /** Returns the entries with empty values. Default false. */
   readonly keysOnly?: boolean | undefined;
 }
 
 export interface PutOptions extends CallOptions {
-  /** Deletes the key after this many seconds, and at least 2, unless it is written again. Its lease ends with the key. */
+  /**
+   * Deletes the key after this many seconds (at least 2), unless it is written again. The key gets a lease of its own,
+   * so this cannot be combined with `lease`. Default: the key does not expire.
+   */
   readonly ttl?: number | undefined;
-  /** Deletes the key when this lease ends. */
+  /** Deletes the key when this lease ends. Default: no lease, even if the key had one before. */
   readonly lease?: Lease | bigint | undefined;
 }
 
 export interface UpdateOptions extends CallOptions {
-  /** If the call creates the key, it is deleted after this many seconds, and at least 2. An existing key keeps its lease. */
+  /**
+   * If the call creates the key, it is deleted after this many seconds, and at least 2. An existing key keeps its
+   * lease. Default: a new key does not expire.
+   */
   readonly ttl?: number | undefined;
 }
 
 export interface DeleteOptions extends CallOptions {
-  /** Deletes all keys that begin with the key. */
+  /** Deletes all keys that begin with the given key. Default false. */
   readonly prefix?: boolean | undefined;
 }
 
@@ -83,7 +94,10 @@ export type Operation =
   | { readonly put: Key; readonly value: Value; readonly lease?: Lease | bigint; readonly ttl?: number | undefined }
   | { readonly delete: Key; readonly prefix?: boolean };
 
-/** Each list has at most 128 items, and a branch may write a key only once. */
+/**
+ * The conditions and the two branches of {@link Kv.transaction}. Each list has at most 128 items, and a branch may
+ * write a key only once.
+ */
 export interface Transaction {
   readonly if?: readonly Condition[];
   readonly then?: readonly Operation[];
@@ -99,13 +113,13 @@ export interface TransactionResult {
 }
 
 export interface WatchOptions {
-  /** Watches all keys that begin with the key. */
+  /** Watches all keys that begin with the given key. Default false. */
   readonly prefix?: boolean | undefined;
-  /** Begins with this revision, instead of the next one. The watch fails with `compacted` if it is too old. */
+  /** The first revision to report. The watch fails with `compacted` if that is too old. Default: the next revision. */
   readonly fromRevision?: number | undefined;
   /**
    * Begins with a put for each current key. If the watch later falls behind a compaction, it continues with the
-   * difference to the current state, and does not fail.
+   * difference to the current state, and does not fail. Cannot be combined with `fromRevision`. Default false.
    */
   readonly initial?: boolean | undefined;
   /** Ends the loop over the watch. */
@@ -122,17 +136,21 @@ export type WatchEvent = {
 } & ({ readonly type: 'put'; readonly entry: Entry } | { readonly type: 'delete'; readonly entry: undefined });
 
 export interface LeaseOptions extends CallOptions {
-  /** Seconds without a renewal after which it ends; at least 2. Default 10. */
+  /** Seconds without a renewal after which the lease ends; at least 2. Default 10. */
   readonly ttl?: number | undefined;
 }
 
 /** A lease that the client renews until it is revoked. Its keys are deleted when it ends. */
 export interface Lease {
   readonly id: bigint;
-  /** In seconds. */
+  /** The time to live that the store has granted, in seconds. */
   readonly ttl: number;
   /** Fires before the lease can expire, and when it is revoked. */
   readonly signal: AbortSignal;
+  /**
+   * Ends the lease, deletes its keys and fires its signal. If the store is out of reach, this rejects with the error of
+   * the outage, and the client goes on trying in the background.
+   */
   revoke(): Promise<void>;
 }
 
@@ -145,28 +163,41 @@ export interface LockOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * Ends the wait with `deadline` after this many milliseconds. With 0, the lock is only taken if it is free. The error
-   * has `busy: true` only if somebody else had the lock, and not if the store was out of reach.
+   * has `busy: true` only if somebody else had the lock, and not if the store was out of reach. Default: no limit for a
+   * busy lock, but an outage can fail the call.
    */
   readonly timeoutMs?: number | undefined;
   /** Any number of `shared` holders run together, but never beside an `exclusive` one. Default `exclusive`. */
   readonly mode?: 'exclusive' | 'shared' | undefined;
-  /** Makes it a semaphore: at most so many hold it together. Where contenders differ, the smallest number holds. */
+  /**
+   * Makes the lock a semaphore with at most this many holders at once. If contenders give different numbers, the
+   * smallest applies. Default 1, or no limit with `mode: 'shared'`.
+   */
   readonly permits?: number | undefined;
 }
 
 export interface RunOnceOptions extends Pick<LockOptions, 'ttl' | 'signal'> {
-  /** Seconds for which the record lasts; at least 2. `Infinity` keeps it for ever. Default: a week. */
+  /**
+   * Seconds for which the store remembers that the task is done; at least 2. `Infinity` keeps it for ever. Default: a
+   * week.
+   */
   readonly keep?: number | undefined;
-  /** Bounds the starts among all callers that wait together, who then reject with the last failure. Default: no limit. */
+  /**
+   * How often the task may start among callers that wait at the same time. The remaining callers then reject with
+   * `refused`, which names the last failure. Default: no limit.
+   */
   readonly attempts?: number | undefined;
   /**
-   * Limits the wait before the task, and again the wait for its record, but not the task. With 0, the call does not
-   * wait for another runner. Default: no limit.
+   * Limits the wait before the task, and separately the wait to record its completion, in milliseconds. The task itself
+   * is not limited. With 0, the call does not wait for another caller's task. Default: no limit.
    */
   readonly timeoutMs?: number | undefined;
 }
 
-/** `ran` says whether the recorded run is this caller's. `value` is what its task returned. */
+/**
+ * `ran` is true for the one caller whose task is recorded as having completed the run. `value` is what that task
+ * returned.
+ */
 export type RunOnceResult<T> = { readonly ran: true; readonly value: T } | { readonly ran: false };
 
 export interface CloseOptions {
@@ -178,14 +209,17 @@ export interface CloseOptions {
   readonly graceMs?: number | undefined;
 }
 
-/** What the holder of a lock or a leadership gets. */
+/** The signal and the means of fencing that the holder of a lock, or an elected leader, gets. */
 export interface Held {
   /**
    * Fires before anybody else can get the lock through its expiry. `aborted` and `throwIfAborted()` read the clock, so
    * they are right even just after the event loop was blocked. After the task has ended, it fires with `cancelled`.
    */
   readonly signal: AbortSignal;
-  /** Greater than the token of every holder that queued earlier. A resource that refuses smaller tokens is safe from old holders. */
+  /**
+   * The fencing token, which is greater than the token of every holder that queued earlier. A resource that refuses
+   * smaller tokens is safe from old holders.
+   */
   readonly token: number;
   /** A condition that holds exactly while the lock is held. Put it into a transaction to fence a write to this store. */
   readonly guard: Condition;
@@ -198,7 +232,7 @@ export interface Held {
  */
 type Added<Members> = { [Name in keyof Partial<Members>]: Members[Name] | (Members[Name] & void) };
 
-/** What the function of `lock` or `elect` is called with. */
+/** The argument of the task of `lock`, `elect` or `runOnce`. */
 export interface Holding extends Held, Added<HoldingMethods> {}
 
 interface HoldingMethods {
@@ -208,7 +242,10 @@ interface HoldingMethods {
 
 /** A key that stays in the store while this client lives. */
 export interface Registration {
-  /** Deletes the key. It waits for that for up to a second, and then goes on in the background. */
+  /**
+   * Ends the registration and deletes the key. Waits up to a second for the store, and then goes on trying in the
+   * background.
+   */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
@@ -217,22 +254,76 @@ export interface Registration {
  * A key-value store with leases, locks and elections. Reads and writes are linearizable. A program may implement this
  * interface, for example as a fake, so it never gains a method; {@link FullKv} does.
  *
- * Calls reject with a `SynodError`. If its `definite` is false, a write may have happened or may still.
+ * Calls reject with a `SynodError`: `invalid_argument` for a wrong argument, `permission_denied` by an access rule,
+ * `cancelled` by a signal or by `close`, and `unavailable`, `no_quorum`, `not_ready` or `deadline` during an outage. If
+ * its `definite` is false, a write may have happened or may still.
  */
 export interface Kv<H extends Held = Held> {
-  /** Resolves to undefined if the key does not exist. */
+  /**
+   * Reads one key. Resolves to its entry, or to undefined if the key does not exist.
+   *
+   * @throws `SynodError` `compacted` if `revision` is too old, or a common error of {@link Kv}.
+   *
+   * @example
+   * ```ts
+   * import { openKv } from '@synod/kv';
+   *
+   * const kv = await openKv({ memory: true });
+   * await kv.put('greeting', 'hello');
+   * const entry = await kv.get('greeting');
+   * console.log(entry?.value); // hello
+   * await kv.close();
+   * ```
+   */
   get(key: Key, options?: ReadOptions): Promise<Entry | undefined>;
-  /** The keys that begin with a prefix, all at one revision. The prefix may be empty. */
+  /**
+   * Reads the entries whose keys begin with a prefix, all at one revision. An empty prefix lists the whole store.
+   *
+   * @throws `SynodError` `compacted` if `revision` is too old, or a common error of {@link Kv}.
+   *
+   * @example
+   * ```ts
+   * import { openKv } from '@synod/kv';
+   *
+   * const kv = await openKv({ memory: true });
+   * await kv.put('users/ada', 'admin');
+   * for (const { key, value } of await kv.list('users/')) console.log(key, value); // users/ada admin
+   * await kv.close();
+   * ```
+   */
   list(prefix: Key, options?: ListOptions): Promise<Entry[]>;
-  /** Resolves to the revision of the write. */
+  /**
+   * Creates a key or replaces its value. Resolves to the revision of the write.
+   *
+   * @throws `SynodError` `resource_exhausted` if the store is full, `unknown_lease` if the lease has ended,
+   * `invalid_argument` if the value is too large, or a common error of {@link Kv}. If the error's `definite` is false,
+   * the write may have happened.
+   *
+   * @example
+   * ```ts
+   * import { openKv } from '@synod/kv';
+   *
+   * const kv = await openKv({ memory: true });
+   * await kv.put('config', { retries: 3 }); // stored as JSON
+   * await kv.put('sessions/42', 'ada', { ttl: 60 }); // deleted after a minute
+   * await kv.close();
+   * ```
+   */
   put(key: Key, value: Value, options?: PutOptions): Promise<number>;
-  /** Resolves to the number of keys that were deleted. */
+  /**
+   * Deletes a key, or with `prefix` all keys that begin with it. Resolves to the number of keys that were deleted. A
+   * missing key is not an error.
+   *
+   * @throws A common error of {@link Kv}.
+   */
   delete(key: Key, options?: DeleteOptions): Promise<number>;
   /**
    * Writes a key if it is as expected, and resolves to whether it was.
    *
-   * @param expected - A value; an {@link Entry}, if the key must not have been written since; undefined, if it must not exist.
+   * @param expected - A value; an {@link Entry}, if the key must not have been written since; undefined, if it must not
+   * exist.
    * @param value - Undefined deletes the key.
+   * @throws The errors of {@link Kv.put}. A mismatch is not an error.
    */
   compareAndSet(
     key: Key,
@@ -240,40 +331,137 @@ export interface Kv<H extends Held = Held> {
     value: Value | undefined,
     options?: PutOptions,
   ): Promise<boolean>;
-  /** Runs `then` if all conditions hold, and otherwise `else`, atomically and in one revision. */
+  /**
+   * Runs `then` if all conditions hold, and otherwise `else`, atomically and in one revision.
+   *
+   * @throws `SynodError` `invalid_argument` if a list is too long or a branch writes a key twice, or the errors of
+   * {@link Kv.put}. A condition that does not hold is not an error.
+   *
+   * @example
+   * ```ts
+   * import { openKv } from '@synod/kv';
+   *
+   * const kv = await openKv({ memory: true });
+   * const { succeeded } = await kv.transaction({
+   *   if: [{ key: 'owner', version: 0 }], // the key does not exist
+   *   then: [{ put: 'owner', value: 'ada' }],
+   *   else: [{ get: 'owner' }],
+   * });
+   * console.log(succeeded); // true
+   * await kv.close();
+   * ```
+   */
   transaction(transaction: Transaction, options?: CallOptions): Promise<TransactionResult>;
   /**
-   * The changes of a key, in order and without gaps, across lost connections and servers. It includes every write that
-   * this client makes after the call. A loop over it ends by `break`, by the signal, or when the client closes.
+   * Yields the changes of a key, in order and without gaps, across lost connections and servers. The watch includes
+   * every write that this client makes after the call. A loop over it ends by `break`, by the signal, or when the
+   * client closes.
+   *
+   * @throws `SynodError` `invalid_argument` at the call. The loop throws `compacted` if the next changes have been
+   * discarded, `refused` if the store has gone back to an earlier state, as after a restore, or the error of an outage
+   * if the watch cannot begin.
+   *
+   * @example
+   * ```ts
+   * import { openKv } from '@synod/kv';
+   *
+   * const kv = await openKv({ memory: true });
+   * const changes = kv.watch('config/', { prefix: true });
+   * await kv.put('config/mode', 'fast');
+   * for await (const { type, key, entry } of changes) {
+   *   console.log(type, key, entry?.value); // put config/mode fast
+   *   break;
+   * }
+   * await kv.close();
+   * ```
    */
   watch(key: Key, options?: WatchOptions): AsyncIterableIterator<WatchEvent>;
-  /** The store's current revision. */
+  /**
+   * Reads the store's current revision, which rises with every write that changes a key.
+   *
+   * @throws A common error of {@link Kv}.
+   */
   revision(options?: Omit<ReadOptions, 'revision'>): Promise<number>;
-  /** Discards the history before a revision. */
+  /**
+   * Discards the history before a revision, so that earlier revisions cannot be read or watched.
+   *
+   * @throws `SynodError` `compacted` if the store is already compacted that far, `invalid_argument` for a future
+   * revision, or a common error of {@link Kv}.
+   */
   compact(revision: number, options?: CallOptions): Promise<void>;
+  /**
+   * Creates a lease, and renews it until it is revoked or lost, or the client closes. The keys that are put with the
+   * lease are deleted when it ends, so they outlive a crashed process only by about the `ttl`.
+   *
+   * @throws `SynodError` `resource_exhausted` if the store or this process's heap has no room for another lease, or a
+   * common error of {@link Kv}.
+   *
+   * @example
+   * ```ts
+   * import { openKv } from '@synod/kv';
+   *
+   * const kv = await openKv({ memory: true });
+   * const lease = await kv.lease({ ttl: 10 });
+   * await kv.put('workers/1', 'ready', { lease });
+   * await lease.revoke();
+   * console.log(await kv.get('workers/1')); // undefined
+   * await kv.close();
+   * ```
+   */
   lease(options?: LeaseOptions): Promise<Lease>;
-  /** The ids of all leases in the store, in no particular order. */
+  /**
+   * Lists the ids of all leases in the store, in no particular order.
+   *
+   * @throws A common error of {@link Kv}.
+   */
   leases(options?: CallOptions): Promise<bigint[]>;
-  /** The granted and the remaining TTL of any lease, in whole seconds. Resolves to undefined if it does not exist. */
+  /**
+   * Reads the granted and the remaining TTL of any lease, in whole seconds. Resolves to undefined if it does not exist.
+   *
+   * @throws A common error of {@link Kv}.
+   */
   timeToLive(lease: Lease | bigint, options?: CallOptions): Promise<{ ttl: number; remaining: number } | undefined>;
   /**
-   * Waits for a lock, runs `task` while it renews the lock, and releases it. Waiters get it in the order of their arrival.
-   * It is not reentrant.
+   * Waits for a lock, runs `task` while it renews the lock, and releases it. Waiters get it in the order of their
+   * arrival. It is not reentrant.
    *
    * @returns What `task` returned.
-   * @throws `SynodError` `lock_lost` if the lock was lost before `task` ended; otherwise whatever `task` threw.
+   * @throws `SynodError` `lock_lost` if the lock was lost before `task` ended; otherwise whatever `task` threw. The
+   * wait rejects with `deadline` after `timeoutMs`, with `cancelled` by the signal or by `close`, or with the error of
+   * an outage.
+   *
+   * @example
+   * ```ts
+   * import { openKv } from '@synod/kv';
+   *
+   * const kv = await openKv({ memory: true });
+   * await kv.lock('report', async ({ guard }) => {
+   *   // With the guard, the write happens only while the lock is still held.
+   *   await kv.transaction({ if: [guard], then: [{ put: 'last-report', value: 'monday' }] });
+   * });
+   * await kv.close();
+   * ```
    */
   lock<T>(name: string, task: (held: H) => T | PromiseLike<T>, options?: LockOptions): Promise<T>;
   /**
-   * Runs `lead` whenever this client is the leader. If the leadership is lost, it waits until `lead` has ended, and
-   * campaigns again. It also outlasts outages of the cluster. It ends when `lead` ends while it still leads.
+   * Campaigns in an election, and runs `lead` whenever this client is the leader. If the leadership is lost, the call
+   * waits until `lead` has ended, and campaigns again. It also outlasts outages of the cluster.
+   *
+   * @returns The result of `lead`, once that returns while this client is still the leader.
+   * @throws Whatever `lead` threw as the leader, or `SynodError` `cancelled` if the signal or `close` ends the
+   * campaign.
    */
   elect<T>(
     name: string,
     lead: (held: H) => T | PromiseLike<T>,
     options?: Omit<LockOptions, 'timeoutMs' | 'mode' | 'permits'>,
   ): Promise<T>;
-  /** The current holder of a lock or leader of an election: its `value`, and its token as `createRevision`. */
+  /**
+   * Reads the current holder of a lock or leader of an election: its `value`, and its token as `createRevision`.
+   * Resolves to the oldest of several holders, and to undefined if there is none.
+   *
+   * @throws A common error of {@link Kv}.
+   */
   holder(name: string, options?: CallOptions): Promise<Entry | undefined>;
   /** Ends all watches and leases, fires the signals of locks, waits up to three seconds for their tasks, and disconnects. */
   close(): Promise<void>;
@@ -281,22 +469,32 @@ export interface Kv<H extends Held = Held> {
 }
 
 /**
- * What `openKv` returns, always with all of these methods. Later releases may add more. The compiler also takes a plain
- * {@link Kv} for it, so that a variable which `openKv` has filled can be given a fake or a wrapper.
+ * The client that `openKv` returns. It always has all of these methods, although an editor shows some as optional.
+ * Later releases may add more. The compiler also takes a plain {@link Kv} for it, so that a variable which `openKv` has
+ * filled can be given a fake or a wrapper.
  */
 export interface FullKv extends Kv<Holding>, Added<FullKvMethods> {
-  /** With `graceMs`, it first lets running tasks finish. Later calls wait for the first one. */
+  /**
+   * Closes the client as {@link Kv.close} does. With `graceMs`, running tasks first get that long to finish. Later
+   * calls wait for the first one.
+   *
+   * @throws `SynodError` `invalid_argument` if `graceMs` is negative or not a number.
+   */
   close(options: CloseOptions | undefined): Promise<void>;
   close(): Promise<void>;
 }
 
 interface FullKvMethods {
   /**
-   * Replaces a value atomically by what `change` returns for its entry, and resolves to that. Undefined deletes the key.
+   * Replaces a value atomically by what `change` returns for its entry, and resolves to that. Undefined deletes the
+   * key.
    *
-   * `change` must be synchronous and without side effects, because it runs again if somebody else has written the key. This
-   * client's calls for one key run in order and share a write, so an entry may be the result of the call before. Its
-   * `version` and revisions are 0 then. If `change` throws, only this call rejects.
+   * `change` must be synchronous and without side effects, because it runs again if somebody else has written the key.
+   * This client's calls for one key run in order and share a write, so an entry may be the result of the call before.
+   * Its `version` and revisions are 0 then. If `change` throws, only this call rejects.
+   *
+   * @throws Whatever `change` threw, `SynodError` `invalid_argument` if it returns a promise or the entry itself, or
+   * the errors of {@link Kv.put}.
    */
   update<T extends Value | undefined>(
     key: Key,
@@ -304,13 +502,29 @@ interface FullKvMethods {
     options?: UpdateOptions,
   ): Promise<T>;
   /**
-   * Adds to a counter atomically, and resolves to the new count. A counter is a safe integer as decimal text, and a missing
-   * key counts as 0. Any other value, and an overflow, are refused with `invalid_argument`.
+   * Adds to a counter atomically, and resolves to the new count. A counter is a safe integer as decimal text, and a
+   * missing key counts as 0.
    *
    * @param by - A safe integer, which may be negative. Default 1.
+   * @throws `SynodError` `invalid_argument` if the key has any other value or the sum would overflow, or the errors of
+   * {@link Kv.put}. If the error's `definite` is false, repeating the call may count twice.
+   *
+   * @example
+   * ```ts
+   * import { openKv } from '@synod/kv';
+   *
+   * const kv = await openKv({ memory: true });
+   * console.log(await kv.increment('visits')); // 1
+   * console.log(await kv.increment('visits', 10)); // 11
+   * await kv.close();
+   * ```
    */
   increment(key: Key, by?: number, options?: UpdateOptions): Promise<number>;
-  /** Ends any lease, and deletes its keys. It also resolves if the lease has ended before. */
+  /**
+   * Ends any lease, and deletes its keys. It also resolves if the lease has ended before.
+   *
+   * @throws A common error of {@link Kv}.
+   */
   revoke(lease: Lease | bigint, options?: CallOptions): Promise<void>;
   /**
    * Puts a key that is deleted when this process ends, for service discovery. It is put again after an outage, and if
@@ -318,37 +532,50 @@ interface FullKvMethods {
    *
    * A `put` without a lease updates the registered value. After a delete, this client's own last value returns. A key
    * under another lease is left alone until it is deleted.
+   *
+   * @throws The errors of {@link Kv.put}, if the first put fails.
    */
   register(key: Key, value: Value, options?: LeaseOptions): Promise<Registration>;
-  /** Yields what `holder` resolves to: at once, and whenever the holder or its value changes. It ends as a watch does. */
+  /**
+   * Follows the holder of a lock or the leader of an election. Yields what `holder` resolves to: at once, and whenever
+   * the holder or its value changes. The loop ends and fails like that of {@link Kv.watch} with `initial`.
+   */
   observe(name: string, options?: Pick<CallOptions, 'signal'>): AsyncIterableIterator<Entry | undefined>;
   /**
-   * Revokes the leases of a lock's current holders, and resolves to those. The next waiter can begin before their
-   * signals fire, so only `guard` and `token` keep them apart.
+   * Frees a lock by force: revokes the leases of a lock's current holders, and resolves to their entries. The next
+   * waiter can begin before their signals fire, so only `guard` and `token` keep them apart.
+   *
+   * @throws A common error of {@link Kv}.
    */
   breakLock(name: string, options?: CallOptions): Promise<Entry[]>;
   /**
-   * Writes a backup for `synod restore`, with every write that was acknowledged before the call. Resolves once the file is
-   * whole and durable; until then an older file of that name stays as it is. `timeoutMs` limits the wait for a working
-   * store, and not the time that the copy takes.
+   * Writes a backup for `synod restore`, with every write that was acknowledged before the call. Resolves once the file
+   * is whole and durable; until then an older file of that name stays as it is. `timeoutMs` limits the wait for a
+   * working store, and not the time that the copy takes.
+   *
+   * @throws `SynodError` `invalid_argument` if the file cannot be created, `storage_failed` if writing it fails,
+   * `refused` on etcd or with `startTestKv`, or a common error of {@link Kv}.
    */
   backup(file: string, options?: CallOptions): Promise<void>;
 }
 
 /** A client whose store runs in this process. Closing it stops that server. */
 export interface EmbeddedKv extends FullKv {
-  /** For membership, status and events. */
+  /** The replica that runs this server. Use it to change the membership, and for status and events. */
   readonly replica: Omit<Replica<never, unknown>, 'submit' | 'takeSnapshot'> &
     Added<Pick<Replica<never, unknown>, 'takeSnapshot'>>;
-  /** The `host:port` at which it speaks etcd's protocol, if the option `client` was given. */
+  /** The `host:port` at which this server speaks etcd's protocol, if the option `client` was given. */
   readonly clientAddress: string | undefined;
 }
 
-/** What {@link openKv} returns for an instance, and for a store that runs alone or in memory. */
+/**
+ * The client that {@link openKv} returns for one of several identical instances, and for a single-node or in-memory
+ * store.
+ */
 export interface KvInstance extends EmbeddedKv {
   /**
-   * Like `close`, and also removes this server from the cluster. If the removal fails, as for the last voter, it
-   * rejects as `replica.leave` does. The store is closed either way.
+   * Closes the client as `close` does, and also removes this server from the cluster. If the removal fails, as for the
+   * last voter, it rejects as `replica.leave` does. The store is closed either way.
    */
   leave(): Promise<void>;
 }

@@ -5,7 +5,7 @@ import type { Backend, BackendOptions } from './protocol.js';
 const timing = {
   attemptMs: 10_000,
   retryMs: 200,
-  /** How long a caller waits for its clean-up. */
+  /** How long `briefly` makes a caller wait for a clean-up. */
   briefMs: 1_000,
 };
 
@@ -14,13 +14,16 @@ interface Job {
   readonly end: () => void;
 }
 
-/** Removes what a client has left in the store. Each job is repeated until the store takes it, or the client is closed. */
+/**
+ * Removes the leases and keys that a client has left in the store. Each clean-up (a `Job`) is retried after transient
+ * errors, until it succeeds or the client has closed.
+ */
 export class Cleanups {
   readonly #backend: Backend;
   readonly #clock: KvClock;
   readonly #stopped = new AbortController();
   readonly #failed: Job[] = [];
-  /** Resolves when no failed job is left. Undefined while there is none. */
+  /** The running retry loop, which resolves when no failed clean-up is left. Undefined while none has failed. */
   #repeats: Promise<void> | undefined;
   #open = 0;
   #onIdle = (): void => {};
@@ -30,7 +33,7 @@ export class Cleanups {
     this.#clock = clock;
   }
 
-  /** Fires when nothing more is repeated. */
+  /** Fires when the client has stopped permanently. Failed clean-ups are not retried after that. */
   get stopped(): AbortSignal {
     return this.#stopped.signal;
   }
@@ -41,7 +44,7 @@ export class Cleanups {
     return () => void (--this.#open === 0 && this.#onIdle());
   }
 
-  /** Settles as the first attempt does. */
+  /** Starts a clean-up. The promise settles with its first attempt, and retries go on in the background. */
   run(work: Job['work'], timeoutMs = timing.attemptMs): Promise<void> {
     return this.#attempt({ work, end: this.hold() }, timeoutMs);
   }
@@ -72,7 +75,7 @@ export class Cleanups {
     });
   }
 
-  /** Resolves when no job and no hold is left, or after `ms`. */
+  /** Resolves when all clean-ups have ended and every `hold()` is released, or after `ms`. */
   idle(ms: number): Promise<void> {
     return new Promise((resolve) => {
       if (this.#open === 0) return this.#clock.soon(resolve);
@@ -95,7 +98,10 @@ export class Cleanups {
     return attempt;
   }
 
-  /** Begins with one job at a time, or the repeats would keep a slow store slow. Its pauses let the process end. */
+  /**
+   * Retries the failed clean-ups. It starts with one at a time and doubles the number after each success, so that
+   * retries do not keep a slow store overloaded. Its pauses do not keep the process alive.
+   */
   async #repeat(): Promise<void> {
     for (let count = 0; this.#failed.length > 0;) {
       if (count === 0) await sleep(this.#clock, timing.retryMs, { background: true });

@@ -12,7 +12,9 @@ export interface ErrorMeaning {
 
 export interface ErrorRow extends ErrorMeaning {
   readonly status: status;
-  /** What follows `etcdserver: `. etcd's clients match the status and the text, so neither may change. */
+  /**
+   * The message after the prefix `etcdserver: `. etcd's clients match the status and the text, so neither may change.
+   */
   readonly text: string;
   readonly code: ErrorCode;
 }
@@ -41,14 +43,14 @@ const refusals = {
   leaseExists:      [FAILED_PRECONDITION, 'lease already exists',                               'exists',             'none',     'cluster'],
   ttlTooLarge:      [OUT_OF_RANGE,        'too large lease TTL',                                'invalid_argument',   'none',     'cluster'],
   permissionDenied: [PERMISSION_DENIED,   'permission denied',                                  'permission_denied',  'none',     'cluster'],
-  // A member of etcd says so while it is far behind in applying its log.
+  // A member of etcd returns this error while it is far behind in applying its log.
   tooManyRequests:  [RESOURCE_EXHAUSTED,  'too many requests',                                  'resource_exhausted', 'none',     'member'],
   authFailed:       [INVALID_ARGUMENT,    'authentication failed, invalid user ID or password', 'permission_denied',  'none',     'cluster'],
   noUser:           [INVALID_ARGUMENT,    'user name is empty',                                 'permission_denied',  'none',     'cluster'],
   noLeader:         [UNAVAILABLE,         'no leader',                                          'no_quorum',          'none',     'member'],
   timedOut:         [UNAVAILABLE,         'request timed out',                                  'unavailable',        'possible', 'member'],
 
-  // etcd does not have these.
+  // Only Synod has the following errors.
   tooDeep:          [INVALID_ARGUMENT,    'txn is nested too deeply',                           'invalid_argument',   'none',     'cluster'],
   tooManyKeys:      [INVALID_ARGUMENT,    'txn scans too many keys',                            'invalid_argument',   'none',     'cluster'],
   resultTooLarge:   [INVALID_ARGUMENT,    'txn response is too large',                          'invalid_argument',   'none',     'cluster'],
@@ -59,7 +61,10 @@ const refusals = {
   badCopy:          [FAILED_PRECONDITION, 'the copy does not match its source',                 'corrupt',            'none',     'cluster'],
 } as const satisfies Record<string, Columns>;
 
-/** With the other errors of etcd 3.4 to 3.7. Where these releases differ in a status, it is that of 3.7. */
+/**
+ * All known errors: the refusals above, and the other errors of etcd 3.4 to 3.7. Where these releases differ in a
+ * status, the table has that of 3.7.
+ */
 // prettier-ignore
 const table = {
   ...refusals,
@@ -68,7 +73,7 @@ const table = {
   notACounter:        [INVALID_ARGUMENT,    'value is not a counter',   'invalid_argument', 'none', 'cluster'],
   overflow:           [OUT_OF_RANGE,        'increment would overflow', 'invalid_argument', 'none', 'cluster'],
 
-  // The member cannot serve.
+  // The member that was asked cannot serve the request, but another one may.
   learner:            [FAILED_PRECONDITION, 'rpc not supported for learner',                                  'unavailable', 'none',     'member'],
   notCapable:         [FAILED_PRECONDITION, 'not capable',                                                    'unavailable', 'none',     'member'],
   notLeader:          [FAILED_PRECONDITION, 'not leader',                                                     'unavailable', 'none',     'member'],
@@ -84,10 +89,10 @@ const table = {
   appliedTooLate:     [UNAVAILABLE,         'request timed out, waiting for the applied index took too long', 'unavailable', 'possible', 'member'],
   cancelled:          [CANCELLED,           'request canceled',                                               'unavailable', 'possible', 'member'],
   deadlineExceeded:   [DEADLINE_EXCEEDED,   'context deadline exceeded',                                      'deadline',    'possible', 'member'],
-  // An alarm makes all members refuse writes before they apply them.
+  // While etcd's corruption alarm is raised, all members refuse writes before they apply them.
   corrupt:            [DATA_LOSS,           'corrupt cluster',                                                'corrupt',     'none',     'cluster'],
 
-  // A client with a password logs in again after the first two, and repeats its request.
+  // A client with a password logs in again after the next two errors, and repeats its request.
   invalidToken:       [UNAUTHENTICATED,     'invalid auth token',                     'permission_denied', 'none', 'member'],
   oldAuthRevision:    [INVALID_ARGUMENT,    'revision of auth store is old',          'permission_denied', 'none', 'member'],
   userNotFound:       [FAILED_PRECONDITION, 'user name not found',                    'permission_denied', 'none', 'cluster'],
@@ -126,7 +131,10 @@ const table = {
 export type Refusal = keyof typeof refusals;
 export type ErrorName = keyof typeof table;
 
-/** It must be right for any server, so it names a figure only in an error that etcd does not have. */
+/**
+ * The advice that is appended to an error's message. It must be right for both etcd and Synod, so it names a figure
+ * only for errors that etcd does not have.
+ */
 const advice: Partial<Record<ErrorName, string>> = {
   tooManyOps: 'split the transaction, or on etcd raise --max-txn-ops',
   tooLarge: 'write less at once, or on etcd raise --max-request-bytes',
@@ -144,7 +152,7 @@ const advice: Partial<Record<ErrorName, string>> = {
   notEmpty: 'import into a new cluster',
 };
 
-/** What differs if the server is known to be Synod. */
+/** Overrides of the table that apply if the server is known to be Synod. */
 const onSynod: Partial<Record<ErrorName, Partial<ErrorMeaning>>> = {
   tooManyOps: { advice: 'the limit is 128' },
   tooLarge: { advice: "Synod's limit is 1.5 MiB" },
@@ -152,7 +160,7 @@ const onSynod: Partial<Record<ErrorName, Partial<ErrorMeaning>>> = {
     effect: 'none',
     advice: 'delete keys and compact, or raise the quota; a small heap lowers the default quota',
   },
-  // The requests of its clients fill a server, and would fill the next one too.
+  // On Synod, this error means that clients overload the server. Failing over would only overload the next one.
   tooManyRequests: { scope: 'cluster' },
 };
 

@@ -19,7 +19,10 @@ export class EtcdError extends SynodError {
   readonly #row: ErrorRow;
   readonly #origin: Origin;
 
-  /** `definite` and `advice`: for a caller that knows more than the error tells, for example that its request only reads. */
+  /**
+   * `definite` and `advice` default to the error table. A caller overrides them if it knows more, for example that its
+   * request only reads.
+   */
   constructor(
     refusal: ErrorName,
     origin: Origin = 'synod',
@@ -46,7 +49,10 @@ export class EtcdError extends SynodError {
   }
 }
 
-/** A plain refusal needs no words about its outcome. The lack of a leader does, because it may sound like a timeout. */
+/**
+ * Returns the phrase that tells the user whether the request took effect. A plain refusal needs none. "No leader" does,
+ * because it may sound like a timeout.
+ */
 function outcomeOf({ code }: ErrorRow, definite: boolean): Outcome | undefined {
   if (!definite) return outcomes.unknown;
   return code === 'no_quorum' ? outcomes.nothingDone : undefined;
@@ -62,10 +68,15 @@ export class StatusError extends Error {
   }
 }
 
-/** Sends a client to another server. `no leader` would not: Go's client ends its watches for good on that text. */
+/**
+ * The error that makes a client fail over to another server. `no leader` would not do, because etcd's Go client ends
+ * its watches permanently on that text.
+ */
 export const stopped: StatusError = new StatusError(status.UNAVAILABLE, 'etcdserver: server stopped');
 
-/** Sends a client to another server. etcd has no such text. */
+/**
+ * The error of a server that is still behind the cluster. Its status makes a client fail over. etcd has no such text.
+ */
 export const catchingUp: StatusError = new StatusError(
   status.UNAVAILABLE,
   'this server has not caught up with the cluster yet',
@@ -79,7 +90,7 @@ export function isFromServer(error: unknown): boolean {
   return error instanceof EtcdError || (error instanceof SynodError && error.message.startsWith(catchingUp.message));
 }
 
-/** The store no longer has what a watch has seen. */
+/** The error of a watch whose store has lost revisions that the watch has already seen, as after a restore. */
 export class WentBack extends SynodError {
   static {
     recognizeAcrossCopies(this, 'WentBack');
@@ -103,7 +114,7 @@ export function statusOf(error: unknown): { code: status; details: string } {
   return { code: row.status, details: prefix + row.text };
 }
 
-/** The refusal of etcd's that a server sends for an error. */
+/** Maps an error to the entry of the error table that a server sends to its client. */
 export function refusalOf(error: SynodError): ErrorName {
   if (error instanceof EtcdError) return error.refusal;
   if (error.code === 'permission_denied') return 'permissionDenied';

@@ -5,7 +5,7 @@ import { EtcdError } from './errors.js';
 export interface IncrementRequest {
   readonly key: Buffer;
   readonly by: number;
-  /** In seconds, for a key that the increment creates. */
+  /** The time to live in seconds. It applies only if the increment creates the key. */
   readonly ttl: number | undefined;
 }
 
@@ -14,7 +14,7 @@ export interface IncrementResponse {
   readonly count: number;
 }
 
-/** Other spellings, such as `007` or `1e3`, would not survive an increment by zero. */
+/** The only spelling that a counter may have. Others, such as `007` or `1e3`, would be changed even by adding zero. */
 const decimalInteger = /^(0|-?[1-9]\d{0,15})$/;
 
 /** The counter after an increment, as it is stored and as a number. Throws `EtcdError`. */
@@ -29,7 +29,9 @@ export function incremented(current: KeyValue | undefined, by: number): { value:
 
 const countBytes = 8;
 const ttlBytes = 6;
-/** The store refuses this TTL, as it does every larger one. */
+/**
+ * The largest TTL that the field can hold. Clamping to it is safe, because the store refuses it like every larger one.
+ */
 const largestTtl = 2 ** (8 * ttlBytes) - 1;
 /** Where each field of a request begins. */
 const offsets = { by: 0, ttl: countBytes, key: countBytes + ttlBytes };

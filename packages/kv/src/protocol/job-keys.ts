@@ -3,10 +3,16 @@
 /** All keys of `runOnce` and of jobs begin with this. */
 export const runPrefix = 'run-once/';
 
-/** Records lie apart from locks, because a lock looks through all keys below its name. Each is followed by the name. */
+/**
+ * The key prefixes of `runOnce`, each followed by the task's name. Records and locks have separate prefixes, because a
+ * lock scans all keys below its name.
+ */
 export const oncePrefixes = { record: 'run-once/done/', lock: 'run-once/lock/', attempts: 'run-once/attempts/' };
 
-/** Each is followed by the job's escaped name. A run's key moves from `open` to `ended`, so that no tick reads past runs. */
+/**
+ * The key prefixes of jobs, each followed by the job's escaped name. A run's key moves from `open` to `ended` when it
+ * ends, so that workers can list the queue without reading past runs.
+ */
 export const jobPrefixes = {
   open: 'run-once/open/',
   ended: 'run-once/ended/',
@@ -32,7 +38,7 @@ export function keysOfJob(name: string): JobKeys {
   };
 }
 
-/** The job of a key, which begins with this prefix. */
+/** Returns the unescaped name of the job to which a key belongs. The key must begin with `prefix`. */
 export function jobInKey(key: string, prefix: string): string {
   const [escaped = ''] = key.slice(prefix.length).split('/', 1);
   return escaped.replaceAll('%2F', '/').replaceAll('%25', '%');

@@ -2,7 +2,10 @@
 // because every server decodes each of them. proto/synod/kv/v1/batch_service.proto has the layouts.
 import type { ResponseHeader } from '@synod/rpc/etcd';
 
-/** Puts a contender's key under its lease. A repeat only reads the key, which so keeps its place. */
+/**
+ * Joins the queue of a lock, by putting a contender's key under its lease. If the key exists, the request only reads
+ * it, so a repeated request keeps the place in the queue.
+ */
 export interface JoinRequest {
   readonly name: string;
   readonly lease: bigint;
@@ -13,9 +16,9 @@ export interface JoinRequest {
 
 export interface JoinResponse {
   header: ResponseHeader | undefined;
-  /** The create revision of the key. */
+  /** The fencing token, which is the create revision of the contender's key. */
   readonly token: number;
-  /** This request has put the key, and no other key is below the name. */
+  /** True if this request has created the key and the queue has no other key, so that the contender holds the lock. */
   readonly isAlone: boolean;
 }
 
@@ -25,13 +28,16 @@ export interface LeaveRequest {
   readonly lease: bigint;
   /** The TTL of a lease to grant for the next lock, or 0 for none. */
   readonly spareTtl: number;
-  /** The id of that lease. The server picks it, so a client sends 0. */
+  /** The id of the lease to grant for the next lock. The server picks it, so a client sends 0. */
   readonly spare: bigint;
 }
 
 export interface LeaveResponse {
   header: ResponseHeader | undefined;
-  /** The lease that was granted, or 0. There is none for a repeat, or if the store is full. */
+  /**
+   * The id of the lease granted for the client's next lock, or 0. None is granted for a repeated request, or by a full
+   * store.
+   */
   readonly spare: bigint;
   readonly spareTtl: number;
 }
@@ -45,7 +51,7 @@ export function contenderKeyOf(name: string, lease: bigint): string {
 }
 
 const ttlBytes = 6;
-/** Where each field begins. */
+/** The byte offsets of the fields in the two requests and their responses. */
 const join = { lease: 0, renews: 8, nameLength: 9, name: 13 };
 const joined = { token: 0, isAlone: 8, end: 9 };
 const leave = { lease: 0, spare: 8, spareTtl: 16, name: 22 };

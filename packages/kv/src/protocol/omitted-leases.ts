@@ -17,7 +17,8 @@ export async function addLeases(
   if (hasLeases || kvs.length === 0) return;
   const keys = kvs.map(({ key }) => key).sort((a, b) => a.compare(b));
   const span = { key: keys[0]!, rangeEnd: Buffer.concat([keys.at(-1)!, Buffer.of(0)]) };
-  // Many other keys can lie between those of a list that is sorted by a revision.
+  // If the list was sorted by a revision, its span of keys can include many unlisted ones. Revision bounds filter those
+  // out.
   const created = boundsOf(kvs.map(({ createRevision }) => createRevision));
   const modified = boundsOf(kvs.map(({ modRevision }) => modRevision));
   const request = rangeOf(span, {

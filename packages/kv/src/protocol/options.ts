@@ -14,16 +14,26 @@ export interface ClientCertificates {
 export interface RemoteOptions {
   /** The client ports, as `host:port` or URLs. The client uses the first one that responds. */
   readonly endpoints: string | readonly string[];
-  /** Connects with TLS. A function is called for every new connection. `false` means no TLS. */
+  /**
+   * Connects with TLS, using these certificates. A function is called for every new connection. Default: no TLS, as
+   * with `false`.
+   */
   readonly tls?: ClientCertificates | (() => ClientCertificates) | undefined;
   /** How long a request may take, in milliseconds. Default 10,000. */
   readonly timeoutMs?: number | undefined;
-  /** With `password`, for an etcd that demands them. A server without authentication is used without them. */
+  /**
+   * The user to log in as, together with `password`, on an etcd that requires it. A server without authentication is
+   * used without a login. Default: no login.
+   */
   readonly user?: string | undefined;
+  /** The password of `user`. Give both or neither. */
   readonly password?: string | undefined;
-  /** Also uses the addresses that the servers list as their members', and keeps them up to date. */
+  /** Also connects to the addresses in the cluster's member list, and keeps them up to date. Default false. */
   readonly learnEndpoints?: boolean | undefined;
-  /** Gets the warning that a wait cannot reach a working store. Default: `process.emitWarning`. */
+  /**
+   * Gets the client's warnings, such as those about outages, stuck tasks and failed jobs. Default:
+   * `process.emitWarning`.
+   */
   readonly logger?: Logger | undefined;
 }
 
@@ -41,11 +51,11 @@ export interface EmbeddedOptions extends Omit<
   | 'digest'
   | 'patienceMs'
 > {
-  /** `host:port` at which this server also speaks etcd's protocol to other programs. */
+  /** The `host:port` at which this server also speaks etcd's protocol to other programs. Default: no client port. */
   readonly client?: string | undefined;
-  /** The `host:port` that the member list names for it. Default: `client`. */
+  /** The `host:port` that the member list names as this server's client address. Default: `client`. */
   readonly advertiseClient?: string | undefined;
-  /** With `tls`: `optional` also serves clients without a certificate, on the client port only. */
+  /** Whether clients must show a certificate on the client port. Needs `tls`. Default `required`. */
   readonly clientCertificate?: 'required' | 'optional' | undefined;
   /**
    * Writes through this server are refused if the store would exceed this size. Default 512 MiB, or what this
@@ -67,7 +77,7 @@ type FixedOption = 'servers' | 'join' | 'learner' | 'replacement';
 export interface KvInstanceOptions
   extends InstanceOptions, Omit<EmbeddedOptions, keyof InstanceOptions | FixedOption> {}
 
-/** The options that place a server in a cluster. Without any of them, it runs alone. */
+/** The options that place a server in a cluster. Without any of them, the store is a single-node store. */
 export const clusterOptionNames = [
   ...(['cluster', 'id', 'listen', 'servers', 'join', 'learner', 'replacement'] as const),
   ...(['address', 'discover', 'voters', 'removeAfterMs', 'found'] as const),
@@ -115,7 +125,10 @@ export const embeddedOptionNames: OptionNames<EmbeddedOptions & InstanceOptions 
   timeoutMs: true,
 };
 
-/** A greater `editDistance` is more likely a setting of the program itself. `dataDir` is 0.3 from `dataDirectory`. */
+/**
+ * The greatest `editDistance` at which an unknown option counts as a typo. A name that differs more is probably a
+ * setting of the program itself. `dataDir` is 0.3 from `dataDirectory`.
+ */
 const typoDistance = 0.3;
 
 /** Names an option that looks like a misspelling of one that is not given; undefined if there is none. */

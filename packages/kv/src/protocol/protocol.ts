@@ -34,9 +34,12 @@ export type Response<M extends Method> = Calls[M][1];
 export interface BackendOptions<M extends Method = Method> extends CallOptions {
   /** The request may be sent again when its outcome is unknown. Reads always may. */
   readonly isIdempotent?: boolean | undefined;
-  /** Such a request goes to the next server at the latest when this one has answered nothing for so long. */
+  /** The longest silence of a server after which a repeatable request is also sent to the next server. */
   readonly maxSilenceMs?: number | undefined;
-  /** Gets the results that the call has not returned: of a repeat, or of an attempt that ended after it. */
+  /**
+   * Receives successful responses that arrive after the call has ended, so that the caller can undo their effect, such
+   * as a second granted lease.
+   */
   readonly onLate?: ((response: Response<M>) => void) | undefined;
 }
 
@@ -54,17 +57,22 @@ export interface Backend {
   readonly startedAt?: number | undefined;
   /** Fills a file with a backup of the store. A simulated store has none. */
   writeBackup?(file: string, options: CallOptions): Promise<void>;
-  /** True if the store is known to end the lease of a `ttl` by itself once that has lost its keys. */
+  /**
+   * True if the store is known to revoke the lease behind a write's `ttl` by itself, once that lease has no keys left.
+   */
   endsTtlLeases?(): boolean;
   /** True if the store is known to take `lockJoin` and `lockLeave`. They may still reject with `notOffered`. */
   hasLockCalls?(): boolean;
-  /** The same for `increment`. */
+  /** True if the store is known to support the `increment` call. The call may still reject with `notOffered`. */
   hasIncrement?(): boolean;
   /** How long a call without `timeoutMs` may take. Default: `embeddedTimeoutMs`. */
   readonly defaultTimeoutMs?: number | undefined;
   /** True if the store may be an etcd that leaves the leases out of a range with `keysOnly`. */
   mayOmitLeases?(): boolean;
-  /** Calls `listener` when the store has left its place, so that its leases keep nobody out. Returns what ends that. */
+  /**
+   * Calls `listener` when the store's directory was removed or replaced, after which its leases exclude nobody. Returns
+   * a function that unsubscribes.
+   */
   onStoreGone?(listener: () => void): () => void;
   close(): Promise<void>;
 }
@@ -98,7 +106,10 @@ export function newLeaseId(random = systemRandom, isForTtl = false): bigint {
   return (BigInt(Math.floor(random() * 2 ** 30) + 2 ** 30) << 32n) | BigInt(low);
 }
 
-/** Nobody renews such a lease, and its client forgets it after the write. */
+/**
+ * Whether a lease was created for the `ttl` option of one write. Nobody renews such a lease, and its client forgets it
+ * after the write.
+ */
 export function isTtlLease(id: bigint): boolean {
   return BigInt.asUintN(32, id) === BigInt(ttlMark);
 }

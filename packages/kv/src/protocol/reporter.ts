@@ -25,7 +25,7 @@ export type WarningKind =
 /** The last sentence of the warning `task-stuck`. */
 export const hangingTaskAdvice = 'To go on without a task that hangs, see docs/reference/jobs.md#a-task-that-hangs';
 
-/** What a task has thrown, which may be any value. */
+/** Wraps the value that a task has thrown, which may be anything, even undefined. */
 export interface Thrown {
   readonly error: unknown;
 }
@@ -33,15 +33,15 @@ export interface Thrown {
 /** How the command `synod` reaches a store. It cannot reach one that is embedded and has no port. */
 export type StoreAccess = { readonly flags: readonly string[]; readonly needsTlsFlags?: boolean } | 'none';
 
-/** A chain of causes may be a circle. */
+/** The most `cause` links of an error to follow, because they may form a cycle. */
 const mostCauses = 16;
 
 export interface Reporter {
   /** The reason for an outage and the next step, given the error of a read. */
   explain(failure: Error): string;
-  /** Never throws. The default kind is `store-unreachable`. */
+  /** Reports a warning, and never throws. The default kind is `store-unreachable`. */
   warn(message: string, kind?: WarningKind, thrown?: Thrown): void;
-  /** Default: without flags. */
+  /** How the `synod` commands that warnings suggest reach this store. By default they have no flags. */
   readonly access?: StoreAccess;
 }
 
@@ -49,7 +49,7 @@ export function remoteReporter(
   options: Pick<RemoteOptions, 'endpoints' | 'logger' | 'user'> & { readonly tls?: unknown },
 ): Reporter {
   const { endpoints, logger, user, tls } = options;
-  // Programs could pass anything under this name before it was an option, so it is no error.
+  // A wrong `logger` only gets a warning, because programs for earlier releases could pass anything under this name.
   if (logger !== undefined && typeof logger?.warn !== 'function')
     process.emitWarning('logger is ignored: it must have the method warn', { code: 'SYNOD_IGNORED_OPTION' });
   const advice = `Check \`endpoints\` (${String(endpoints)}) and \`tls\`, and that a majority of the servers is running`;
@@ -61,7 +61,7 @@ export function remoteReporter(
   };
 }
 
-/** `clientUrl`: that of its client port, if it has one. */
+/** Makes the reporter of an embedded store. `clientUrl` is the URL of the server's client port, if it has one. */
 export function embeddedReporter(
   replica: Pick<Replica<never, unknown>, 'status'>,
   logger?: Logger,
@@ -75,7 +75,7 @@ export function embeddedReporter(
   };
 }
 
-/** `problem` gives that of the server, if this process runs it. */
+/** Makes the reporter of a shared store. `problem` returns why the server is not working, if this process runs it. */
 export function sharedReporter(dataDirectory: string, problem: () => string | undefined, logger?: Logger): Reporter {
   const advice = `See server.log in ${dataDirectory}: it names the process that runs the store, and what that waits for`;
   return {
@@ -85,21 +85,24 @@ export function sharedReporter(dataDirectory: string, problem: () => string | un
   };
 }
 
-/** See `ClientContext.jobsCommand`. */
+/** Formats a `synod kv jobs` command line for a warning. Returns undefined if that command cannot reach the store. */
 export function jobsCommandOf(reporter: Reporter | undefined, args: readonly string[]): string | undefined {
   const access = reporter?.access ?? { flags: [] };
   if (access === 'none') return undefined;
   const command = `\`${commandLine(['synod', 'kv', 'jobs'], args, access.flags)}\``;
-  // A client has the contents of its certificates, and not their paths.
+  // The TLS flags cannot be filled in, because a client has only the contents of its certificates, and not their paths.
   return access.needsTlsFlags ? `${command} with your --ca, --cert and --key` : command;
 }
 
-/** Leaves out what concerns only the read, which the program has not asked for. */
+/**
+ * Extracts the cause of an outage from the error of a probing read. The program has not made that read, so the words
+ * about its outcome are left out.
+ */
 function reasonOf(failure: Error): string {
   return fieldsOf(failure).problem ?? withoutNothingDone(failure);
 }
 
-/** If there is no logger, or it throws or rejects, the process gets the warning. */
+/** Sends a warning to the logger. If there is none, or it throws or rejects, emits a process warning instead. */
 function warn(
   logger: Logger | undefined,
   message: string,

@@ -85,7 +85,7 @@ export function wholeNumber(name: string, value: unknown, least: number): bigint
   throw invalid(name, `be a whole number of at least ${least}`, value);
 }
 
-/** One key, or all that begin with it. */
+/** Checks a key, and returns etcd's range for it: that key alone, or with `isPrefix` all keys that begin with it. */
 export function keysOf(key: Key, isPrefix = false): Keys {
   const isValid = (typeof key === 'string' ? isText(key) : isUint8Array(key)) && (isPrefix || key.length > 0);
   if (!isValid) throw invalid('key', `be well-formed text or bytes${isPrefix ? '' : ', and not empty'}`, key);
@@ -99,11 +99,11 @@ export function keysOf(key: Key, isPrefix = false): Keys {
 export function bytesOf(value: Value, name = 'value'): Buffer {
   if (isUint8Array(value) || (typeof value === 'string' && isText(value))) return Buffer.from(value);
   try {
-    // JSON would silently turn these into `{}`, `null` or a table of numbers.
+    // JSON would silently turn a Map, NaN, a typed array and the like into `{}`, `null` or a table of numbers.
     const isLost = typeof value === 'number' ? !Number.isFinite(value) : lacksJson(value);
     if (typeof value !== 'string' && !isLost) return Buffer.from(JSON.stringify(value));
   } catch {
-    // It is undefined, a function, a BigInt, or circular.
+    // The value is undefined, a function, a BigInt or circular, and gets the error below.
   }
   throw invalid(name, 'be well-formed text, a Uint8Array, or something that JSON can represent', value);
 }
@@ -127,7 +127,10 @@ export function putOf(key: Key, value: Value, lease: Lease | bigint | undefined,
   return { key: bytes, value: bytesOf(value), lease: leaseIdOf(lease), prevKv, ignoreValue: false, ignoreLease: false };
 }
 
-/** For each guard, that its key still has its lease. A guard keeps the plain form that other programs can take. */
+/**
+ * Maps each lock guard to a second condition, which `txnOf` adds: that the holder's key still has its lease. It is kept
+ * here so that the guard stays one plain condition, which can be passed to other programs.
+ */
 const leaseConditions = weakMapOfAllCopies<Condition, Condition>('leaseConditions');
 
 export function guardOf(key: string, createRevision: number, lease: bigint): Condition {
@@ -139,7 +142,7 @@ export function guardOf(key: string, createRevision: number, lease: bigint): Con
 export function txnOf(transaction: Transaction): pb.TxnRequest {
   const lists = ['if', 'then', 'else'];
   const isValid = ([name, list]: [string, unknown]): boolean => lists.includes(name) && Array.isArray(list ?? []);
-  // An ignored misspelling would drop the conditions.
+  // Unknown properties are refused, because ignoring a misspelt `if` would make the writes unconditional.
   if (typeof transaction !== 'object' || transaction === null || !Object.entries(transaction).every(isValid)) {
     throw invalid('transaction', 'have only the lists if, then and else', transaction);
   }
@@ -202,7 +205,7 @@ export function revisionOf({ header }: { readonly header: pb.ResponseHeader | un
   return Number(header?.revision ?? 0);
 }
 
-/** Returns the whole seconds to ask for. */
+/** Validates a TTL, and rounds it up to whole seconds. */
 export function checkTtl(ttl: number): number {
   if (typeof ttl === 'number' && ttl > 0 && ttl < Infinity) return Math.ceil(ttl);
   throw invalid('ttl', 'be a positive number of seconds', ttl);

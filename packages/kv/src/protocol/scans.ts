@@ -6,7 +6,10 @@ import { EventType, pb, type Backend, type Event, type KeyValue } from './protoc
 import { addLeases } from './omitted-leases.js';
 import { rangeOf, revisionOf, StoredEntry, type Keys } from './requests.js';
 
-/** A page is sized to take about this much, going by the one before. */
+/**
+ * The sizing of pages. The first has `firstKeys` keys. Each later one aims at `bytes`, judging by the entries of the
+ * page before, and has at most `growth` times as many keys.
+ */
 const page = { bytes: 4 << 20, firstKeys: 32, growth: 16, overheadBytes: 64 };
 const maxAttempts = 3;
 
@@ -19,7 +22,7 @@ export interface Listing<T = KeyValue> {
 
 /**
  * Reads a range at one revision: in pages if it is in the order of the keys, and otherwise at once. `convert` runs page
- * by page, so that a long list does not end with one long turn.
+ * by page, so that a long list does not block the event loop at its end.
  */
 export async function scan<T = KeyValue>(
   backend: Reader,
@@ -31,7 +34,8 @@ export async function scan<T = KeyValue>(
     try {
       return await readPages(backend, request, options, convert);
     } catch (error) {
-      // A compaction has passed the revision of the first page.
+      // If a compaction has discarded the revision of the first page, start again, unless the caller has chosen the
+      // revision.
       if (!hasCode(error, 'compacted') || request.revision !== 0n || attempt === maxAttempts) throw error;
     }
   }
@@ -76,7 +80,7 @@ export async function untilEvents(
   isAwaited: (events: readonly Event[]) => boolean,
 ): Promise<void> {
   try {
-    // It starts one revision early, because older versions of etcd skip a delete at the compacted revision.
+    // The watch starts one revision early, because older versions of etcd skip a delete at the compacted revision.
     for await (const events of backend.watch(watchOf(keys, revision - 1), signal, revision)) {
       if (isAwaited(events)) return;
     }
@@ -127,8 +131,8 @@ export function watchOf(keys: Keys, after: number): pb.WatchCreateRequest {
 }
 
 /**
- * Converts the events one by one, because one revision may have very many. `listedAt`: they are no history, but lead to the
- * state at this revision.
+ * Converts the events one by one, because one revision may have very many. `listedAt` is given for events that were
+ * derived from a listing. They all get that listing's revision.
  */
 export function* eventsOf(events: readonly Event[], listedAt?: number): Generator<WatchEvent> {
   const revisionOfKey = ({ modRevision }: KeyValue): number => listedAt ?? Number(modRevision);

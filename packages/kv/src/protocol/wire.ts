@@ -20,7 +20,10 @@ export const batchedMethods: readonly Method[] = [
   'increment',
 ];
 
-/** The most in a message with several calls, and the open calls above which a server stops reading a stream. */
+/**
+ * `calls` and `bytes` limit a message that carries several calls. A server stops reading a stream that has more than
+ * `openCalls` unanswered calls.
+ */
 export const batchLimits = { calls: 256, bytes: 128 << 10, openCalls: 4_096 };
 
 type Writer = ReturnType<typeof pb.PutRequest.encode>;
@@ -34,7 +37,7 @@ export function encoderOf<T>(type: Encodable<T>): (message: T) => Buffer {
   let spare: Writer | undefined;
   return (message) => {
     const taken = spare;
-    spare = undefined; // a throw would leave bytes in it
+    spare = undefined; // if encoding throws, the half-filled writer must not be reused
     const writer = type.encode(message, taken);
     const bytes = writer.finish();
     if (bytes.length > batchLimits.bytes) return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -43,7 +46,7 @@ export function encoderOf<T>(type: Encodable<T>): (message: T) => Buffer {
   };
 }
 
-/** The same method with encoders that keep their buffers. */
+/** Returns a gRPC method definition whose encoders reuse their buffers, for a method that is called often. */
 function frequent<Asked, Answer>(
   method: MethodDefinition<Asked, Answer>,
   request: Encodable<Asked>,
@@ -66,7 +69,7 @@ const methods = {
   leaseGrant: frequent(leaseGrant, pb.LeaseGrantRequest, generated.LeaseGrantResponse),
   leaseRevoke: frequent(leaseRevoke, pb.LeaseRevokeRequest, generated.LeaseRevokeResponse),
   leaseKeepAlive: frequent(leaseKeepAlive, pb.LeaseKeepAliveRequest, generated.LeaseKeepAliveResponse),
-  // These have no path, because they travel only in batches.
+  // These methods have no gRPC path, because they travel only in batches.
   lockJoin: joinWire,
   lockLeave: leaveWire,
   increment: incrementWire,

@@ -1,8 +1,8 @@
-/** A place in the order of writes. */
+/** One write's place in the first-in, first-out queue of a `WriteOrder`. */
 export interface Place {
-  /** Resolves once all earlier places are left. Undefined if there are none. */
+  /** Resolves once all earlier writes have called `leave`. Undefined if no earlier write is waiting. */
   readonly turn: Promise<void> | undefined;
-  /** Lets the later writes go. It may be called again. */
+  /** Gives up the place, so that later writes can proceed. Calling it twice is harmless. */
   readonly leave: () => void;
 }
 
@@ -11,10 +11,10 @@ export interface Place {
  * or for the start of a watch, and in the server for memory or for a check of its rights.
  */
 export class WriteOrder {
-  /** Resolves when all places are left. */
+  /** Resolves when every write in the queue has left it. Undefined while the queue is empty. */
   #last: Promise<void> | undefined;
 
-  /** Whether a write may go on at once, without a place. */
+  /** Whether the queue is empty, so that a write may proceed without calling `take`. */
   get isFree(): boolean {
     return this.#last === undefined;
   }

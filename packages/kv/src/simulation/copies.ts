@@ -4,7 +4,10 @@ import type { Entry, WatchEvent } from '../protocol/api.js';
 import type { Change } from '../store/revisions.js';
 import type { Truth } from './truth.js';
 
-/** Takes the events of a watch with `initial`. */
+/**
+ * Rebuilds the keys from the events of a watch with `initial`, and checks them against the committed state at each
+ * revision.
+ */
 export class KeysCopy {
   readonly #truth: Truth;
   readonly #prefix: string;
@@ -36,11 +39,11 @@ export class KeysCopy {
   }
 }
 
-/** Takes what `observe` yields. */
+/** Checks that `observe` yields real holders of a lock, in the order in which they held it. */
 export class HolderCopy {
   readonly #truth: Truth;
   readonly #prefix: string;
-  /** The earliest revision that the last item can stand for. */
+  /** The earliest revision at which the last yielded holder can have been observed. */
   #revision: number;
   #last: { readonly holder: Entry | undefined } | undefined;
 

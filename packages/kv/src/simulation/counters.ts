@@ -9,7 +9,10 @@ import { recordTtl, type CountCall } from './operations.js';
 import type { Truth } from './truth.js';
 
 const base = 4;
-/** It passes while the call waits, or while its write is on the way. */
+/**
+ * The timeout of an impatient call. It is so short that it can expire while the call is queued, or while its write is
+ * in flight.
+ */
 const shortTimeoutMs = 8;
 const plannedError = new Error('the function has thrown');
 
@@ -18,7 +21,7 @@ type Outcome = { readonly type: 'unknown' | 'no effect' } | { readonly type: 'co
 export class Counters {
   readonly #truth: Truth;
   readonly #note: (answer: string) => void;
-  /** For each key, the outcomes of its calls by their digits. */
+  /** For each key, the outcomes of its calls. The index is the call's digit in the base-4 count. */
   readonly #outcomes = new Map<string, Outcome[]>();
 
   constructor(truth: Truth, note: (answer: string) => void) {
@@ -26,7 +29,10 @@ export class Counters {
     this.#note = note;
   }
 
-  /** Makes the calls together. Returns what each has ended with, for the check of failures. */
+  /**
+   * Starts the calls concurrently. Returns a promise for each, which rejects with any error that the simulation has not
+   * planned.
+   */
   raise(kv: FullKv, key: string, calls: readonly CountCall[]): Promise<void>[] {
     const outcomes = this.#outcomes.get(key) ?? [];
     const first = outcomes.length;
@@ -93,7 +99,7 @@ function isChain(counts: readonly number[]): boolean {
   return counts.slice(1).every((count, i) => count > counts[i]! && includes(count, counts[i]!));
 }
 
-/** Whether every call in `part` is in `whole`. */
+/** Whether every call that is counted in `part` is also counted in `whole`. Each call sets its own bit. */
 function includes(whole: number, part: number): boolean {
   return (BigInt(whole) & BigInt(part)) === BigInt(part);
 }

@@ -13,7 +13,7 @@ interface Period {
 
 interface Disturbance extends Period {
   readonly cause: Cause;
-  /** The only client that it concerns. */
+  /** The client that the fault affects. Undefined if it may affect all clients. */
   readonly process?: ClientProcess;
 }
 
@@ -37,10 +37,10 @@ export class Disturbances {
     return Math.max(0, ...this.#all.map(({ to }) => to)) + recoveryMs;
   }
 
-  /** A fault takes effect now. */
+  /** Records a fault of the servers that begins at this moment. */
   ofServers(fault: Fault): void {
     const { now } = this.#simulation;
-    // A second copy of a message delays nothing.
+    // Duplicated messages delay nothing, so they excuse no failure.
     if (fault.kind === 'duplication') return;
     const to = now + durationOf(fault);
     this.#all.push({ cause: 'a fault of the servers', from: now, to });
@@ -49,7 +49,7 @@ export class Disturbances {
       this.#clockErrors.push({ from: now, to, gainedMs: (fault.rate - 1) * fault.forMs });
   }
 
-  /** A server halts, and is started again at once. */
+  /** Records that a server halts, and is started again at once. */
   ofHalt(): void {
     const { now } = this.#simulation;
     this.#all.push({ cause: 'a fault of the servers', from: now, to: now });
@@ -60,13 +60,13 @@ export class Disturbances {
     this.#all.push({ cause: 'a fault of the client', from: now, to: now + forMs, process });
   }
 
-  /** The operator has begun or completed a change, or restarts a server. */
+  /** Records that the simulated operator has begun or completed a change of members, or restarts a server. */
   ofMembers(): void {
     const { now } = this.#simulation;
     this.#all.push({ cause: 'a change of members', from: now, to: now });
   }
 
-  /** What may have kept a client from the store at some moment since this time. */
+  /** Returns a fault that may have kept the client from the store at some moment since `time`, if there was one. */
   causeSince(time: number, client: ClientProcess): Cause | undefined {
     const recent = this.#all.filter(({ to }) => to + recoveryMs >= time);
     const own = recent.find(({ process }) => process === client);
@@ -87,7 +87,7 @@ export class Disturbances {
 }
 
 function durationOf(fault: Fault): number {
-  // A disk that lies does its harm when the power fails, and the server is then down.
+  // A disk that lies about its syncs harms clients only when the power fails, so the server's downtime is what counts.
   if ('downMs' in fault) return fault.downMs;
   return 'forMs' in fault ? fault.forMs : 0;
 }

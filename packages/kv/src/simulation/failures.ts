@@ -20,7 +20,10 @@ export type Excuse =
   | 'an embedded client without a server'
   | 'a lease that its client could not revoke';
 
-/** Each is up to twice what seeds need on average, and more for rare ones, so that chance does not fail a hundred seeds. */
+/**
+ * How often each excuse for a failure may be used. Each ceiling is up to twice what seeds need on average, and more for
+ * rare ones, so that chance does not fail a hundred seeds.
+ */
 export const ceilings: Readonly<Record<Excuse, Ceiling>> = {
   'a fault of the client': { atMost: 0.018, per: 'operation' },
   'a fault of the servers': { atMost: 0.018, per: 'operation' },
@@ -39,43 +42,46 @@ export const ceilings: Readonly<Record<Excuse, Ceiling>> = {
   'a lease that its client could not revoke': { atMost: 4.5, per: 'seed' },
 };
 
-/** On a slow network and slow disks, the commits of a lock can take longer than this without any fault. */
+/**
+ * A lock whose `timeoutMs` is at most this may time out without any fault, because of a slow network and slow disks.
+ */
 const shortLimitMs = 500;
-/** An embedded client gets the error with which its server ends. */
+/** The error codes with which a server may end. Its embedded client's calls then fail with the same code. */
 const endsOfServer = ['removed', 'replaced', 'disk_lost'] as const;
 
-/** What the run knows about the time of one call. */
+/** The facts about a failed call that decide whether an injected fault explains the failure. */
 export interface Circumstances {
   readonly isEmbedded: boolean;
   readonly isAlive: boolean;
-  /** What may have kept the client from the store. */
+  /** The fault that may have kept the client from the store during the call, if any. */
   readonly outage: Excuse | undefined;
-  /** Whether another key was in the queue of its lock. */
+  /** Whether another key was in the queue of the call's lock. */
   readonly wasContended: boolean;
-  /** Whether somebody else has written or deleted its key, or revoked its lease. */
+  /** Whether somebody else has written or deleted the call's lock key, or revoked its lease. */
   readonly wasIntruded: boolean;
 }
 
-/** Why a call may end with this error. Undefined if it must not. */
+/** Returns the excuse that allows a call to end with this error, or undefined if the error is a violation. */
 export function excuseFor(operation: KvOperation, error: Error, circumstances: Circumstances): Excuse | undefined {
   const { isEmbedded, isAlive, outage, wasContended, wasIntruded } = circumstances;
   const hasServerEnded = isEmbedded && endsOfServer.some((code) => hasCode(error, code));
   if (!isAlive || hasServerEnded) return 'the end of its process';
-  // An election outlasts every outage, and campaigns again after a loss.
+  // Nothing else excuses `elect`, which must outlast every outage, and campaign again after a loss.
   if (operation.type === 'elect') return undefined;
 
   const limitMs = 'waitMs' in operation ? operation.waitMs : -1;
-  // A job that has run, and cannot get the lock again for its record, gives that as the cause of its error.
+  // Look at the cause too: if `runOnce` has run its task and cannot get the lock back to record that, it wraps the
+  // `busy` error.
   const isBusy = [error, error.cause].some((each) => each instanceof SynodError && 'busy' in each);
   if (isBusy) return limitMs >= 0 && wasContended ? 'another contender' : undefined;
 
-  // No outage of a run is long enough to end a long lease.
+  // An outage excuses only the loss of a short lease. No simulated outage lasts as long as `longTtl`.
   const leaseOutage = 'ttl' in operation && operation.ttl < longTtl ? outage : undefined;
   if (hasCode(error, 'lock_lost')) return wasIntruded ? 'an intruder' : leaseOutage;
   if (hasCode(error, 'unknown_lease')) return leaseOutage;
 
   if (!isTransient(error)) return undefined;
-  // A plain watch needs no answer before it begins, and resumes after every outage.
+  // No outage excuses a watch with `fromRevision`, which needs no answer before it begins, and must always resume.
   if (operation.type === 'watch') return undefined;
   const isImpatient = limitMs > 0 && limitMs <= shortLimitMs;
   return isImpatient ? 'a short time limit' : outage;

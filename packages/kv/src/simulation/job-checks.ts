@@ -13,33 +13,41 @@ export interface Start extends Run {
   readonly token: number;
   /** Whether its task has done all its work. */
   isComplete: boolean;
-  /** Whether the client has refused a call that it needed for a part of its work. */
+  /** Whether the client has refused a call that the task needed for a part of its work. */
   hasLeftOutWork: boolean;
-  /** Whether it has given itself a reason to fail. */
+  /**
+   * Whether the task was planned to do anything but return, such as to throw or crash, which explains a failed attempt.
+   */
   hasMisbehaved: boolean;
 }
 
-/** Checks the runs of `defineJob` against what has been committed. No record expires within a run. */
+/** Checks the runs of `defineJob` against what has been committed. No record expires during a simulation. */
 export class JobChecks {
   readonly #truth: Truth;
   readonly #starts = new Map<number, Start>();
   /** The tokens of the attempts whose value a caller has got. */
   readonly #delivered = new Set<number>();
-  /** The keys of the runs whose caller may find an earlier run that no live worker attends to. */
+  /**
+   * The keys of the runs that may be queued despite `overlap: 'skip'`, because their caller may find the earlier run
+   * abandoned.
+   */
   readonly #mayWait = new Set<string>();
-  /** Each worker and job for which it has started a task. */
+  /** Has `WORKER JOB` for each worker that has started a task of that job. */
   readonly #atWork = new Set<string>();
 
   constructor(truth: Truth) {
     this.#truth = truth;
   }
 
-  /** A worker that has started a task of the job attends to all its runs. */
+  /**
+   * Notes a call of `run`. A worker that has already started a task of the job must skip an overlapping run, but any
+   * other may queue it.
+   */
   called({ job, run }: Run, worker: string): void {
     if (!this.#atWork.has(`${worker} ${job}`)) this.#mayWait.add(keysOfJob(job).open + run);
   }
 
-  /** A task has started, on the worker with this name. */
+  /** Checks that a starting task has a recorded attempt of this worker, and that the attempt starts only once. */
   started({ job, run }: Run, number: number, worker: string): Start {
     const versions = this.#versionsOf(keysOfJob(job).open + run);
     const attempts = versions.flatMap((version) => parseRecord(version.value).attempts);
@@ -52,7 +60,10 @@ export class JobChecks {
     return start;
   }
 
-  /** The task's value is its token. */
+  /**
+   * Checks the result of a call of `run` against the committed records. A simulated task returns the token of its
+   * attempt.
+   */
   resolved(run: Run, result: RunOnceResult<number>): void {
     const ends = this.#endsOf(run);
     const hasSucceeded = ends.some(({ end }) => end!.state !== 'failed');
@@ -74,7 +85,10 @@ export class JobChecks {
     return [...this.#truth.keys.keys()].filter((key) => prefixes.some((prefix) => key.startsWith(prefix)));
   }
 
-  /** `mayFail` says whether an injected fault explains the failure of an attempt that has behaved. */
+  /**
+   * Checks every committed version of the runs' records. `mayFail` says whether an injected fault explains the failure
+   * of an attempt whose task was planned to succeed.
+   */
   checkRecords(mayFail: (worker: string, token: number) => boolean): void {
     for (const job of Object.keys(jobDefinitions) as JobName[]) {
       const keys = keysOfJob(job);
@@ -86,7 +100,10 @@ export class JobChecks {
     }
   }
 
-  /** Another worker may queue a run sooner, and a worker that closes may give a call up. */
+  /**
+   * Checks that each worker's runs are queued in the order of its calls. It leaves out runs with several callers,
+   * because another may queue them sooner, and closing workers, which may give a call up.
+   */
   checkOrderOfCalls(workers: readonly { readonly calls: readonly Run[]; readonly isClosing: boolean }[]): void {
     const allCalls = workers.flatMap(({ calls }) => calls);
     for (const { calls } of workers.filter(({ isClosing }) => !isClosing)) {

@@ -1,4 +1,4 @@
-// What happens to the workers of `defineJob` in a simulated run.
+// Draws the calls and faults for the workers of `defineJob` in a simulation.
 import type { Random } from '@synod/kernel';
 import { drawIndex, type Timed } from '@synod/simulator';
 import type { JobOptions } from '../jobs/api.js';
@@ -6,7 +6,7 @@ import { recordTtl } from './operations.js';
 
 export const jobWorkers = 3;
 
-/** Every worker defines both. The name of the second begins with that of the first. */
+/** The two jobs that every worker defines. One name is a prefix of the other, to test that their keys stay apart. */
 export const jobDefinitions = {
   ticks: { ttl: 2, attempts: 3, pauseMs: 200, limitMs: 4_000, overlap: 'wait', keep: recordTtl },
   'ticks/skipped': { ttl: 3, attempts: 2, pauseMs: 200, limitMs: 4_000, overlap: 'skip', keep: Infinity },
@@ -15,8 +15,9 @@ export const jobDefinitions = {
 export type JobName = keyof typeof jobDefinitions;
 
 /**
- * What the task does in one attempt. `is slow` exceeds `limitMs`, and `blocks` stalls its process for longer than the TTL. `locks`
- * does the last part of its work under a lock of its own, and goes on without it if that is refused.
+ * The behaviour of the task in one attempt. `is slow` exceeds `limitMs`, and `blocks` stalls its process for longer
+ * than the TTL. `locks` does the last part of its work under a lock of its own, and goes on without it if that is
+ * refused.
  */
 export type Behaviour = 'returns' | 'throws' | 'crashes' | 'is slow' | 'blocks' | 'locks';
 
@@ -24,7 +25,7 @@ export type Behaviour = 'returns' | 'throws' | 'crashes' | 'is slow' | 'blocks' 
 export interface RunPlan {
   readonly job: JobName;
   readonly run: string;
-  /** For its first starts. Later ones return. */
+  /** The behaviour of each of the first attempts. In later attempts, the task just returns. */
   readonly behaviours: readonly Behaviour[];
   readonly holdMs: number;
   /** The task reads neither its signal nor its token. */
@@ -36,9 +37,11 @@ const behaviours: readonly Behaviour[] = ['throws', 'throws', 'crashes', 'is slo
 
 export type JobOperation = { readonly worker: number } & (
   | ({ readonly type: 'job-run' } & RunPlan)
-  /** The operator's command, from a client of its own. */
+  /** The command `synod kv jobs retry`, which is sent from a separate client. */
   | ({ readonly type: 'job-retry' } & Pick<RunPlan, 'job' | 'run'>)
-  /** It heals after `forMs`, or a new process starts then. For `close`, `ms` is the grace period. */
+  /**
+   * A fault of a worker. It heals after `forMs`, or a new process starts then. For `close`, `ms` is the grace period.
+   */
   | {
       readonly type: 'job-trouble';
       readonly trouble: (typeof troubles)[number];
@@ -49,7 +52,7 @@ export type JobOperation = { readonly worker: number } & (
 
 export const jobOperationTypes: readonly JobOperation['type'][] = ['job-run', 'job-retry', 'job-trouble'];
 
-/** Each of `moments` begins a few ticks in a row, among troubles of the workers. */
+/** Draws a series of three runs for each of `moments`, together with retries and faults of the workers. */
 export function drawJobOperations(random: Random, moments: readonly number[]): Timed<JobOperation>[] {
   const oneOf = <const T>(items: readonly T[]): T => items[drawIndex(random, items.length)]!;
   const worker = (): number => drawIndex(random, jobWorkers);

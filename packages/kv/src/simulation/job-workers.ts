@@ -22,9 +22,9 @@ interface Worker extends Client {
   readonly name: string;
   readonly jobs: ReadonlyMap<JobName, Job<number>>;
   readonly startedAt: number;
-  /** The runs that it has asked for, in order. */
+  /** The runs that this worker has asked for, in order. */
   readonly calls: RunPlan[];
-  /** How many of its calls have not ended. */
+  /** How many of this worker's calls of `run` have not ended. */
   openCalls: number;
   hasCrashed: boolean;
   isClosing: boolean;
@@ -57,7 +57,7 @@ export class JobWorkers {
     return this.#operator ? [...this.#current, this.#operator] : [...this.#current];
   }
 
-  /** What has yet to end after healing. */
+  /** Names the runs, workers and retries that the simulation must still wait for after the faults have ended. */
   get unfinished(): string[] {
     const busy = [...this.#all.values()].filter((worker) => worker.process.isAlive && worker.openCalls > 0);
     const away = this.#current.filter(({ process, isClosing }) => isClosing || !process.isAlive);
@@ -68,7 +68,7 @@ export class JobWorkers {
   operate(operation: JobOperation): void {
     const worker = this.#current[operation.worker]!;
     if (operation.type === 'job-retry') return void this.#retry(operation.job, operation.run);
-    // A tick that fires while no process runs is not made up for.
+    // An operation for a worker that is down is dropped, and not made up for later.
     if (!worker.process.isAlive) return;
     if (operation.type === 'job-run') return worker.process.run(() => void this.#call(worker, operation));
     const { trouble, ms, forMs } = operation;
@@ -84,7 +84,7 @@ export class JobWorkers {
     for (const { process } of this.#all.values()) process.heal();
   }
 
-  /** After healing, a run of each job is done at its first attempt. */
+  /** Requests one more run of each job after the faults have ended. Each must succeed for its caller. */
   callEachJob(): void {
     for (const job of Object.keys(jobDefinitions) as JobName[])
       this.operate({ type: 'job-run', worker: 0, job, run: 'healed', behaviours: [], holdMs: 0, isBlind: false });
@@ -170,7 +170,7 @@ export class JobWorkers {
     }
   }
 
-  /** Resolves to the token of its attempt. */
+  /** The task of every simulated job. It behaves as its run's plan says, and resolves to the token of its attempt. */
   async #task(worker: Worker, job: JobName, context: JobContext): Promise<number> {
     const { id: run, attempt } = context;
     const plan = this.#plans.get(`${job} ${run}`)!;
@@ -205,7 +205,10 @@ export class JobWorkers {
     await new Promise(() => {});
   }
 
-  /** The wait outlasts every outage, so only a close refuses it. */
+  /**
+   * Takes another lock from inside a task, and returns whether that was cancelled. The wait outlasts every outage, so
+   * only a close refuses it.
+   */
   async #isLockRefused({ kv, name }: Worker): Promise<boolean> {
     const options = { ttl: 2, timeoutMs: Infinity, value: name };
     const error = await kv.lock('part of a job', () => undefined, options).catch((thrown: unknown) => thrown);

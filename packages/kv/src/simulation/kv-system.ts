@@ -47,16 +47,20 @@ const temporaryKey = /^(lock|run-once\/(job-)?lock|ttl|service)/;
 /** The share of commands at which a server halts, in one run of three. */
 const haltRate = 0.0005;
 const slowRestoreMs = 100;
-/** The levels of the releases 0.2.0, 0.3.0 and 0.4.0. */
+/** The feature levels of the releases 0.2.0, 0.3.0 and 0.4.0. */
 const earlierLevels = [1, importLevel, emptiedLevel];
-/** With these, a queue of a few contenders makes a client sleep, and read further windows. */
+/**
+ * Limits so low that even a short lock queue makes a client use its code for long ones: watching one key, and reading
+ * in growing windows.
+ */
 const shortQueues: QueueLimits = { windows: [3, 5], near: 1, wakeAhead: 2 };
 
 /**
- * The store, its lease clock and its clients, under the faults and the operator of the replica. Clients are cut off, slow,
- * repeated, stalled and crashed. In all runs: linearizable keys, mutual exclusion, rising tokens, exact guards and counts, gapless
- * watches, and jobs that are never lost. A call fails, and a watch ends, only for an injected fault. After healing every call ends, each kind of call
- * succeeds, and no key or lease of a living client is left over.
+ * Simulates the store, its lease clock and its clients, under the faults and the operator of the replica. Clients are
+ * cut off, slow, repeated, stalled and crashed. Every run checks for linearizable keys, mutual exclusion, rising
+ * tokens, exact guards and counts, gapless watches, and jobs that are never lost. A call fails, and a watch ends, only
+ * for an injected fault. After healing every call ends, each kind of call succeeds, and no key or lease of a living
+ * client is left over.
  */
 export const kvSystem: System = {
   ...replicaSystem,
@@ -100,10 +104,12 @@ export const kvSystem: System = {
       const counts = drawCounts(seededRandom(seed, 'counts'), draw.scaled, operations);
       return [...operations, ...jobs.filter(({ at }) => at <= lastAt), ...schedules, ...counts];
     });
-    // Calls may come after the healing has begun. A worker's fault may not, because the checks then excuse nothing.
+    // Drop the faults of workers that would begin after the healing, when the checks excuse no failure. Calls may still
+    // come then.
     const isLateFault = (operation: Timed<Operation>): boolean =>
       'trouble' in operation && operation.at >= schedule.forMs;
-    // Its commands and snapshots are larger than those of the replica's own system.
+    // Raise the limits, because the store's commands and snapshots are larger than those of the replica's own
+    // simulation.
     const snapshotEvery = limits['snapshotEvery']! * 4;
     const leastLogBytes = limits['leastLogBytes']! * 10;
     const blockBytes = limits['blockBytes']! * 10;
@@ -126,7 +132,7 @@ class Run implements RunningSystem<Operation> {
   readonly #remote: Client[];
   readonly #jobs: JobWorkers;
   readonly #schedules: ScheduleWorkers;
-  /** The index of the first command that enabled a level. */
+  /** The index of the first command that enabled a feature level. */
   #enabledAt = Infinity;
   readonly #haltRandom: Random;
   #mayHalt = false;
@@ -152,7 +158,8 @@ class Run implements RunningSystem<Operation> {
     this.#mayHalt = this.#haltRandom() < 1 / 3;
     this.#jobs = new JobWorkers(simulation, this.#workload, (index) => this.#connect(index));
     this.#schedules = new ScheduleWorkers(simulation, this.#workload, (index) => this.#connect(index));
-    // A swap crashes its server without asking, even if it then finds no disk that it may mount.
+    // Record disk swaps here, and not in `allows`. A swap crashes its server without asking, even if it then finds no
+    // disk to mount.
     for (const fault of schedule.faults.filter(({ kind }) => kind === 'swapped-disk')) {
       simulation.after(fault.at, () => this.#workload.disturbances.ofServers(fault));
     }
@@ -165,7 +172,8 @@ class Run implements RunningSystem<Operation> {
   allows(fault: Fault): boolean {
     const isAllowed = this.#cluster.allows(fault);
     if (fault.kind === 'swapped-disk') return isAllowed;
-    // A disk that lies asks only whether it may lose anything, when the power has failed already.
+    // For a disk that lies about its syncs, `allows` only decides whether data may be lost. The power has already
+    // failed, so the outage is recorded either way.
     const crashesAnyway = 'downMs' in fault;
     if (isAllowed || crashesAnyway) this.#workload.disturbances.ofServers(fault);
     return isAllowed;
@@ -192,7 +200,7 @@ class Run implements RunningSystem<Operation> {
     const { client: index } = operation;
     const client = isRemote(index) ? this.#remote[index] : this.#servers.get(this.#cluster.pick(index))?.client;
     if (!client?.process.isAlive) {
-      // A client that finds no server has made its attempt too.
+      // The operation counts as made, although its embedded client has no running server.
       this.#workload.excuse('an embedded client without a server');
       return true;
     }
@@ -201,7 +209,8 @@ class Run implements RunningSystem<Operation> {
       return true;
     }
     const { type, ms, forMs } = operation;
-    // A reset is over at once. What was sent during a delay, or is repeated, arrives up to `ms` after the end.
+    // Record how long the fault can affect the client. A reset is over at once. What was sent during a delay, or is
+    // repeated, arrives up to `ms` after the end.
     this.#workload.disturbances.ofClient(client.process, type === 'reset' ? 0 : forMs + ms);
     if (type === 'delay') client.process.delay(ms / 4, ms);
     else client.process[type](ms);
@@ -218,7 +227,7 @@ class Run implements RunningSystem<Operation> {
     this.#jobs.heal();
     this.#schedules.heal();
     let intact: NodeId[] = [];
-    // It is read in the same step, because the simulation goes on during the await.
+    // Capture `intact` inside the condition, because the simulation moves on before the `await` returns.
     await this.#until('every change has ended', () => {
       const found = this.#cluster.isIdle ? this.#cluster.intact : undefined;
       intact = found ?? [];
@@ -234,7 +243,7 @@ class Run implements RunningSystem<Operation> {
     await this.#callAfterHealing(intact, janitor);
     await this.#untilNone('a schedule ticks', () => this.#schedules.unfinished, janitor);
 
-    // A client that closes tries for three seconds only.
+    // Give pending clean-ups some time first, because a closing client retries them for only three seconds.
     await sleep(this.#clock, 2_000);
     const embedded = [...this.#servers.values()].flatMap(({ client }) => client ?? []);
     const workers = [...this.#jobs.clients, ...this.#schedules.clients, ...this.#schedules.operators];
@@ -242,7 +251,7 @@ class Run implements RunningSystem<Operation> {
     for (const client of living) workload.closed.add(client);
     await Promise.all(living.map(({ kv, process }) => kv.close().then(() => process.crash())));
 
-    // The closed clients have left nothing behind.
+    // Check that the closed clients have left no keys or leases behind.
     const machines = intact.map((id) => this.#servers.get(id)!.node.machine);
     await this.#untilNone('no key is left over', () => this.#keysLike(temporaryKey), janitor);
     const leases = (): Lease[] => machines.flatMap(({ state }) => [...state.leases.values()]);
@@ -264,17 +273,18 @@ class Run implements RunningSystem<Operation> {
   /** A remote and an embedded client that have lived through the faults make one call of each kind. None may fail. */
   async #callAfterHealing(intact: readonly NodeId[], janitor: Client): Promise<void> {
     const workload = this.#workload;
-    // Other choices of a run depend on the remainders of its seed.
+    // Divide by 8, so that the choice of clients is independent of the variants that `seed % 4` and `seed % 8` select.
     const turn = Math.floor(this.simulation.seed / 8);
     const embedded = (): Client | undefined => this.#servers.get(intact[turn % intact.length]!)!.client;
     await this.#until('every member starts', () => embedded() !== undefined);
-    // A learner may have joined just before the end.
+    // Wait until no member lags, because a learner may have joined just before the faults ended.
     const hasCaughtUp = (id: NodeId): boolean => this.#servers.get(id)!.node.replica?.status().lag === 0;
     await this.#until('every member catches up', () => intact.every(hasCaughtUp));
     await sleep(this.#clock, Math.max(0, workload.disturbances.calmAt - this.simulation.now));
     workload.isHealed = true;
     const callers = [this.#remote[turn % remoteClients]!, embedded()!];
-    // A client that has been idle may still have to leave a removed server, and the other calls would compact meanwhile.
+    // Let both clients find a working server first. An idle one may still point at a removed server, and the other's
+    // calls would compact the history while it fails over.
     await Promise.all(callers.map(({ kv }) => kv.revision()));
     for (const [round, caller] of callers.entries()) {
       for (const operation of eachKindOfCall(round)) workload.start(caller, operation);
@@ -284,12 +294,12 @@ class Run implements RunningSystem<Operation> {
     await this.#untilNone('each kind of call succeeds', open, janitor);
   }
 
-  /** Ends the embedded clients of all other servers. */
+  /** Ends the embedded clients of the servers that are not in `intact`. */
   #endClientsOutside(intact: readonly NodeId[]): void {
     for (const [id, { client }] of this.#servers) {
       if (intact.includes(id)) continue;
       client?.process.crash();
-      // Its server may still be running, and would go on waking its registrations.
+      // Close the client too. Its server may still be running, and would go on waking its registrations.
       void client?.kv.close();
     }
   }
@@ -304,11 +314,12 @@ class Run implements RunningSystem<Operation> {
   }
 
   /**
-   * A long lease without keys stays if the answer to its grant was lost, if a late copy has granted it again, or if its
-   * client has died. That of a `ttl` needs its client only before level 2.
+   * Whether a lease may be left over at the end. A long lease without keys stays if the answer to its grant was lost,
+   * if a late copy has granted it again, or if its client has died. The lease of a write's `ttl` depends on its client
+   * for its removal only before feature level 2.
    */
   #mayStay({ id, ttl, renewal }: Lease): boolean {
-    // The lease of a record stays with it, or without it if the outcome of a write was unknown.
+    // The lease of a job's record or of a counter may stay, even without its key if the outcome of a write was unknown.
     if (ttl === recordTtl) return true;
     const { truth } = this.#workload;
     const change = truth.changes.find(({ lease }) => lease === id);
@@ -323,7 +334,10 @@ class Run implements RunningSystem<Operation> {
     return this.#untilNone(goal, () => (holds() ? [] : ['']), janitor);
   }
 
-  /** The janitor removes what dead clients have left under long leases, as their expiry would. */
+  /**
+   * Waits until `left` returns nothing, and fails after three simulated minutes. Meanwhile the client `janitor` removes
+   * the keys that dead clients have left under long leases, as their expiry would.
+   */
   async #untilNone(goal: string, left: () => readonly unknown[], janitor?: Client): Promise<void> {
     const deadline = this.simulation.now + 180_000;
     while (left().length > 0) {
@@ -349,16 +363,20 @@ class Run implements RunningSystem<Operation> {
   #remove({ key, lease }: Change, janitor: Client): Promise<unknown> {
     this.#workload.giveUp(key);
     const calls: Promise<unknown>[] = [janitor.kv.delete(key)];
-    // The lease of a `ttl` must go with its key, without help.
+    // Do not revoke the lease of a key with a `ttl`: the simulation checks that deleting the key is enough to end it.
     if (!key.startsWith('ttl/')) {
-      // An intruder may have rewritten a contender's key without its lease, but the key ends with that lease's id.
+      // An intruder may have rewritten a contender's key without its lease, but the key's name ends with that lease's
+      // id.
       const id = lockKey.test(key) ? BigInt(`0x${key.split('/').at(-1)}`) : lease;
       calls.push(janitor.kv.revoke(id));
     }
     return Promise.allSettled(calls);
   }
 
-  /** The last client has one endpoint, a balancer. The others know all servers, each in its own order. */
+  /**
+   * Creates a remote client. The last client has one endpoint, a balancer. The others know all servers, each in its own
+   * order.
+   */
   #connect(index: number): Client {
     const { nodes } = this.simulation;
     const process = new ClientProcess(this.#clock, this.#random, 0.96 + 0.08 * this.#random());
@@ -371,7 +389,10 @@ class Run implements RunningSystem<Operation> {
     return { process, kv };
   }
 
-  /** In one run of four some founders first run an earlier release, until they restart. */
+  /**
+   * Creates the state machine of a starting server. In one run of four, some initial members act as an earlier release
+   * until they restart.
+   */
   readonly #machine: Machine = (address, clock, random) => {
     const { seed, now } = this.simulation;
     const earlierLevel = earlierLevels[Math.floor(seed / 4) % earlierLevels.length]!;
@@ -430,7 +451,8 @@ class Run implements RunningSystem<Operation> {
     const process = new ClientProcess(node.clock, this.#random);
     // In one run of four the servers answer as etcd 3.7 does.
     const playsEtcd = this.simulation.seed % 4 === 2;
-    // In one run of eight some ports have no batches, as behind etcd's proxy, so a repeat may have to take another form.
+    // In one run of eight some ports have no batches, as behind etcd's proxy, so a call that was sent in a batch may
+    // have to be repeated with etcd's methods.
     const isBehindProxy = this.simulation.seed % 8 === 1 && this.#random() < 0.5;
     const takesBatches = server.level > 1 && !playsEtcd && !isBehindProxy;
     server.port = new MemoryPort(node, takesBatches, playsEtcd);
@@ -464,13 +486,15 @@ function clockOf(simulation: OperatedCluster<Command>['simulation']): Clock {
   };
 }
 
-/** Whether they agree in their revisions, their sizes and their numbers of leases. */
+/** Whether the state machines agree in their revisions, their sizes and their numbers of leases. */
 function areAlike(machines: readonly KvNode['machine'][]): boolean {
   const summaries = machines.map(({ state, bytes }) => `${state.store.revision} ${bytes} ${state.leases.size}`);
   return new Set(summaries).size === 1;
 }
 
-/** With a clock, the snapshot takes some time, in which reads and watches arrive. */
+/**
+ * Streams the chunks of a snapshot. With a clock it waits first, so that reads and watches arrive during the restore.
+ */
 async function* streamOf(chunks: readonly Uint8Array[], clock: Clock | undefined): AsyncGenerator<Uint8Array> {
   if (clock) await sleep(clock, slowRestoreMs);
   yield* chunks;

@@ -5,7 +5,7 @@ import { oncePrefixes } from '../protocol/job-keys.js';
 import type { Change } from '../store/revisions.js';
 import type { Truth } from './truth.js';
 
-/** Checks the calls of `runOnce` against what has been committed. No record expires within a run. */
+/** Checks the calls of `runOnce` against what has been committed. No record expires during a simulation. */
 export class OnceJobs {
   readonly #truth: Truth;
   /** For the token of each run that has returned before its signal fired: the id of its call. */
@@ -16,8 +16,9 @@ export class OnceJobs {
   }
 
   /**
-   * `isSafe`: the lock was not broken, and no clock was wrong. Otherwise a caller that has not heard of its loss may
-   * start late, but never if the record is older than its place in the queue.
+   * Checks the start of a task. It must not start after the record of completion if `isSafe`, which means that its lock
+   * was not broken and no clock was wrong. Otherwise a caller that has not heard of its lost lock may start late, but
+   * never if the record is older than its place in the queue.
    */
   started(name: string, { token }: Holding, isSafe: boolean, limit = Infinity): void {
     const record = this.#recordOf(name);
@@ -25,7 +26,8 @@ export class OnceJobs {
     const versions = this.#attemptsOf(name);
     const own = versions.findIndex(({ record }) => attemptOf(record, token));
     invariant(own >= 0, () => `an attempt of the job ${name} is recorded before its task starts`);
-    // It has waited since its key was made, together with every caller that has started since.
+    // Count the attempts recorded since this caller joined the lock's queue, at revision `token`. Their callers have
+    // waited together with it.
     const tokens = versions
       .slice(0, own)
       .flatMap(({ mod, record }) => (mod > token ? record.attempts.at(-1)!.token : []));
@@ -36,7 +38,7 @@ export class OnceJobs {
     invariant(counted.size < limit, () => `callers that wait together start the job ${name} at most ${limit} times`);
   }
 
-  /** A call has rejected because its attempts are used up. */
+  /** Checks that a call which has rejected for lack of attempts was preceded by at least `limit` starts. */
   exhausted(name: string, limit = Infinity): void {
     const starts = this.#attemptsOf(name).at(-1)?.record.attempts.length ?? 0;
     invariant(starts >= limit, () => `a call for the job ${name} gives up only after ${limit} starts`);
@@ -46,7 +48,10 @@ export class OnceJobs {
     if (!signal.aborted) this.#completed.set(token, id);
   }
 
-  /** A task that reads nothing of its lock is complete whenever it returns. Returns the token of its attempt. */
+  /**
+   * Notes the return of a task that has not read its signal, guard or token, and so is always complete. Returns the
+   * token of its attempt.
+   */
   returnedBlindly(name: string, id: string): number {
     const attempts = this.#attemptsOf(name).flatMap(({ record }) => record.attempts);
     const own = attempts.findLast(({ host }) => host === id);
@@ -74,7 +79,8 @@ export class OnceJobs {
       const queue = this.#truth.keysAt(prefix, change.mod);
       const contenders = queue.filter(({ key, lease }) => key === prefix + lease.toString(16));
       const [holder] = contenders.sort((a, b) => a.create - b.create);
-      // Any holder may record a completion that its runner has noted.
+      // Another holder of the lock may write the record, if the process that ran the task has noted its completion in
+      // `completedBy`.
       const isNoted = this.#attemptsOf(name).some(({ record }) => record.completedBy === tokenOf(change));
       invariant(
         holder && (holder.value === id || isNoted),

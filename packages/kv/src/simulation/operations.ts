@@ -47,7 +47,9 @@ type Action =
   | (OnKey & { readonly type: 'register-update'; readonly ttl: number })
   /** `mirror` is a watch that begins with the current keys. */
   | { readonly type: 'watch' | 'mirror' }
-  /** `other-calls` is made only after healing. */
+  /**
+   * `observe` follows the holder of a lock. `other-calls` runs `makeOtherCalls`, and only after the faults have ended.
+   */
   | { readonly type: 'observe' | 'other-calls'; readonly name: string }
   | (OnLock & { readonly type: 'lock' | 'elect'; readonly id: string; readonly permits: number })
   /** Takes a lock once for each of `ids`, with a pause after each release. */
@@ -57,7 +59,7 @@ type Action =
       readonly permits: number;
       readonly pauseMs: number;
     })
-  /** If `throws`, its task fails. */
+  /** A call of `runOnce`. If `throws`, its task fails. */
   | (OnLock & {
       readonly type: 'run-once';
       readonly id: string;
@@ -74,7 +76,10 @@ type Action =
 
 type JobVariant = Pick<Extract<Action, { type: 'run-once' }>, 'attempts' | 'isBlind'>;
 
-/** What a client does. `client` is the index of a remote one; a fraction selects the embedded client of a running server. */
+/**
+ * One operation of a client. `client` is the index of a remote one; a fraction selects the embedded client of a running
+ * server.
+ */
 export type KvOperation = Action & { readonly client: number };
 
 export function isRemote(client: KvOperation['client']): boolean {
@@ -146,14 +151,17 @@ export function drawOperations({ random, scaled, moment }: OperationDraw): Timed
   ];
 }
 
-/** Jobs and updated registrations, at the moments of other operations. With its own `random`, it changes none of those. */
+/**
+ * Draws calls of `runOnce` and updated registrations, at the times of other operations. It has its own `random`, so
+ * that it does not change which other operations a seed gives.
+ */
 export function drawServices(
   random: Random,
   scaled: OperationDraw['scaled'],
   others: readonly Timed<KvOperation>[],
 ): Timed<KvOperation>[] {
   const dice = new Dice(random, others.length);
-  // The name of each job begins with that of the last.
+  // Each name is a prefix of the next, to test that their keys stay apart.
   const names = Array.from({ length: scaled(4) }, (_, index) => `job${'/1'.repeat(index)}`);
   const variants: JobVariant[] = [{}, { attempts: 1 }, { isBlind: true }, { attempts: 2 }];
   const jobs = names.flatMap((name, i) => drawJob(dice, name, variants[i % variants.length]!, dice.momentOf(others)));
@@ -161,7 +169,10 @@ export function drawServices(
   return [...jobs, ...updates];
 }
 
-/** Contenders that come at once and come back, so that queues grow long and clients have leases granted ahead. */
+/**
+ * Draws groups of contenders that ask for a lock at the same time and repeatedly, so that queues grow long and clients
+ * use spare leases.
+ */
 export function drawCrowds(
   random: Random,
   scaled: OperationDraw['scaled'],
@@ -171,7 +182,7 @@ export function drawCrowds(
   return Array.from({ length: scaled(1) }, () => drawCrowd(dice, dice.momentOf(others))).flat();
 }
 
-/** Copies of keys and of holders, which run until their client ends. */
+/** Draws watches that mirror keys, and observers of a lock's holder. Both run until their client ends. */
 export function drawCopies(
   random: Random,
   scaled: OperationDraw['scaled'],
@@ -184,7 +195,10 @@ export function drawCopies(
   ]).flat();
 }
 
-/** Clients that raise one counter at about the same time. A counter has room for 26 calls. */
+/**
+ * Draws clients that raise one counter at about the same time. Each call takes two bits of a safe integer, so a counter
+ * has room for 26 calls.
+ */
 export function drawCounts(
   random: Random,
   scaled: OperationDraw['scaled'],
@@ -208,7 +222,7 @@ export function drawCounts(
 
 /** One call of each kind, for a client after healing. Each such client has its own `round`. */
 export function eachKindOfCall(round: number): KvOperation[] {
-  // No schedule has so many operations, so these ids are new.
+  // Start far above the ids of the drawn operations, so that these ids are unique.
   const firstId = (round + 1) * 1_000_000_000;
   const id = (index: number): string => `v${firstId + index}`;
   const waiting = { ttl: longTtl, waitMs: noLimit, holdMs: 0 };
@@ -250,7 +264,7 @@ function drawLock(dice: Dice, id: string): Action {
   return { id, type, name, permits, waitMs, holdMs, ttl };
 }
 
-/** It draws its own client, which must be a remote one. An embedded client suffers the faults of its server. */
+/** Draws a fault, and the remote client that it hits. An embedded client suffers the faults of its server. */
 function drawTrouble(dice: Dice): KvOperation {
   const ms = 10 ** (1.5 + 2 * dice.random()); // about 30 ms to 3 s
   const forMs = 10 ** (2 + 2.2 * dice.random()); // about 100 ms to 16 s
@@ -259,7 +273,10 @@ function drawTrouble(dice: Dice): KvOperation {
   return { client, type, ms, forMs };
 }
 
-/** Three callers fire at the same time, as a scheduler's do. Sometimes an intruder follows. */
+/**
+ * Draws three simultaneous calls of `runOnce` for one name. Sometimes another client then tampers with a key or lease
+ * of their lock.
+ */
 function drawJob(dice: Dice, name: string, variant: JobVariant, at: number): Timed<KvOperation>[] {
   const calls = Array.from({ length: 3 }, (): Timed<KvOperation> => {
     const waitMs = dice.oneOf([noLimit, noLimit, noLimit, 0, 3_000]);

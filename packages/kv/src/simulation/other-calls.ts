@@ -4,7 +4,10 @@ import { ignoring } from '../protocol/errors.js';
 import { longTtl } from './operations.js';
 import type { Truth } from './truth.js';
 
-/** Makes the calls that no other operation is about, below a name that nobody else uses. */
+/**
+ * Calls and checks the client's methods that no other simulated operation covers. Nobody else may use the keys below
+ * `name`.
+ */
 export async function makeOtherCalls(kv: FullKv, name: string, truth: Truth): Promise<void> {
   const lease = await kv.lease({ ttl: longTtl });
   // The key is that of a contender for the lock `name`.

@@ -3,7 +3,10 @@ import type { Held } from '../protocol/api.js';
 import type { Change } from '../store/revisions.js';
 import type { Truth } from './truth.js';
 
-/** Checks holders against the committed queue. Unlike the check of their signals, it depends on no clock and no intruder. */
+/**
+ * Checks the holders of locks against the committed queue. Unlike the check of their signals, this holds even with
+ * wrong clocks, or if another client tampers with the keys.
+ */
 export class QueueChecks {
   readonly #truth: Truth;
   readonly #usedLeases = new Set<bigint>();
@@ -12,7 +15,10 @@ export class QueueChecks {
     this.#truth = truth;
   }
 
-  /** A task has begun. Older contenders only leave, so if it ever was a holder, it was one while its key was last intact. */
+  /**
+   * Checks that a starting task has been granted its lock. Older contenders can only leave, so it is enough to look at
+   * the last revision at which the task's key was intact.
+   */
   began(name: string, held: Held): void {
     const writes = this.#truth.changes.filter(({ key, mod }) => key === held.guard.key && mod >= held.token);
     const lease = writes[0]?.lease ?? 0n;
@@ -26,7 +32,7 @@ export class QueueChecks {
     this.#usedLeases.add(lease);
   }
 
-  /** A transaction with the guard has succeeded at a revision. */
+  /** Checks that a contender whose guarded transaction has succeeded held the lock at that revision. */
   guarded(name: string, held: Held, revision: number): void {
     invariant(this.#isHolder(name, held, revision), () => `the guard of ${name} holds only for a holder`);
   }

@@ -25,7 +25,10 @@ export type ScheduleOperation =
   | { readonly type: 'schedule-start'; readonly options: ScheduleOptions; readonly hasWrongClocks: boolean }
   /** The operator pauses the job, and resumes it after `forMs`. */
   | { readonly type: 'schedule-pause'; readonly forMs: number }
-  /** It ends after `forMs`. A `sleep` of all machines moves every wall clock by `ms`, and a `wrong clock` only one. */
+  /**
+   * A fault of a worker, which ends after `forMs`. A `sleep` of all machines moves every wall clock by `ms`, and a
+   * `wrong clock` only one.
+   */
   | {
       readonly type: 'schedule-trouble';
       readonly scheduler: number;
@@ -60,12 +63,13 @@ export function drawScheduleOperations(random: Random, untilMs: number): Timed<S
       forMs: 20_000 * random(),
     });
   }
-  // Workers with wrong clocks disagree on which ticks fall into a pause.
+  // Pause only if all clocks are right. Workers with wrong clocks disagree on which ticks fall into a pause.
   if (!hasWrongClocks && random() < 0.6) {
     operations.push({ at: untilMs * random(), type: 'schedule-pause', forMs: 30_000 * random() });
   }
   if (!hasWrongClocks && random() < 0.5) {
-    // A worker queues no tick that is later than `keep`. This one still ends before the warning about dropped ticks is due.
+    // Raise `keep`, because a worker does not queue a dropped tick that is older than that. With 35 seconds, the run's
+    // record still expires before the warning about dropped ticks is due.
     options.keep = 35;
     operations.push(...startBesideLateWorker((untilMs / 2) * random()));
   }
@@ -93,13 +97,16 @@ export class ScheduleWorkers {
   readonly #warnedRanges: TickRange[] = [];
   #options: ScheduleOptions = {};
   #hasWrongClocks = false;
-  /** Each lasts from the first try of `pause` until `resume` has succeeded, in the right time. */
+  /**
+   * The periods in which the job may have been paused, by the true clock: from the first try of `pause` until `resume`
+   * has succeeded.
+   */
   readonly #pauses: { readonly from: number; until: number }[] = [];
-  /** Each lasts from the success of `pause` until the first try of `resume`. */
+  /** The periods in which the job was certainly paused: from the success of `pause` until the first try of `resume`. */
   readonly #certainPauses: { readonly from: number; readonly until: number }[] = [];
   #starts = 0;
   #sleptMs = 0;
-  /** The first tick after all faults have ended and all workers are back, for which nothing is an excuse. */
+  /** The first tick after all faults have ended and all workers are back. Its run must end. */
   #healedTick: number | undefined;
 
   constructor(simulation: SimulationControls, workload: Workload, connect: (index: number) => Client) {
@@ -108,7 +115,7 @@ export class ScheduleWorkers {
     this.#connect = connect;
   }
 
-  /** What has yet to happen after healing. */
+  /** Names the events that the simulation must still wait for after the faults have ended. */
   get unfinished(): string[] {
     if (this.#isPaused) return ['the pause'];
     if (this.#healedTick === undefined) return [];
@@ -121,7 +128,8 @@ export class ScheduleWorkers {
 
   operate(operation: ScheduleOperation): void {
     if (operation.type === 'schedule-start') {
-      // With right clocks, no tick runs twice even if its record expires at once.
+      // With right clocks, no tick runs twice even if its record expires at once. With wrong clocks only the record
+      // prevents that, so it is kept.
       const keep = operation.hasWrongClocks ? Infinity : (operation.options.keep ?? 2);
       this.#hasWrongClocks = operation.hasWrongClocks;
       this.#options = { ...operation.options, keep, ttl: 2, attempts: Infinity, pauseMs: 0, timeZone: 'UTC' };
@@ -146,7 +154,10 @@ export class ScheduleWorkers {
     this.#healedTick = tickAfter(this.#rightTime);
   }
 
-  /** Every tick since the schedule was recorded is queued once, is recorded as dropped, or has fallen into a pause. */
+  /**
+   * Checks that every tick since the schedule was recorded is queued once, is recorded as dropped, or has fallen into a
+   * pause.
+   */
   checkTicks(): void {
     if (this.#healedTick === undefined) return;
     const { changes } = this.#workload.truth;
@@ -163,12 +174,13 @@ export class ScheduleWorkers {
     if (!this.#hasWrongClocks) this.#checkWarnings(queued);
     if (this.#options.missed === 'skip') return;
     for (const { last, reason } of records.flatMap(({ unreported = [] }) => unreported)) {
-      // A pause drops all ticks that were missed before it, because it may queue none.
+      // The tick after a dropped range must have been caught up, unless a pause has dropped the range: a paused job
+      // queues nothing.
       if (reason !== 'pause') invariant(queued.has(idOfTick(last + everyMs)), 'the latest missed tick runs');
     }
   }
 
-  /** No warning names a tick that a scheduler has queued, or one that an earlier warning has named. */
+  /** Checks that no warning names a tick that a scheduler has queued, or one that an earlier warning has named. */
   #checkWarnings(queued: ReadonlySet<string>): void {
     const named = new Set<number>();
     for (const { first, last } of this.#warnedRanges) {
@@ -186,7 +198,10 @@ export class ScheduleWorkers {
     this.#warnedRanges.push({ first: tickInId(first)!, last: tickInId(last)! });
   };
 
-  /** While the store has the pause, no tick is queued and no attempt starts. Afterwards, none of its ticks is queued. */
+  /**
+   * Checks that no tick is queued and no attempt starts while the job is paused, and that no paused tick is queued
+   * afterwards.
+   */
   #checkPauses(): void {
     let isPaused = false;
     const attempts = new Map<string, number>();

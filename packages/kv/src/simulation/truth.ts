@@ -1,7 +1,10 @@
 import type { State } from '../store/state.js';
 import type { Change } from '../store/revisions.js';
 
-/** What has been committed, as the first server to apply it showed it. */
+/**
+ * The committed history of the store, against which the checks compare. Each revision is taken from the first server to
+ * apply it.
+ */
 export class Truth {
   readonly changes: Change[] = [];
   readonly keys = new Map<string, Change>();
@@ -18,7 +21,7 @@ export class Truth {
     this.#onDelete = onDelete;
   }
 
-  /** A server has applied a command. */
+  /** Records the new changes in a server's state. Called after each command that any server applies. */
   applied({ store, leases, level = 1 }: State): void {
     this.level = Math.max(this.level, level);
     this.compacted = Math.max(this.compacted, store.compacted);

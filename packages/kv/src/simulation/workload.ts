@@ -25,11 +25,14 @@ import { Truth } from './truth.js';
 export interface Client {
   readonly kv: FullKv;
   readonly process: ClientProcess;
-  /** Only an embedded client has it: whether its server is a member that runs on its own, whole disk. */
+  /** Set only for an embedded client. Returns whether its server is a member that runs on its own, intact disk. */
   readonly isOnMember?: () => boolean;
 }
 
-/** A holder gives up a tenth of its TTL early. The clock of a remote client may be slow by nearly half of that. */
+/**
+ * The share of a TTL by which the servers' clocks may be wrong without harm. A holder gives up a tenth of its TTL
+ * early. The clock of a remote client may be slow by nearly half of that.
+ */
 const spareShareOfTtl = 0.05;
 /** The error of a job's task that is planned to fail. */
 const plannedFailure = new SynodError('cancelled', 'the task has failed');
@@ -49,7 +52,7 @@ interface OpenCall {
   isDone?: () => boolean;
 }
 
-/** One call of the client's interface, or several in a row, and the state in which it has begun. */
+/** One or several consecutive calls of a client, with the state at their start, by which a failure is judged. */
 interface Attempt {
   readonly client: Client;
   readonly operation: KvOperation;
@@ -75,7 +78,7 @@ export class Workload {
   readonly disturbances: Disturbances;
   /** The clients that have lived to the end, from when they begin to close. */
   readonly closed = new Set<Client>();
-  /** From then on, only the end of its process excuses a call. */
+  /** Set once all faults are over. After that, an outage does not excuse a failed call. */
   isHealed = false;
   readonly #simulation: SimulationControls;
   readonly #queues = new QueueChecks(this.truth);
@@ -85,7 +88,10 @@ export class Workload {
   readonly #holds = new Set<Hold>();
   /** The keys that somebody else has deleted, or may have. */
   readonly #broken = new Set<string>();
-  /** The keys that an intruder has aimed at. */
+  /**
+   * The lock keys that another client (an intruder) has tried to rewrite or delete, or whose lease it has tried to
+   * revoke.
+   */
   readonly #intruded = new Set<string>();
   readonly #lastToken = new Map<string, number>();
 
@@ -131,14 +137,14 @@ export class Workload {
     });
   }
 
-  /** The call that has put a key. */
+  /** Finds the call that has put a key, by the id in the key's value. */
   ownerOf({ key, value }: Change): Owner | undefined {
-    // A record of attempts names its callers too, and outlives them.
+    // A record of attempts also contains the ids of calls, but outlives them, so it has no owner.
     if (key.startsWith(oncePrefixes.attempts)) return undefined;
     return this.#owners.get(/v\d+/.exec(value)?.[0] ?? '');
   }
 
-  /** From now on the key may be deleted at any time. */
+  /** Exempts a key from the checks that it is not deleted early. */
   giveUp(key: string): void {
     this.#broken.add(key);
   }
@@ -154,7 +160,10 @@ export class Workload {
     }
   }
 
-  /** Ends the run if the check throws, because a throw inside a task would pass for the task's own. */
+  /**
+   * Runs a check, and reports a throw as a violation. Inside a task, the throw would otherwise be taken for the task's
+   * own error.
+   */
   check<T>(check: () => T): T | undefined {
     try {
       return check();
@@ -213,7 +222,7 @@ export class Workload {
     return this.disturbances.causeSince(startedAt, client.process);
   }
 
-  /** All versions of the keys that have been below the name of its lock since it began. */
+  /** Returns all versions of the keys that have been in the queue of the call's lock since the call began. */
   #queueDuring({ operation, revision }: Attempt): Change[] {
     if (!('name' in operation)) return [];
     const name = operation.type === 'run-once' ? oncePrefixes.lock + operation.name : operation.name;
@@ -248,7 +257,8 @@ export class Workload {
   async #raiseCounter(client: Client, operation: Of<'count'>): Promise<void> {
     const calls = await Promise.allSettled(this.counters.raise(client.kv, operation.key, operation.calls));
     const errors = calls.flatMap((call) => (call.status === 'rejected' ? [call.reason as Error] : []));
-    // One outage fails several calls, and needs one excuse. It must not hide an error of another kind.
+    // One outage fails several calls, so throw only one error. Pick the most serious, so that the outage hides no other
+    // kind.
     const broken = errors.find((error) => error instanceof InvariantError);
     const worst = broken ?? errors.find((error) => !isTransient(error)) ?? errors[0];
     if (worst) throw worst;
@@ -288,7 +298,8 @@ export class Workload {
     const permits = rest.permits || Infinity;
     const ofTask = { ...operation, type: 'lock', waitMs: noLimit } as const;
     const sinceAsked = this.#attemptOf(client, ofTask);
-    // A client times its release by its own clock, which in a server's process may jump or run fast.
+    // Measure on the client's clock, by which it times its release. In a server's process, that clock may jump or run
+    // fast.
     let endedAt = process.now() + Math.max(waitMs, 0);
     let hasRun = false;
     const task = async (held: Holding): Promise<void> => {
@@ -297,7 +308,8 @@ export class Workload {
       this.check(() => this.#begin(hold));
       try {
         await sleep(process, holdMs);
-        // These calls are the task's own. A loss of the lock fails the first, whenever it has happened.
+        // Judge the task's calls separately from the lock. `setValue` fails after any earlier loss of the lock, so
+        // every fault since the lock was requested can excuse it.
         if (holdMs > 200) await this.#judged(sinceAsked, () => held.setValue(`${id} again`));
         await this.#judged(this.#attemptOf(client, ofTask), () => this.#fence(kv, name, held));
       } finally {
@@ -370,7 +382,10 @@ export class Workload {
     this.count(result.ran ? 'ran' : 'skipped');
   }
 
-  /** The holders whose signals have not fired are within the permits of each. */
+  /**
+   * Checks mutual exclusion as a task starts: the holders whose signals have not fired must not outnumber the permits
+   * of any of them. Also checks that tokens rise.
+   */
   #begin(hold: Hold): void {
     this.#queues.began(hold.name, hold.held);
     for (const each of [hold, ...this.#holds]) this.#excuseEarlyExpiry(each);
@@ -401,13 +416,17 @@ export class Workload {
     return client.process.isAlive && !this.#broken.has(held.guard.key as string) && !held.signal.aborted;
   }
 
-  /** Gives up a holder whose lease has expired before its signal fired, if the clocks were wrong by enough for that. */
+  /**
+   * Exempts a holder from the checks if its lease has expired before its signal fired, and the clocks were wrong by
+   * enough for that.
+   */
   #excuseEarlyExpiry(hold: Hold): void {
     const key = hold.held.guard.key as string;
     const hasExpired = this.truth.expired.has(BigInt(`0x${key.split('/').at(-1)}`));
     if (!hasExpired || !this.#isSafe(hold)) return;
     const ttlMs = hold.ttl * 1000;
-    // Its last renewal is at most a TTL old by its own clock. That of an embedded client is its server's, and may be slow.
+    // Only clock errors within the last TTL count, because the holder has renewed in that time. An embedded client uses
+    // its server's clock, so a slow clock counts for it too.
     const isEmbedded = hold.client.isOnMember !== undefined;
     const { gainedMs, lostMs } = this.disturbances.clockErrorsSince(this.#simulation.now - ttlMs);
     const errorMs = isEmbedded ? gainedMs + lostMs : gainedMs;
@@ -441,7 +460,7 @@ export class Workload {
       return changes[at];
     };
     call.isDone = () => next() === undefined;
-    // It falls behind only while something keeps it from the store.
+    // A watch may fall behind a compaction only if there was an outage since its last event.
     let sinceEvent = this.#attemptOf(client, operation);
     let received = revision;
     try {

@@ -1,6 +1,6 @@
 import type { Clock, Random, Time } from '@synod/kernel';
 
-/** What can go wrong with one client. Each fault lasts until `heal`. */
+/** The faults that a test can inject into one client. All but `reset` and `crash` last until `heal`. */
 export interface ClientFaults {
   /** Nothing reaches the client or leaves it. What it sends meanwhile arrives late, after `heal`. */
   cut(): void;
@@ -10,11 +10,11 @@ export interface ClientFaults {
   repeat(afterMs: number): void;
   /** The client runs no timer and reads no response, as in a long garbage collection. */
   stall(): void;
-  /** Ends all of these. */
+  /** Ends `cut`, `delay`, `repeat` and `stall`. */
   heal(): void;
   /** Breaks the client's connections once. Requests in flight still arrive. */
   reset(): void;
-  /** Ends the client for good, as `kill -9` does. Its calls never settle, and it releases nothing. */
+  /** Ends the client permanently, as `kill -9` does. Its calls never settle, and it releases nothing. */
   crash(): void;
 }
 
@@ -24,18 +24,21 @@ export class ClientProcess implements Clock, ClientFaults {
   readonly onReset = new Set<() => void>();
   isAlive = true;
   repeatAfterMs: number | undefined;
-  /** Its time of day, which a test or a simulation may replace. */
+  /** The client's time of day, which a test or a simulation may replace. */
   wall = (): number => this.now();
   readonly #world: Clock;
   readonly #random: Random;
   readonly #rate: number;
   #wallSet = new AbortController();
   #delayMs: readonly [number, number] = [0, 0];
-  /** What waits for the end of a cut, and of a stall. */
+  /**
+   * The messages held back by `cut`, and below the tasks held back by `stall`. Each list is undefined without its
+   * fault.
+   */
   #inTransit: (() => void)[] | undefined;
   #due: (() => void)[] | undefined;
 
-  /** `rate`: the speed of its clock. */
+  /** `rate` is the speed of this client's clock, relative to `world`. */
   constructor(world: Clock, random: Random, rate = 1) {
     [this.#world, this.#random, this.#rate] = [world, random, rate];
   }
@@ -52,7 +55,10 @@ export class ClientProcess implements Clock, ClientFaults {
     return this.#wallSet.signal;
   }
 
-  /** Wakes its schedules, which would otherwise take up to a minute to see the new time. */
+  /**
+   * Wakes the client's job schedules after the time of day was set. They would otherwise take up to a minute to see the
+   * new time.
+   */
   noticeWallSet(): void {
     this.run(() => {
       this.#wallSet.abort();
@@ -83,7 +89,10 @@ export class ClientProcess implements Clock, ClientFaults {
     else if (this.isAlive) task();
   }
 
-  /** Carries a message in either direction. */
+  /**
+   * Simulates the network for one message in either direction: calls `arrive` after the current delay, and not during a
+   * cut.
+   */
   carry(arrive: () => void, afterMs = 0): void {
     const [least, most] = this.#delayMs;
     const ms = afterMs + least + (most - least) * this.#random();

@@ -32,7 +32,10 @@ export class MemoryPort {
   readonly onEnd = new Set<() => void>();
   readonly #methods = new Map<string, { wire: MethodDefinition<object, object>; handle: Handler }>();
 
-  /** `takesBatches`: false plays etcd, or an earlier release. `omitsLeases` plays etcd 3.7. */
+  /**
+   * With `takesBatches` false, the port imitates etcd or an earlier release. With `omitsLeases`, it leaves the leases
+   * out of `keysOnly` reads, as etcd 3.7 does.
+   */
   constructor(node: KvNode, takesBatches = true, omitsLeases = false) {
     const etcd = new EtcdServices(node, 'http');
     this.node = node;
@@ -54,7 +57,10 @@ export class MemoryPort {
     });
   }
 
-  /** The server's end of a call. It and the functions of its result must run in the server's process. */
+  /**
+   * Opens the server's end of a call. This method and those of the returned stream must run in the server's simulated
+   * process.
+   */
   accept(path: string, metadata: Metadata, reply: (reply: Reply) => void): Stream {
     const { wire, handle } = this.#methods.get(path) ?? {};
     const cancel = (): void => {
@@ -108,7 +114,9 @@ export function memoryClient(
   );
 }
 
-/** Adds the fault `repeat`. */
+/**
+ * A channel over the simulated network. Under the fault `repeat`, it delivers each repeatable request a second time.
+ */
 class MemoryChannel extends Channel {
   readonly #process: ClientProcess;
   readonly #find: () => MemoryPort | undefined;
@@ -172,7 +180,10 @@ class MemoryTransport implements Transport {
     this.#closed.abort();
   }
 
-  /** Carries the messages of one call. Whichever lands first brings the oldest, so each direction keeps its order. */
+  /**
+   * Carries the messages of one call. Delays are random, but each arrival delivers the oldest pending message, so each
+   * direction keeps its order.
+   */
   #connect(port: MemoryPort, path: string, metadata: Metadata, take: (reply: Reply) => void): Stream {
     const process = this.#process;
     const requests: Sent[] = [];

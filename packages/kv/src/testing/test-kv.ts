@@ -14,7 +14,7 @@ import { memoryClient, MemoryPort } from './memory-channel.js';
 const warmUpMs = 500;
 const checkOptions = optionCheck('startTestKv', 'servers');
 
-/** A remote client of a {@link TestKv}. Its `close` lets the time pass that it needs. */
+/** A remote client of a {@link TestKv}. Its `close` advances the test clock until the client has closed. */
 export interface TestClient extends FullKv {
   readonly faults: ClientFaults;
 }
@@ -23,7 +23,7 @@ export interface TestClient extends FullKv {
 export interface TestKv {
   /** The ids of the servers: `S1`, `S2` and so on. */
   readonly servers: readonly string[];
-  /** A new client, which stands for one process of your application. `timeoutMs` is that of `openKv`. */
+  /** Creates a client, which stands for one process of your application. `timeoutMs` is that of `openKv`. */
   client(options?: { readonly timeoutMs?: number | undefined }): TestClient;
   /** Lets so many milliseconds pass, for the servers and all clients. */
   advance(ms: number): Promise<void>;
@@ -36,11 +36,14 @@ export interface TestKv {
    * The result of {@link startTestKv} always has this method.
    */
   setTime?(date: Date | string | number): void;
-  /** Ends a server at once. */
+  /** Crashes a server. Its disk is kept for `restart`. */
   crash(server: string): void;
   /** Starts a server from its disk, after crashing it if it is running. */
   restart(server: string): Promise<void>;
-  /** Servers reach only those of their own group, and the rest form one more. Without groups, all reach each other. */
+  /**
+   * Partitions the network. Servers reach only those of their own group, and the unlisted ones form one more group. A
+   * call without groups ends the partition.
+   */
   partition(...groups: readonly (readonly string[])[]): void;
   /** Ends all servers and clients at once. */
   stop(): Promise<void>;
@@ -89,7 +92,7 @@ export async function startTestKv(options: { readonly servers?: number | undefin
       const faults = new ClientProcess(clock, Math.random);
       faults.wall = () => clock.now() + wallOffsetMs;
       processes.add(faults);
-      // A follower hears of another server's last write only when time passes.
+      // Connect to the leader first. A follower hears of another server's last write only when the test clock advances.
       const leader = cluster.replicas[0]?.status().leader;
       const ids = cluster.ids.sort((a, b) => Number(b === leader) - Number(a === leader));
       const kv = memoryClient(

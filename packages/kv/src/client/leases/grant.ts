@@ -28,11 +28,14 @@ export interface GrantContext {
 export interface Grant {
   readonly id: bigint;
   readonly ttl: number;
-  /** No server began to count the TTL before this. */
+  /** When the request for the lease was sent. No server began to count the TTL before this. */
   readonly sentAt: Moment;
 }
 
-/** The server picks the id, so that a late copy of the request cannot bring a revoked lease back. */
+/**
+ * Asks the store for a new lease. The server picks the id, so that a late copy of the request cannot bring a revoked
+ * lease back.
+ */
 export async function requestGrant(
   { backend, cleanups, clock }: GrantContext,
   ttl: number,

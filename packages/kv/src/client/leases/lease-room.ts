@@ -3,14 +3,20 @@ import { nothingDone } from '@synod/kernel/internal/error-fields';
 import { ownHeapLimit } from '@synod/kernel/internal/own-heap';
 import { MiB, reservedBytes } from '../../common/heap-limit.js';
 
-/** A lease takes about 5 KiB with its signal and its timer. The rest is for a store in the same process. */
+/**
+ * The heap budget for one lease. A lease takes about 5 KiB with its signal and its timer. The rest is for a store in
+ * the same process.
+ */
 const bytesPerLease = 10 << 10;
 const leastLeases = 1_000;
 
 let heapBytes: number | undefined;
 let held = 0;
 
-/** Returns the function that frees it. Throws `SynodError` `resource_exhausted` if the heap has no room for another lease. */
+/**
+ * Reserves heap for one lease, and returns the function that frees the reservation. Throws `SynodError`
+ * `resource_exhausted` if the heap has no room for another lease.
+ */
 export function takeRoomForLease(): () => void {
   heapBytes ??= ownHeapLimit();
   const most = Math.max(leastLeases, (heapBytes - reservedBytes) / bytesPerLease);

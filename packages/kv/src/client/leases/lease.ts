@@ -1,3 +1,6 @@
+// Renews a lease, and fires its signal before the store can expire it. Locks rely on this to tell a holder to stop
+// before the next holder can start. The client counts the TTL from when it sent a renewal, and a server from when it
+// applied that renewal, which is later. So their clocks need not agree, and must only run at about the same speed.
 import { SynodError } from '@synod/kernel';
 import { recognizeAcrossCopies } from '@synod/kernel/internal/copies';
 import type { CallOptions } from '@synod/replica';
@@ -18,11 +21,14 @@ const trustedShare = 0.9;
  * runs at intervals of `every`. If it is more than `late` behind, the next renewal is sent at once. All are shares of the TTL.
  */
 const busyCheck = { from: 1 / 7, every: 1 / 20, late: 1 / 40 };
-/** A lease that was granted ahead is renewed at its first use, unless less than this share of its TTL has passed. */
+/**
+ * A spare lease (one granted in advance) is renewed at its first use, unless less than this share of its TTL has
+ * passed.
+ */
 const freshShare = 1 / 100;
 const retryMs = 50;
 export const defaultTtl = 10;
-/** A timer of Node that is set for longer runs at once. */
+/** The longest delay to give a timer. Node fires a timer at once if its delay overflows a signed 32-bit integer. */
 const maxTimerMs = 2 ** 31 - 2;
 
 function whyStopped(closing: AbortSignal): string {
@@ -32,16 +38,22 @@ function whyStopped(closing: AbortSignal): string {
 
 /** A part of the client that has a lease of its own. */
 interface LeaseOwner {
-  /** Called when the signal fires, which then need not exist, and again when a lease in doubt is lost. */
+  /**
+   * Called when the lease is lost or falls into doubt, even if nobody has read its lazy `signal`. Called again if a
+   * lease in doubt is then lost.
+   */
   readonly lost: () => void;
   /** One attempt to end the lease in the store, together with whatever else the owner has left there. */
   readonly revoke: (options: BackendOptions) => Promise<void>;
 }
 
 /**
- * - `starting`: it is not granted yet, or was granted ahead and waits for its first renewal.
+ * The states of a lease, as its client sees them.
+ *
+ * - `starting`: the lease is not granted yet, or was granted ahead and waits for its first renewal.
  * - `active`: it is renewed, and its holder may rely on it.
- * - `inDoubt`: its deadline has passed, so its signal has fired. It is still renewed, because a store that was down has kept it.
+ * - `inDoubt`: its deadline has passed, so its signal has fired. It is still renewed, because a store that was down has
+ *   kept it.
  * - `lost`: its signal has fired, and it is no longer renewed.
  */
 type LeaseState = 'starting' | 'active' | 'inDoubt' | 'lost';
@@ -55,12 +67,15 @@ export class RenewedLease implements Lease {
     recognizeAcrossCopies(this, 'RenewedLease');
   }
 
-  /** 0 until it is granted. */
+  /** The id that the store has given the lease, or 0 until it is granted. */
   id = 0n;
   ttl: number;
-  /** It was lost because no renewal succeeded in time. */
+  /** Whether the lease's deadline has passed without a successful renewal. */
   hasTimedOut = false;
-  /** Whether it is in doubt at its deadline, and not lost. That keeps others out for as long as its holder is at work. */
+  /**
+   * If true, the lease becomes `inDoubt` at its deadline instead of `lost`: its signal fires, but renewals go on. If
+   * the store still has the lease, that keeps others out while the holder is at work.
+   */
   renewsInDoubt = false;
   readonly #context: ClientContext;
   readonly #clock: KvClock;
@@ -73,7 +88,10 @@ export class RenewedLease implements Lease {
   #revoked: Promise<void> | undefined;
   readonly #owner: LeaseOwner | undefined;
 
-  /** Closing the client waits until it is revoked. */
+  /**
+   * Prepares a lease, which `start` or `adopt` then obtains. From here on, the client's `close` waits for its
+   * revocation.
+   */
   constructor(context: ClientContext, ttl = defaultTtl, owner?: LeaseOwner) {
     const { backend, clock, cleanups, closing } = context;
     closing.throwIfAborted();
@@ -92,7 +110,7 @@ export class RenewedLease implements Lease {
     return this.#controller.signal;
   }
 
-  /** Whether the signal has fired. It reads the clock too. */
+  /** Whether the signal has fired. Reading this also checks the deadline, in case its timer is late. */
   get isLost(): boolean {
     return this.#controller.aborted;
   }
@@ -102,7 +120,7 @@ export class RenewedLease implements Lease {
     return this.#state === 'inDoubt';
   }
 
-  /** It is in doubt, but a renewal has succeeded lately. */
+  /** Whether the lease has missed a deadline, but a recent renewal shows that the store still has it. */
   get isRenewedAgain(): boolean {
     return this.isInDoubt && !this.#hasSpent(trustedShare);
   }
@@ -111,7 +129,7 @@ export class RenewedLease implements Lease {
     const grant = await requestGrant(this.#context, this.ttl, { signal, timeoutMs });
     if (this.#revoked) void this.#context.cleanups.revoke(grant.id);
     this.#take(grant);
-    // The grant may have waited for a majority for longer than the TTL.
+    // Renew first if the grant was slow. It may have waited for a majority for longer than the TTL.
     if (this.#hasSpent(1 / 3)) await this.#keepAlive({ signal, timeoutMs });
     this.#activate();
   }
@@ -127,7 +145,7 @@ export class RenewedLease implements Lease {
     return this.#state === 'starting';
   }
 
-  /** The owner's renewal, which was sent at this moment, has succeeded. */
+  /** Activates an adopted lease, after the renewal that its owner sent at `sentAt` has succeeded. */
   renewed(sentAt: Moment): void {
     this.#renewedAt = sentAt;
     this.#activate();
@@ -149,7 +167,10 @@ export class RenewedLease implements Lease {
     this.#owner?.lost();
   }
 
-  /** If it rejects, the revocation goes on in the background. */
+  /**
+   * Stops the renewals, and ends the lease in the store. After a transient error this rejects, and retries in the
+   * background.
+   */
   revoke(): Promise<void> {
     this.lose('was revoked');
     if (this.#revoked) return this.#revoked;
@@ -186,7 +207,7 @@ export class RenewedLease implements Lease {
     return this.ttl * 1000;
   }
 
-  /** Returns the time that is left. */
+  /** Times the lease out if its deadline has passed. Returns the milliseconds until that deadline. */
   #check(): number {
     const leftMs = this.#ttlMs * trustedShare - msSince(this.#clock, this.#renewedAt);
     if (this.#state === 'active' && leftMs <= 0) this.#timeOut();
@@ -202,7 +223,10 @@ export class RenewedLease implements Lease {
     this.#fireSignal(why);
   }
 
-  /** It reads the clock first, so that a lease whose deadline has passed is not revived. */
+  /**
+   * Whether renewals should go on. This reads the clock first, so that a lease whose deadline has passed is not
+   * revived.
+   */
   get #isRenewed(): boolean {
     this.#check();
     return this.#state !== 'lost';
@@ -238,7 +262,10 @@ export class RenewedLease implements Lease {
     this.#cancelRenewal = () => cancelTimer();
   }
 
-  /** The next renewal does not wait for this one, and only the loss of the lease ends the attempts. */
+  /**
+   * Sends a renewal. The next one is scheduled without waiting for the answer, and comes sooner if this one fails.
+   * Renewals stop only when the lease is lost.
+   */
   #renew(): void {
     if (!this.#isRenewed) return;
     this.#renewIn(this.#aligned(this.#ttlMs / 3));

@@ -19,7 +19,7 @@ export class OwnValue {
   readonly #isOwnLease: (id: bigint) => boolean;
   #value: Buffer;
   #writtenAt = 0;
-  /** The last revision at which the key was seen to get another value than the one that it had. */
+  /** The revision at which the registration last saw the key's value change, whoever wrote it. */
   #changedAt = 0;
   #settled: Promise<void> = Promise.resolve();
 
@@ -48,12 +48,15 @@ export class OwnValue {
     this.#changedAt = revision;
   }
 
-  /** The own value has replaced an override. */
+  /** Called when the registration goes back to this client's value, in place of one that another client wrote. */
   restored(): void {
     this.#changedAt = 0;
   }
 
-  /** `written` resolves to undefined if the write has failed. */
+  /**
+   * Tracks a write of this client, and takes its value once it is confirmed. `written` resolves to undefined if the
+   * write has failed.
+   */
   follow(written: Promise<Written | undefined>): void {
     this.#settled = this.#settled.then(async () => {
       const { steps = [], revision = 0 } = (await written) ?? {};
@@ -65,11 +68,12 @@ export class OwnValue {
     if (!touches(step, this.key) || revision < this.#writtenAt) return;
     if (step?.$case === 'requestPut') {
       const { value, lease } = step.value;
-      // Under another lease, the key is a successor's.
+      // A put under another lease hands the key to a new owner, so its value is not this registration's.
       if (lease === 0n || this.#isOwnLease(lease)) this.#set(value, revision);
       return;
     }
-    // A client that deletes its own update withdraws it. One that deletes somebody else's keeps its own.
+    // This client has deleted the key. If the deleted value was its own, go back to the value given to `register`. If
+    // it was another client's, keep this client's last value.
     if (!this.isOverridden) this.#set(this.#registered, revision);
   }
 
@@ -79,11 +83,11 @@ export class OwnValue {
   }
 }
 
-/** The own values of all registrations of one client. */
+/** Passes a client's writes to the `OwnValue` of each key that the client has registered. */
 export class OwnValues {
   readonly #byKey = new Map<string, Set<OwnValue>>();
 
-  /** Returns the function that removes it. */
+  /** Starts tracking the client's writes to a registered key. Returns a function that stops it. */
   add(own: OwnValue): () => void {
     const ofKey = this.#byKey.get(own.key) ?? new Set();
     this.#byKey.set(own.key, ofKey);
@@ -98,12 +102,12 @@ export class OwnValues {
     return this.#byKey.size > 0 && this.#byKey.has(key.toString('latin1'));
   }
 
-  /** The application has begun a put or a delete. */
+  /** Tells the affected registrations that the application has begun a put or a delete. */
   noteWrite(step: Step, response: Promise<Pick<pb.PutResponse, 'header'>>): void {
     this.#note([step], response, () => [step]);
   }
 
-  /** The application has begun a transaction. */
+  /** Tells the affected registrations that the application has begun a transaction. */
   noteTransaction({ success, failure }: pb.TxnRequest, response: Promise<pb.TxnResponse>): void {
     if (this.#byKey.size === 0) return;
     const stepsOf = (operations: readonly pb.RequestOp[]): Step[] => operations.map(({ request }) => request);

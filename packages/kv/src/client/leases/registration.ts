@@ -39,14 +39,20 @@ class RegisteredKey {
   /** The latest value, whoever has written it. */
   #value: Buffer;
   #lease: RenewedLease;
-  /** They are revoked only once the key has moved, because one of them may still hold it. */
+  /**
+   * Earlier leases that this client has given up as lost. The key may still be attached to one, so they are revoked
+   * only once it has moved to another lease.
+   */
   readonly #lostLeases: RenewedLease[] = [];
   /** The key as it was at `#revision`, unless it was missing. */
   #stored: Pick<KeyValue, 'lease' | 'modRevision'> | undefined;
   #revision = 0;
   /** The lease that the key had when it was last seen to exist. */
   #lastLease = 0n;
-  /** A successor has put the key under its own lease. It is the successor's, with all updates, until it is deleted. */
+  /**
+   * Whether somebody else has put the key under another lease. The registration then leaves the key alone until it is
+   * deleted.
+   */
   #isTakenOver = false;
 
   constructor(context: ClientContext, key: Key, value: Value, ttl: number | undefined) {
@@ -105,14 +111,18 @@ class RegisteredKey {
         events.some(onEvent),
       );
     } catch {
-      // A client that may not read the key has only its lease to go by.
+      // The watch has failed, as it does for a client that may not read the key. Wait until the lease or the
+      // registration ends.
       await new Promise((resolve) => follow({ abort: resolve }, over.signal));
     } finally {
       unfollow();
     }
   }
 
-  /** Tries until it has a lease, and has written or read the key. */
+  /**
+   * Replaces a lost lease, and puts the key back if needed, or else reads it. Retries until that succeeds or the signal
+   * fires.
+   */
   async #repair(signal: AbortSignal): Promise<void> {
     const { clock, waits } = this.#context;
     while (!signal.aborted) {
@@ -147,7 +157,10 @@ class RegisteredKey {
     this.#lease = lease;
   }
 
-  /** The key is missing. Another client's value outlasts the end of a lease, as in an outage, but not a delete. */
+  /**
+   * Chooses the value with which a missing key is put back. A value that another client wrote is kept if the key has
+   * vanished with its lease, as in an outage. After an explicit delete, this client's own last value returns.
+   */
   async #dropDeletedValue(signal: AbortSignal): Promise<void> {
     await waitWithin(this.#context.clock, this.#own.settled, { signal });
     const keepsOverride = this.#own.isOverridden && (await this.#hasEndedWithLease(signal));
@@ -176,7 +189,10 @@ class RegisteredKey {
     this.#lastLease = request.lease;
   }
 
-  /** The comparison protects a later update, and a successor's key. */
+  /**
+   * Puts the key under the current lease, unless it has changed since it was last seen. So the put overwrites neither a
+   * newer value nor a key that another client has taken over.
+   */
   async #putIfUnchanged(signal: AbortSignal): Promise<void> {
     const key = this.#key;
     const request = txnOf({
@@ -189,7 +205,7 @@ class RegisteredKey {
       this.#saw(keyValuesOf(response.responses.at(-1)!)[0], revisionOf(response));
     } catch (error) {
       if (!hasCode(error, 'permission_denied')) throw error;
-      // A client that may not read the key may not compare it either.
+      // A client that may not read the key may not compare it either, so it puts the key unconditionally.
       await this.#put({ signal });
     }
   }
@@ -214,7 +230,10 @@ class RegisteredKey {
     return [this.#lease, ...this.#lostLeases];
   }
 
-  /** Revokes the leases, and deletes an update that has not gone back under one yet. */
+  /**
+   * Revokes the leases. Also deletes the key if a plain `put` has detached it from its lease, and it is not attached
+   * again yet.
+   */
   #remove(): Promise<unknown> {
     const { backend, cleanups } = this.#context;
     const revoked = Promise.allSettled(this.#leases.map((lease) => lease.revoke()));

@@ -6,9 +6,15 @@ const limits = {
   /** A spare lease is not renewed. It is revoked after this share of its TTL, or after `ms` if that is shorter. */
   shareOfTtl: 1 / 2,
   ms: 5_000,
-  /** For each TTL. More locks than this, released at once, are a burst and no steady demand. */
+  /**
+   * The most spare leases to keep for each TTL. More locks than this, released at once, are a burst and no steady
+   * demand.
+   */
   leases: 1_024,
-  /** A spare lease blocks nobody, so an outage must not hold up `close` or the end of the process for its sake. */
+  /**
+   * How long to wait for a revocation. A spare lease blocks nobody, so an outage must not hold up `close` or the end of
+   * the process for its sake.
+   */
   revocationMs: 500,
 };
 
@@ -19,7 +25,7 @@ interface SpareContext extends GrantContext {
 
 /** The spare leases of one TTL. It exists for as long as locks with that TTL are released now and then. */
 interface Stock {
-  /** Oldest first. The newest is used first, so that a surplus ends. */
+  /** The unused leases, oldest first. The newest is used first, so that surplus ones age and are revoked. */
   readonly grants: Grant[];
   requested: number;
   releasedAt: number;
@@ -32,7 +38,7 @@ interface Stock {
  */
 export class SpareLeases {
   readonly #context: SpareContext;
-  /** By the TTL that was asked for. */
+  /** The spare leases, by the TTL that was asked for. */
   readonly #stocks = new Map<number, Stock>();
 
   constructor(context: SpareContext) {
@@ -50,7 +56,7 @@ export class SpareLeases {
   }
 
   /**
-   * A holder releases its lock. Returns whether to ask for a spare lease with that release.
+   * Called when a holder releases its lock. Returns whether to ask for a spare lease with that release.
    *
    * @param wasInDemand - What `isInDemand` said when that lock began.
    */
@@ -77,7 +83,7 @@ export class SpareLeases {
     granted.then(settle, () => settle(undefined));
   }
 
-  /** Revokes all of them. */
+  /** Revokes all spare leases. */
   discard(): void {
     for (const { grants, cancelSweep } of this.#stocks.values()) {
       cancelSweep();
@@ -95,13 +101,14 @@ export class SpareLeases {
 
   async #revoke(ID: bigint): Promise<void> {
     const endHold = this.#context.cleanups.hold();
-    // A time limit would make the client leave a server that is only far away.
+    // Cancel by a signal, because an expired `timeoutMs` would make the client fail over from a server that is only far
+    // away.
     const patience = new AbortController();
     const cancelTimer = after(this.#context.clock, limits.revocationMs, () => patience.abort());
     try {
       await this.#context.backend.call('leaseRevoke', { ID }, { signal: patience.signal, isIdempotent: true });
     } catch {
-      // It has ended already, or will expire.
+      // The failure is harmless: the lease has already ended, or will expire.
     } finally {
       cancelTimer();
       endHold();

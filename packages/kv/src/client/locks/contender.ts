@@ -1,3 +1,6 @@
+// One acquisition of a lock: joins the queue, waits, runs the task, and releases. The task's signal fires when the
+// lease may have ended or the key is seen to be gone. Each contender has its own lease, so after the release a delayed
+// request cannot bring its key back.
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Condition, Holding, LockOptions, Value } from '../../protocol/api.js';
@@ -37,32 +40,38 @@ const checkSetValueOptions = optionCheck('setValue', 'signal', 'timeoutMs');
 
 export type Task<T> = (held: Holding) => T | PromiseLike<T>;
 
-/** Follows a task that goes on long after its signal. */
+/** Is consulted and notified when a task still runs long after its signal has fired. */
 export interface StuckObserver {
-  /** Whether the task has a good reason. It is asked again after the next cause for a signal. */
+  /**
+   * Whether to leave out the report that the task is stuck. Asked again if the task is later told to stop for another
+   * reason.
+   */
   isExcused(): boolean;
   stuck(): void;
 }
 
 /** One place in the queue of a lock, with a lease that serves nothing else. Its create revision is its fencing token. */
 export class Contender {
-  /** Whether it has seen others before it. */
+  /** Whether this contender has had to wait behind another one. */
   wasBlocked = false;
   readonly #context: ClientContext;
   readonly #name: string;
   readonly #permits: number;
   readonly #callerSignal: AbortSignal | undefined;
   readonly #lease: RenewedLease;
-  /** As it was asked for. A server may grant a longer one. */
+  /** The TTL that was requested, in seconds. A server may grant a longer one. */
   readonly #ttl: number;
   readonly #followsRelease: boolean;
-  /** Whether its release is to bring a spare lease. */
+  /** Whether the release should also request a spare lease for this client's next lock. */
   #wantsSpare = false;
   /** Ends the wait and its requests. Undefined before the wait, and after one that found the lock free. */
   #wait: AbortController | undefined;
   /** Tells the task to stop. */
   readonly #controller = new LazyController(() => this.isLost);
-  /** Set while a task of the program runs that has not been reported as stuck. */
+  /**
+   * Starts the timer that reports a stuck task. Set while a task of the program runs that has not been reported as
+   * stuck.
+   */
   #onSignal: (() => void) | undefined;
   /** The caller's signal has fired, or the client has closed. */
   #isToldToStop = false;
@@ -82,7 +91,7 @@ export class Contender {
     this.#followsRelease = context.spareLeases.isInDemand(this.#ttl);
   }
 
-  /** Its lease has ended, or has been in doubt. It stays so, as the task's signal does. */
+  /** Whether the lease has ended or has missed its deadline. Like the task's signal, this never resets. */
   get isLost(): boolean {
     return this.#lease.isLost;
   }
@@ -92,27 +101,35 @@ export class Contender {
     return this.#lease.hasTimedOut;
   }
 
-  /** Its signal has fired only because a renewal was late, and the lease is still renewed. */
+  /** Whether the task's signal has fired only because a renewal was late, and the lease is still renewed. */
   get isOnlyInDoubt(): boolean {
     return this.#lease.isInDoubt && !this.#isToldToStop;
   }
 
-  /** The store has its lease, as far as the renewals show. Unlike `isLost`, this recovers from a doubt. */
+  /**
+   * Whether the store still has the lease, as far as the renewals show. Unlike `isLost`, this recovers if a renewal
+   * succeeds after a missed deadline.
+   */
   get isKept(): boolean {
     return !this.isLost || this.#lease.isRenewedAgain;
   }
 
-  /** Its task has asked for its signal, and so may have obeyed it. */
+  /** Whether the task has read its `signal`, and so may have stopped early because of it. */
   get isSignalObserved(): boolean {
     return this.#controller.isObserved;
   }
 
-  /** See `RenewedLease.renewsInDoubt`. Only a holder may ask for it, because a waiter in doubt queues again. */
+  /**
+   * Keeps renewing the lease after a missed deadline. Only a holder may call this, because a waiter that misses its
+   * deadline queues again with a new lease.
+   */
   keepRenewingInDoubt(): void {
     this.#lease.renewsInDoubt = true;
   }
 
-  /** Joins the queue. Resolves to `waits` only if it may not wait. */
+  /**
+   * Joins the queue, and waits for the lock. If `mayWait` is false and the lock is busy, resolves to `waits` instead.
+   */
   async queue(value: Buffer, mayWait: boolean): Promise<QueueStanding> {
     const wait = unusedControllers.take();
     this.#wait = wait;
@@ -124,7 +141,7 @@ export class Contender {
     return 'holds';
   }
 
-  /** Makes `queue` reject. */
+  /** Cancels the wait for the lock, so that a pending `queue()` rejects. */
   stopWaiting(): void {
     this.#wait?.abort();
   }
@@ -156,7 +173,8 @@ export class Contender {
   }
 
   /**
-   * Runs a task of the program under this lock, and warns if it goes on long after its signal. The lock stays with it.
+   * Runs a task of the program under this lock, and warns if it goes on long after its signal. The lock is not taken
+   * from such a task.
    *
    * @param subject - Names the task in the warning.
    */
@@ -181,7 +199,7 @@ export class Contender {
     }
   }
 
-  /** `consequence` is a sentence without its full stop. */
+  /** Warns that a task has lost its lock. `consequence` is a sentence without its full stop. */
   warnOfLoss(subject: string, consequence: string, thrown?: Thrown): void {
     const { message } = this.#lease.signal.reason as Error;
     const advice =
@@ -189,10 +207,14 @@ export class Contender {
     this.#context.warn('task-lost-lock', `${subject} has lost its lock: ${message}. ${consequence}. ${advice}`, thrown);
   }
 
-  /** Tries for up to a second, and goes on in the background. Resolves to whether the store has confirmed it at once. */
+  /**
+   * Releases the lock, or leaves its queue. Waits up to a second, and goes on in the background. Resolves to whether
+   * the first request has succeeded in that time.
+   */
   release(): Promise<boolean> {
     this.#controller.abort(() => new SynodError('cancelled', `the lock ${this.#name} is released`));
-    // The store of a lost lock may be gone, and the caller is to learn of the loss without delay.
+    // Do not wait for retries if the lock is lost. The store may be gone, and the caller should learn of the loss
+    // without delay.
     const awaitsRepeats = !this.isLost;
     return this.#context.cleanups.briefly(this.#lease.revoke(), awaitsRepeats);
   }
@@ -201,7 +223,7 @@ export class Contender {
     return contenderKeyOf(this.#name, this.#lease.id);
   }
 
-  /** Puts the key under a lease. */
+  /** Puts the contender's key into the queue, under a spare lease if there is one, and otherwise under a new one. */
   #join(value: Buffer, signal: AbortSignal): Promise<JoinResponse> {
     const { backend, clock, queues, spareLeases } = this.#context;
     const lease = this.#lease;
@@ -269,7 +291,7 @@ export class Contender {
     if (!this.#hasHeld) this.stopWaiting();
   }
 
-  /** Only the first attempt asks for a spare lease. */
+  /** Tries once to revoke the lease and delete the key. Only the first try asks for a spare lease. */
   #removeFromStore(limits: BackendOptions): Promise<void> {
     const spareTtl = this.#wantsSpare ? this.#ttl : 0;
     this.#wantsSpare = false;
@@ -295,7 +317,10 @@ export class Contender {
     throw new SynodError('lock_lost', `the lock ${this.#name} is no longer held; its value was not changed`);
   }
 
-  /** Notices that somebody has deleted or rewritten the key, or revoked the lease. The deadline does not depend on it. */
+  /**
+   * Notices that somebody has deleted or rewritten the key, or revoked the lease. The lease's deadline is enforced
+   * separately, even if this watch fails.
+   */
   async #watchOwnKey(): Promise<void> {
     const { backend, clock } = this.#context;
     const { signal } = this.#lease;

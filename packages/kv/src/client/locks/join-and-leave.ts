@@ -23,7 +23,10 @@ export async function join(backend: Backend, request: JoinRequest, signal: Abort
   return joinByEtcd(backend, request, limits);
 }
 
-/** One attempt. With a `spareTtl`, it also asks for a spare lease, which goes to the client's stock. */
+/**
+ * Tries once to leave the queue of a lock. With a `spareTtl`, it also asks for a spare lease, which goes to the
+ * client's stock.
+ */
 export async function leave(context: ClientContext, request: LeaveRequest, limits: Limits): Promise<void> {
   const { backend, spareLeases } = context;
   const { spareTtl } = request;
@@ -43,7 +46,7 @@ export async function leave(context: ClientContext, request: LeaveRequest, limit
   await leaveByEtcd(backend, request, limits);
 }
 
-/** Resolves to the spare lease, if one was granted. */
+/** Leaves the queue with Synod's single command. Resolves to the spare lease, if one was granted. */
 async function leaveAtOnce(context: ClientContext, request: LeaveRequest, limits: Limits): Promise<Grant | undefined> {
   const { backend, cleanups, clock } = context;
   const onLate = ({ spare }: LeaveResponse): void => {
@@ -68,14 +71,18 @@ async function joinByEtcd(backend: Backend, request: JoinRequest, limits: Limits
   return { header, token, isAlone: succeeded && count === 1n };
 }
 
-/** After the revocation, no late request can put the key again. The delete is for a key without its lease. */
+/**
+ * Leaves the queue with etcd's requests. Revoking the lease deletes the key, and keeps a delayed request from putting
+ * it again. The explicit delete is needed if somebody has rewritten the key without its lease.
+ */
 async function leaveByEtcd(backend: Backend, { name, lease }: LeaveRequest, limits: Limits): Promise<void> {
   const deletion = { ...keysOf(contenderKeyOf(name, lease)), prevKv: false };
   const [revoked, deleted] = await Promise.all([
     backend.call('leaseRevoke', { ID: lease }, limits).catch(ignoring('unknown_lease')),
     backend.call('deleteRange', deletion, limits).catch(() => undefined),
   ]);
-  // etcd may run them in either order, and a late request may have put the key between them.
+  // Delete again unless the delete is known to have followed the revocation. etcd may run the two in either order, and
+  // a delayed request may have put the key between them.
   const isDeleteFinal = revoked && deleted && revisionOf(deleted) >= revisionOf(revoked);
   if (!isDeleteFinal) await backend.call('deleteRange', deletion, limits);
 }

@@ -25,7 +25,8 @@ export async function lock<T>(context: ClientContext, name: string, task: Task<T
     const holder = await acquire(context, name, options, context.attempts.locksEnd);
     const outcome = await runTask(holder, `the task of the lock ${name}`, task);
     if ('lost' in outcome) throw outcome.lost;
-    // A task that obeys the close returns as if it had done its work.
+    // A task that stops early for the close returns as if it had done its work. If a job's task has called this `lock`,
+    // its attempt must not count as done.
     const mayBeCutShort = context.closing.aborted && holder.isSignalObserved;
     if (mayBeCutShort) context.attempts.callFailed(context.closing.reason);
     return outcome.value;
@@ -75,7 +76,7 @@ type Outcome =
   | { readonly standing: QueueStanding; readonly failure?: undefined }
   | { readonly standing?: undefined; readonly failure: unknown };
 
-/** One caller's wait, which may take several contenders. */
+/** One caller's wait for a lock. It queues with a new `Contender` after a lost lease or an outage. */
 class Acquisition {
   readonly #context: ClientContext;
   readonly #name: string;
@@ -188,7 +189,10 @@ class Acquisition {
     }
   }
 
-  /** It grows, because a store that is too slow for the renewals would only get slower by new leases. */
+  /**
+   * Returns the backoff before queueing again after a lost lease. It grows, because a store that is too slow for the
+   * renewals would only get slower by new leases.
+   */
   #pauseAfterLoss(): number {
     const ms = Math.min(retryMs * (2 ** this.#losses - 1), maxRetryMs);
     this.#losses++;
@@ -203,8 +207,8 @@ function valueOf({ value }: LockOptions): Buffer {
 }
 
 /**
- * Whether the embedded server was removed while a write was in flight. An instance joins afresh, and the wait goes on
- * with a new lease. Whatever the write has left ends with the old one.
+ * Whether the embedded server was removed while a write was in flight. An instance then rejoins the cluster by itself,
+ * and the wait goes on with a new lease. Whatever the write has left ends with the old one.
  */
 function isCutOffByRemoval(error: unknown): boolean {
   return isTransient(error) && !error.definite && hasCode(error.cause, 'removed');

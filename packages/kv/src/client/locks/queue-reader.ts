@@ -6,11 +6,20 @@ import { scan, untilChanged, untilEvents } from '../../protocol/scans.js';
 
 /** How much of a queue a client looks at. Safety depends on none of these, and a simulation lowers them. */
 export interface QueueLimits {
-  /** The numbers of oldest keys to read, each if the one before was too small. After the last, all keys are read. */
+  /**
+   * How many of the oldest keys to read. If one size is too small to decide, the next is used, and after the last all
+   * keys are read.
+   */
   readonly windows: readonly number[];
-  /** With more contenders than this ahead, it takes fewer messages to sleep than to follow each hand-over. */
+  /**
+   * A waiter with more contenders than this ahead *sleeps*: it watches one key instead of the whole queue, which takes
+   * fewer messages.
+   */
   readonly near: number;
-  /** A sleeper wakes when the contender so many places ahead leaves, so that it is ready before its turn. */
+  /**
+   * A waiter that watches only one key reads the queue again when the contender so many places ahead leaves, so that it
+   * is ready before its turn.
+   */
   readonly wakeAhead: number;
 }
 
@@ -20,7 +29,7 @@ interface ViewRequest {
   /** The most keys to read. */
   readonly window: number;
   readonly hasValues: boolean;
-  /** The newest of the places that the view is for. */
+  /** The newest of this client's contenders that will use the view. */
   readonly last: Place;
 }
 
@@ -36,7 +45,7 @@ export class QueueReader {
     this.#limits = limits;
   }
 
-  /** The next larger window. */
+  /** Returns the next larger number of keys to read, or `Infinity` for all. */
   windowAfter(window: number): number {
     return this.#limits.windows.find((each) => each > window) ?? Infinity;
   }
@@ -47,7 +56,9 @@ export class QueueReader {
     return view;
   }
 
-  /** For a contender that does not wait. */
+  /**
+   * Reads whether a contender holds the lock, without waiting for it. Reads more of the queue until that is decided.
+   */
   async readStanding(place: Place, signal: AbortSignal): Promise<Exclude<QueueStanding, 'unknown'>> {
     for (let window = this.windowAfter(0); ; window = this.windowAfter(window)) {
       const view = await this.read({ window, hasValues: place.permits > 1, last: place }, signal);
@@ -56,7 +67,10 @@ export class QueueReader {
     }
   }
 
-  /** Asks for the leases that have lost their keys, because the end of such a lease causes no event. */
+  /**
+   * Removes from the view the contenders whose key was rewritten without its lease, once that lease has ended. The
+   * store must be asked, because the end of a lease without keys causes no watch event.
+   */
   async removeEnded(view: QueueView, signal: AbortSignal): Promise<void> {
     for (const [key, ID] of view.offLease) {
       const { TTL, grantedTTL } = await this.#backend.call('leaseTimeToLive', { ID, keys: false }, { signal });
@@ -92,7 +106,8 @@ export class QueueReader {
 
   async #list({ window, hasValues }: ViewRequest, signal: AbortSignal): Promise<QueueListing> {
     const listing = await this.#listKeys(window, !hasValues, signal);
-    // etcd 3.7 leaves out the leases together with the values. A contender would then pass for data, and block nobody.
+    // etcd 3.7 leaves the leases out of a `keysOnly` read. A contender's key would then look like plain data and block
+    // nobody, so read again with the values.
     const isInDoubt = !hasValues && listing.kvs.some((kv) => lacksItsLease(this.#name, kv));
     return isInDoubt ? this.#listKeys(window, false, signal) : listing;
   }

@@ -1,3 +1,5 @@
+// Decides who holds a lock, from one read of its queue and the watch events after it. Mutual exclusion rests on this
+// decision. The file does no IO.
 import { EventType, type Event, type KeyValue } from '../../protocol/protocol.js';
 import { formerLeaseOf, isQueued, permitsOf } from './queue.js';
 
@@ -9,16 +11,22 @@ export interface Place {
   readonly permits: number;
 }
 
-/** `gone`: the key was deleted, or written without its lease. `unknown`: the view does not reach so far. */
+/**
+ * Whether a contender holds the lock or waits. `gone`: its key was deleted, or written without its lease. `unknown`:
+ * the view has too little of the queue to tell.
+ */
 export type QueueStanding = 'holds' | 'waits' | 'gone' | 'unknown';
 
 /** The oldest keys below the name of a lock, at one revision and in the order of their creation. */
 export interface QueueListing {
   readonly kvs: readonly KeyValue[];
   readonly revision: number;
-  /** Whether there are no further keys. */
+  /** Whether the listing has the whole queue. */
   readonly isWhole: boolean;
-  /** Without the values every contender counts as exclusive, which is right only for an exclusive waiter. */
+  /**
+   * Whether the values were read, which hold the permits. Without them every contender counts as exclusive, which gives
+   * the right answer only for an exclusive waiter.
+   */
   readonly hasValues: boolean;
 }
 
@@ -30,19 +38,25 @@ export interface QueueListing {
 export class QueueView {
   readonly isWhole: boolean;
   readonly hasValues: boolean;
-  /** The keys that somebody has written without their lease, and those leases. Their owners may run until they end. */
+  /**
+   * The contenders' keys that somebody has rewritten without their lease, each with that lease. They still block
+   * others, because their tasks may run until the lease ends.
+   */
   readonly offLease = new Map<string, bigint>();
   readonly #name: string;
-  /** By key, oldest first. */
+  /** The contenders that hold the lock, and below those that wait. Both are by key, oldest first. */
   readonly #holders = new Map<string, Place>();
   readonly #waiters = new Map<string, Place>();
-  /** For each number of permits, how many holders allow it. */
+  /** For each value of `permits`, the number of current holders that have it. */
   readonly #holdersByPermits = new Map<number, number>();
   #revision: number;
-  /** It knows all keys up to this create revision. */
+  /** The view knows all keys up to this create revision. */
   #horizon: number;
 
-  /** `lastToken`: that of a key which was put before the read. If a whole listing lacks it, it is gone. */
+  /**
+   * `lastToken` is the token of a contender whose key was put before the read. If a whole listing lacks that key, it is
+   * gone.
+   */
   constructor(name: string, listing: QueueListing, lastToken: number) {
     const { kvs, revision, isWhole } = listing;
     this.isWhole = isWhole;
@@ -69,7 +83,7 @@ export class QueueView {
 
   standingOf(place: Place): QueueStanding {
     if (!this.covers(place)) {
-      // A whole view is only behind the store, and those that it knows may have left.
+      // The view has the whole queue, but from before this key was put. The contenders in it may have left since.
       if (this.isWhole) return 'unknown';
       return this.#waiters.size === 0 && this.#hasRoomFor(place) ? 'unknown' : 'waits';
     }
@@ -89,7 +103,10 @@ export class QueueView {
     return older;
   }
 
-  /** Takes whole revisions. After `outdated` it is of no further use: a write has changed what an old key stands for. */
+  /**
+   * Applies watch events, which must be whole revisions. Returns `outdated` if a write has changed the lease or the
+   * permits of an existing key. The queue must then be read again.
+   */
   apply(events: readonly Event[]): 'current' | 'outdated' {
     const known = this.#revision;
     for (const event of events) {

@@ -26,7 +26,10 @@ export function newestOf(name: string, fields: Partial<pb.RangeRequest>): pb.Ran
   return rangeOf(keysBelow(name), { sortTarget, sortOrder: DESCEND, limit: 1n, ...fields });
 }
 
-/** Puts a contender's key, and counts the keys below the name. A repeat only reads the key, which so keeps its place. */
+/**
+ * Builds the transaction that puts a contender's key and counts the keys in the queue. If the key exists, it is only
+ * read, so a repeated request keeps the place in the queue.
+ */
 export function joiningOf(name: string, lease: bigint, value: Buffer): pb.TxnRequest {
   const own = keysOf(contenderKeyOf(name, lease));
   const { key, rangeEnd } = own;
@@ -47,7 +50,10 @@ export function joiningOf(name: string, lease: bigint, value: Buffer): pb.TxnReq
   };
 }
 
-/** The value that a contender stores. */
+/**
+ * Returns the value to store for a contender: the user's value behind a mark with its permits. An exclusive contender
+ * needs no mark, unless its value itself looks like one.
+ */
 export function marked(permits: number, value: Buffer): Buffer {
   const isPlain = permits === 1 && !markOf(value);
   return isPlain ? value : Buffer.concat([Buffer.from(`\0permits=${permits}\0`), value]);
@@ -70,7 +76,7 @@ export function lacksItsLease(name: string, { key, lease }: KeyValue): boolean {
   return lease === 0n && /^-?[\da-f]{1,16}$/.test(key.toString().slice(name.length + 1));
 }
 
-/** The contenders that hold a lock, oldest first, and at most so many. */
+/** The contenders that hold a lock, oldest first, and at most `most` of them. */
 export async function holdersOf(backend: Backend, name: string, most: number, options: CallOptions): Promise<Entry[]> {
   for (let limit = 1n; ; limit *= 64n) {
     const { kvs, more } = await backend.call('range', newestOf(name, { sortOrder: ASCEND, limit }), options);
@@ -93,7 +99,10 @@ export function leaders(name: string): (changes: readonly WatchEvent[]) => (Entr
   const queue = new Map<string, Entry>();
   let reported: Entry | undefined | 'nothing yet' = 'nothing yet';
   let first: Entry | undefined;
-  /** Changes behind the oldest contender need no search through the queue. */
+  /**
+   * Whether the oldest contender must be found again. Changes behind the oldest contender need no search through the
+   * queue.
+   */
   let needsSearch = false;
   return (changes) => {
     const found: (Entry | undefined)[] = [];

@@ -28,7 +28,10 @@ export class RunningAttempts {
     return this.#locksEnd.signal;
   }
 
-  /** Returns the function to call when the task has ended. */
+  /**
+   * Registers a running task. `onRefusal` is called if the closing client refuses a call meanwhile. Returns the
+   * function to call when the task has ended.
+   */
   begin(onRefusal: Counted['onRefusal']): () => void {
     const attempt = { isFromBeforeClose: !this.#draining.aborted, onRefusal };
     this.#running.add(attempt);
@@ -38,7 +41,10 @@ export class RunningAttempts {
     };
   }
 
-  /** A call that needs a lease has failed, or was cut short. Once locks have ended, the close is taken for its cause. */
+  /**
+   * Reports that a call which needs a lease has failed or was cut short. If `locksEnd` has fired, the close is taken to
+   * be the cause, and every running attempt is told.
+   */
   callFailed(error: unknown): void {
     if (!this.locksEnd.aborted) return;
     for (const { onRefusal } of this.#running) onRefusal(error);

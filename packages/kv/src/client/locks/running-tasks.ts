@@ -11,7 +11,7 @@ export class RunningTasks {
     this.#clock = clock;
   }
 
-  /** Returns the function to call when the task has ended. */
+  /** Counts a task as running. Returns the function to call when the task has ended. */
   begin(): () => void {
     this.#count++;
     return () => {

@@ -1,6 +1,7 @@
-// What follows when a contender has left the queue without the lock. In each table, the first row that applies decides.
+// Decides whether a caller that has left the queue without the lock queues again, and if not, which error it gets. In
+// each table, the first row that applies decides.
 
-/** What is known as the contender leaves. */
+/** The facts that decide whether a caller queues again, after its contender has failed to get the lock. */
 export interface Departure {
   /** The time limit has passed, the caller's signal has fired, or the client closes. */
   readonly isOver: boolean;
@@ -8,24 +9,33 @@ export interface Departure {
   readonly isLeaseLost: boolean;
   /** An outage has made a request fail. */
   readonly isOutage: boolean;
-  /** The caller has given a time limit above 0. Without any, an outage fails the call, as it does every other. */
+  /**
+   * The caller has given a `timeoutMs` above 0, and so waits through outages. Without one, an outage fails `lock` like
+   * any other call.
+   */
   readonly hasPatience: boolean;
-  /** The embedded server was removed while a write was in flight. An instance joins afresh, so the wait can go on. */
+  /**
+   * The embedded server was removed while a write was in flight. An instance rejoins the cluster by itself, so the wait
+   * can go on.
+   */
   readonly isCutOffByRemoval: boolean;
 }
 
 export type NextStep = 'queueAfterLoss' | 'queueAfterOutage' | 'giveUp';
 
-/** What is known once a caller that gives up has released its contender. */
+/** The facts that decide which error a caller gets when it gives up on a lock. */
 export interface Surrender {
   readonly isClientClosing: boolean;
   readonly isCancelled: boolean;
-  /** The caller would not wait, and has found another contender ahead. */
+  /** The caller has given `timeoutMs: 0`, and has found another contender ahead. */
   readonly isTurnedAway: boolean;
   readonly isOver: boolean;
-  /** Another contender was seen ahead of it. */
+  /** Another contender was seen ahead of the caller's. */
   readonly wasBlocked: boolean;
-  /** The store has confirmed the release. Otherwise the lock may have been free for long. */
+  /**
+   * The store has confirmed that the contender has left. Otherwise the client may be cut off, and cannot claim that the
+   * lock is busy.
+   */
   readonly isReachable: boolean;
   /** An outage has failed a request, and the lock was not seen to be busy afterwards. */
   readonly hasSeenOutage: boolean;

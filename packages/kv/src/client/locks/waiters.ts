@@ -10,14 +10,17 @@ import { follow, sleepUnless, waitWithin } from '../../common/signals.js';
 
 const timing = {
   retryMs: 200,
-  /** A view outlives its last waiter for so long, because the next one often comes soon. */
+  /** How long a view of the queue is kept after its last waiter has left, because the next waiter often comes soon. */
   idleMs: 1_000,
   /** A view is read again after this time. A watch that resumes on etcd can miss a delete at the compacted revision. */
   viewMs: 60_000,
 };
 
 export interface Waiter extends Place {
-  /** Called at most once, unless the waiter has left. */
+  /**
+   * Ends the wait: the waiter holds the lock, or its key is gone. Called at most once, and not after the waiter has
+   * left.
+   */
   readonly resolve: (standing: 'holds' | 'gone') => void;
   readonly reject: (error: unknown) => void;
 }
@@ -68,7 +71,7 @@ export class LockQueues {
     }
   }
 
-  /** The waiter's key must have been put. Returns those that it has joined. */
+  /** Adds a waiter, whose key must already be in the store. Returns this client's group of waiters for that lock. */
   join(name: string, waiter: Waiter): Waiters {
     const known = this.#byName.get(name);
     const waiters = known ?? new Waiters(this, this.readerOf(name));
@@ -82,25 +85,34 @@ export class LockQueues {
 
 type Activity =
   | { readonly is: 'reading' }
-  /** It gets every event below the name, so a hand-over needs no request. */
+  /** The client watches the whole queue, so a hand-over needs no request. */
   | { readonly is: 'following'; readonly view: QueueView }
-  /** It is far from the front, and watches one key that blocks every exclusive waiter from `token` on. */
+  /**
+   * The first waiter is far from the front, so the client watches only one key that blocks every exclusive waiter from
+   * `token` on.
+   */
   | { readonly is: 'sleeping'; readonly token: number };
 
-/** Works in rounds. Each reads the queue, and then follows it or sleeps, for as long as that suits the first waiter. */
+/**
+ * One client's waiters for one lock. They are served in rounds. Each round reads the queue, and then watches all of it
+ * (follows) or one key of it (sleeps), for as long as that suits the first waiter.
+ */
 export class Waiters {
   readonly #queues: LockQueues;
   readonly #reader: QueueReader;
-  /** In the order of their tokens. */
+  /** The waiters, in the order of their tokens, which is their order in the queue. */
   readonly #waiters: Waiter[] = [];
-  /** How many of them admit other holders. Any holder may make room for those, so they cannot sleep. */
+  /**
+   * How many waiters want a shared lock or a semaphore. Any holder's release may let those in, so watching one key is
+   * not enough.
+   */
   #sharing = 0;
   /** The waiters up to this token have been seen behind another contender. */
   #blockedUpTo = 0;
   #window: number;
   #round = new AbortController();
   #activity: Activity = { is: 'reading' };
-  /** While a view is followed without a waiter: how many more events it is worth, and its timer. */
+  /** Set while the queue is watched without a waiter. The watch ends after `events` more events, or by the timer. */
   #idle: { events: number; readonly cancelTimer: () => void } | undefined;
 
   constructor(queues: LockQueues, reader: QueueReader) {
@@ -110,7 +122,7 @@ export class Waiters {
   }
 
   add(waiter: Waiter): void {
-    // The answers to their requests may arrive in another order than that of their tokens.
+    // Insert by token, because the answers to the waiters' join requests may arrive out of order.
     const before = this.#waiters.findLastIndex(({ token }) => token < waiter.token);
     this.#waiters.splice(before + 1, 0, waiter);
     if (waiter.permits > 1) this.#sharing++;
@@ -128,7 +140,7 @@ export class Waiters {
     return token <= this.#blockedUpTo;
   }
 
-  /** Calls `onEnd` as soon as it serves no further waiter. */
+  /** Runs rounds until no waiter is left, and then calls `onEnd`. */
   async run(onEnd: () => void): Promise<void> {
     const unfollow = follow({ abort: this.#endRound }, this.#queues.locksEnd);
     while (this.#waiters.length > 0) {
@@ -151,13 +163,15 @@ export class Waiters {
     const view = await this.#reader.read({ window, hasValues, last: this.#waiters.at(-1)! }, signal);
     if (signal.aborted) return;
     const next = this.#serve(view);
-    // A watch that nobody needs yet is opened only for a queue that is costly to read again.
+    // If no waiter is left, watch the queue for future waiters only if it is long, and so costly to read again.
     const isWorthKeeping = next === 'idle' && view.isWhole && view.size > this.#queues.limits.near;
     if (next === 'follow' || isWorthKeeping) await this.#follow(view, signal);
     else if (next === 'sleep') await this.#sleep(view, signal);
   }
 
-  /** Ends the waits that the view decides, and says what the others need. */
+  /**
+   * Resolves the waiters that hold the lock or have lost their key, and returns what to do next for the remaining ones.
+   */
   #serve(view: QueueView): 'idle' | 'read' | 'follow' | 'sleep' {
     if (this.#sharing > 0 && !view.hasValues) return 'read';
     for (let [first] = this.#waiters; first; [first] = this.#waiters) {
@@ -170,13 +184,13 @@ export class Waiters {
     return 'idle';
   }
 
-  /** The first waiter is behind another contender, and so all are. */
+  /** Marks all current waiters as blocked. Called when the first one is behind another contender, so that all are. */
   #noteBlocked(): void {
     this.#blockedUpTo = Math.max(this.#blockedUpTo, this.#waiters.at(-1)!.token);
   }
 
   #needOf(first: Waiter, view: QueueView): 'read' | 'follow' | 'sleep' {
-    // The event of its own key is still on its way.
+    // The view is older than the first waiter's key, and the watch will deliver that key.
     if (view.isWhole && !view.covers(first)) return 'follow';
     if (this.#sharing === 0 && view.ahead(first).length > this.#queues.limits.near) return 'sleep';
     if (view.covers(first)) return 'follow';
@@ -229,7 +243,7 @@ export class Waiters {
       const next = this.#serve(activity.view);
       if (next === 'idle') this.#stayIdle(activity.view);
       else if (next !== 'follow') this.#endRound();
-      // The next round only has to find a key to sleep on.
+      // The next round only has to find one key to watch, so the smallest read is enough.
       if (next === 'sleep') this.#window = this.#reader.windowAfter(0);
     } else if (!first) {
       this.#endRound();
@@ -239,7 +253,10 @@ export class Waiters {
     }
   }
 
-  /** Keeps a view that would cover the next waiter, until its events have cost about as much as another read. */
+  /**
+   * Keeps watching the queue for a future waiter, until `idleMs` have passed or the events have cost about as much as
+   * another read. A partial view is dropped at once, because it would not include that waiter.
+   */
   #stayIdle(view: QueueView): void {
     const { clock, limits } = this.#queues;
     this.#idle ??= {
@@ -260,7 +277,10 @@ export class Waiters {
     this.#round.abort('the round has ended');
   };
 
-  /** A waiter that has found the lock busy keeps its place through an outage, for as long as its lease lasts. */
+  /**
+   * Rejects the waiters after a failed read or watch. But a waiter that has already found the lock busy keeps its place
+   * through an outage, for as long as its lease lasts.
+   */
   async #failed(error: unknown, signal: AbortSignal): Promise<void> {
     this.#activity = { is: 'reading' };
     const failing = this.#waiters.filter((waiter) => !isTransient(error) || !this.wasBlocked(waiter));

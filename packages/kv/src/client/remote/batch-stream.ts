@@ -9,8 +9,9 @@ import type { PendingCall } from './pending-call.js';
 import { errorOf } from './transport.js';
 
 /**
- * To a proxy a stream is one request, and it resets one that is too large or too long: nginx at 1 MiB or a quiet minute,
- * others after some seconds. The writes in flight would then have an unknown outcome, so a stream stays below both.
+ * The size and age at which a stream is replaced. To a proxy a stream is one request, and it resets one that is too
+ * large or too long: nginx at 1 MiB or a quiet minute, others after some seconds. The writes in flight would then have
+ * an unknown outcome, so a stream stays below both.
  */
 const streamLimits = { bytes: 1_000_000, ms: 2_000 };
 /** The most that a call adds to its request on the wire. */
@@ -19,13 +20,16 @@ const callOverheadBytes = 32;
 const smallRequestBytes = batchLimits.bytes / 4;
 /** A range with a higher limit gets a gRPC call of its own, so that others do not wait behind its response. */
 const maxRangeKeys = 512;
-/** When a server is asked again. One that has refused may be upgraded, and one that has failed may be back soon. */
+/**
+ * How long to wait before trying batches on a server again. One that has refused them may be upgraded, and one that has
+ * failed may be back soon.
+ */
 const askAgainMs = { afterRefusal: 60_000, afterFailure: 5_000 };
 
 /** The calls that a server takes beyond etcd's. */
 export type OfferedCalls = Omit<pb.BatchResponse, 'answers'>;
 
-/** What one connection knows about its server's batches. */
+/** Tracks whether the server of one connection supports batches, and which calls it accepts in them. */
 export class BatchOffer {
   readonly #clock: KvClock;
   #isConfirmed = false;
@@ -42,12 +46,12 @@ export class BatchOffer {
     return this.#isConfirmed;
   }
 
-  /** What its last answer has offered. */
+  /** The calls beyond etcd's that the server has offered in its last answer. */
   get calls(): OfferedCalls {
     return this.#calls;
   }
 
-  /** Whether the server has batches, or is to be asked. */
+  /** Whether to try batches: the server is known to support them, or it is time to find out. */
   get mayExist(): boolean {
     return this.#isConfirmed || this.#clock.now() >= this.#absentUntil;
   }
@@ -72,31 +76,40 @@ export class BatchOffer {
     this.#absentUntil = this.#clock.now() + forMs;
   }
 
-  /** Release 0.3.0 takes only small calls. */
+  /** Keeps large calls out of batches for a while. A server of release 0.3.0 accepts only small ones there. */
   withdrawLargeCalls(): void {
     this.#smallOnlyUntil = this.#clock.now() + askAgainMs.afterRefusal;
   }
 }
 
 export interface BatchListener {
-  /** The stream, or the next one, may take calls that had to wait. */
+  /** Called when waiting calls may be ready to send, on this stream or on a new one. */
   wake(): void;
   /** The server has not run this call, and takes it only by etcd's own method. */
   redirected(call: PendingCall): void;
-  /** The server has run none of these calls, and the offer now says how it takes them. */
+  /**
+   * The server has run none of these calls. They must be queued again, and sent in the way that the updated
+   * `BatchOffer` allows.
+   */
   returned(calls: readonly PendingCall[]): void;
   /** The stream has failed, and so have its calls. */
   failed(error: SynodError): void;
 }
 
-/** Sends no write before the server has answered a batch, so whatever else it answers leaves no outcome unknown. */
+/**
+ * A gRPC stream that carries many calls in each message. It sends no write until the server has answered a batch, so a
+ * server without batches cannot leave the outcome of a write unknown.
+ */
 export class BatchStream extends ClientStream {
   readonly #offer: BatchOffer;
   readonly #listener: BatchListener;
-  /** By id. A call that was given up stays, because it still takes room at the server. */
+  /**
+   * The calls that were sent and have no answer, by id. A call that was given up stays, because it still takes room at
+   * the server.
+   */
   readonly #unanswered = new ChurnMap<number, PendingCall>();
   #lastId = 0;
-  /** The next message, and the bytes of its requests. */
+  /** The calls collected for the next message, and the bytes of its requests. */
   #gathered: pb.BatchRequest['calls'] = [];
   #gatheredBytes = 0;
   #writtenBytes = 0;
@@ -111,13 +124,15 @@ export class BatchStream extends ClientStream {
     this.#listener = listener;
   }
 
-  /** Whether the call needs a new stream. */
+  /** Whether this stream is too full or too old for the call, which then needs a new stream. */
   isSpentFor(call: PendingCall): boolean {
     const isFull = this.#writtenBytes + wireBytesOf(call) > streamLimits.bytes;
     return this.#isRetired || isFull || this.clock.now() >= this.#retiresAt;
   }
 
-  /** Whether the call can be sent now. Calls wait in the client, so those that fail meanwhile have had no effect. */
+  /**
+   * Whether the call can be sent now. Otherwise it waits in the client, where a failure has certainly had no effect.
+   */
   isReadyFor(call: PendingCall): boolean {
     const isHarmless = call.readOnly || call.method === 'leaseKeepAlive';
     const hasRoom = this.#unanswered.size < batchLimits.openCalls;

@@ -6,7 +6,8 @@ import type { Method } from '../../protocol/protocol.js';
 /**
  * The error of a call that is given up. It states the outcome of all attempts, in place of that of the one in `cause`.
  *
- * @param stated - What a server has answered to an earlier attempt. That says more than a dead endpoint or the deadline does.
+ * @param stated - The error with which a server has answered an earlier attempt. That says more than a dead endpoint or
+ * the deadline does.
  */
 export function callFailed(method: Method, cause: SynodError, definite: boolean, stated?: SynodError): SynodError {
   const last = withoutOutcome(cause);

@@ -25,7 +25,7 @@ export class CallQueue {
   readonly #deadlines: Deadlines;
   #waiting = new Set<PendingCall>();
   #waitingBytes = 0;
-  /** The writes that were sent and have not ended, and the way that they took. */
+  /** The writes that were sent and have not ended, and below the route (`Way`) that they all took. */
   readonly #inFlight = new Set<PendingCall>();
   #way: Way | undefined;
   #stream: BatchStream | undefined;
@@ -53,7 +53,7 @@ export class CallQueue {
     else this.#flush();
   }
 
-  /** The calls of one turn travel together. */
+  /** Schedules a flush, so that the calls of one turn of the event loop are sent together. */
   #flushSoon(): void {
     if (this.#isFlushDue || this.#waiting.size === 0) return;
     this.#isFlushDue = true;
@@ -79,7 +79,10 @@ export class CallQueue {
     this.#stream?.flush();
   }
 
-  /** Opens the next stream if the call needs one. That connects while the last one is still answering. */
+  /**
+   * Chooses the route for a call, and opens a new stream if the current one is spent. The new stream connects while the
+   * old one is still answering.
+   */
   #wayFor(call: PendingCall): Way {
     if (!this.#offer.covers(call)) return call;
     if (!this.#stream || this.#stream.isSpentFor(call)) {
@@ -134,7 +137,7 @@ export class CallQueue {
       this.#waiting = new Set([...open, ...this.#waiting]);
       this.#flush();
     },
-    // Those that wait follow the others to the next endpoint.
+    // Fail the unsent calls too, so that they move to the next endpoint together with those of the stream.
     failed: (error) => {
       for (const call of [...this.#waiting]) call.fail(error);
     },

@@ -15,7 +15,7 @@ export class Channel {
   readonly #context: StreamContext;
   readonly #offer: BatchOffer;
   readonly #queues: Record<CallKind, CallQueue>;
-  /** The stream that has taken the last watcher. */
+  /** The stream to which the latest watcher was added. New watchers share it while it has room. */
   #watchers: WatcherStream | undefined;
   #users = 0;
 
@@ -47,7 +47,7 @@ export class Channel {
     return response;
   }
 
-  /** The caller must read the responses. */
+  /** Opens a watcher. The caller must iterate over its responses, because only the end of that loop releases it. */
   watch(request: pb.WatchCreateRequest, signal: AbortSignal): WatchCall {
     this.#use();
     const watcher = new Watcher(request, signal, this.#release);
@@ -66,7 +66,7 @@ export class Channel {
     this.#transport.close();
   }
 
-  /** An error of etcd's protocol says more if the server is known to be Synod. */
+  /** Gives an error of etcd's protocol Synod's more precise meaning and advice, if the server is known to be Synod. */
   #attributed(error: Error): Error {
     if (!(error instanceof EtcdError) || !this.hasBatches) return error;
     const ofSynod = new EtcdError(error.refusal, 'synod');

@@ -31,12 +31,15 @@ export abstract class ClientStream {
     return this.#state === 'open';
   }
 
-  /** Whether anybody waits for a message of it. */
+  /** Whether anybody waits for a message on this stream. */
   protected abstract get isNeeded(): boolean;
   protected abstract opened(): void;
-  /** If it throws, the stream ends. */
+  /** Handles a message from the server. If this throws, the stream ends with an error. */
   protected abstract received(message: Buffer): void;
-  /** Not called after `cancel`. `error.definite`: the server has run nothing that it has not answered. */
+  /**
+   * Handles the end of the stream, except after `cancel`. If `error.definite` is true, the server has run none of the
+   * unanswered requests.
+   */
   protected abstract ended(error: SynodError): void;
 
   protected write(message: Buffer): void {
@@ -83,5 +86,8 @@ export abstract class ClientStream {
   };
 }
 
-/** For a stream that the server has ended with OK. Most end so, with nobody waiting, and share this one object. */
+/**
+ * The error for a stream that the server has ended with OK. Most streams end that way with nobody waiting, so they
+ * share one object.
+ */
 const streamEnded = new SynodError('unavailable', 'the server has ended the stream');

@@ -16,7 +16,7 @@ import { unsizedKey } from '../../protocol/unsized.js';
 const pauseMs = 100;
 
 export interface DownloadOptions {
-  /** They are tried in this order. */
+  /** The servers to ask, in the order in which they are tried. */
   readonly addresses: readonly string[];
   readonly tls?: RemoteOptions['tls'];
   /** How long a server may be silent, and for how long the servers are tried again. */
@@ -50,7 +50,10 @@ export async function downloadBackup(file: string, options: DownloadOptions): Pr
   }
 }
 
-/** It has a connection of its own, so that the renewals of leases do not wait behind it. */
+/**
+ * Yields the chunks of one server's backup. The download has a connection of its own, so that the renewals of leases do
+ * not wait behind it.
+ */
 async function* partsFrom(address: string, { tls, timeoutMs, signal }: DownloadOptions): AsyncGenerator<Buffer> {
   const connection = new Connection(address, { tls, connectTimeoutMs: connectMs });
   let isSilent = false;
@@ -90,7 +93,10 @@ function isEtcd(): SynodError {
   return new SynodError('refused', 'it is a server of etcd: back it up with etcdctl snapshot save');
 }
 
-/** Another attempt does not help against a damaged store or a full disk, although their statuses may also mean a reset. */
+/**
+ * Translates the error of a download. A damaged store and a full disk stay permanent errors, although `translated`
+ * could take their statuses for a reset connection, which is retried.
+ */
 function explained(error: SynodError): SynodError {
   const { code, details = '' } = (error.cause ?? {}) as Partial<ServiceError>;
   if (code === status.DATA_LOSS) return new SynodError('corrupt', details, { cause: error });

@@ -9,9 +9,15 @@ import type { OfferedCalls } from './batch-stream.js';
 import type { Channel } from './channel.js';
 
 const timing = {
-  /** A connection that is left is replaced once it is this old, because a balancer may lead a new one elsewhere. */
+  /**
+   * When the client fails over from a connection that is at least this old, it replaces that connection, because a load
+   * balancer may route a new one to another server.
+   */
   renewMs: 500,
-  /** One that has never responded may still be connecting. It gets this long, and each further one twice as long. */
+  /**
+   * A connection that has never responded may still be connecting, so it is replaced only at this age. The age doubles
+   * with each replacement, up to `maxConnectMs`.
+   */
   connectMs: 3_000,
   maxConnectMs: 30_000,
   /** The pause after all endpoints have failed. It grows by as much with each round, up to `maxPauses` times. */
@@ -25,9 +31,9 @@ export interface Link {
   readonly address: string;
   readonly channel: Channel;
   readonly openedAt: number;
-  /** How long it may go without any response before it is replaced. */
+  /** The age from which the link is replaced by a new connection when the client fails over from it. */
   patienceMs: number;
-  /** How many requests that need a majority it has answered. */
+  /** Counts the server's answers to requests that need a majority. A rising count shows that the server is working. */
   answers: number;
   users: number;
 }
@@ -41,7 +47,7 @@ export class Endpoints {
   readonly #options: RemoteOptions;
   readonly #given: readonly string[];
   #addresses: readonly string[];
-  /** The link of each address, and all that are open, replaced ones included. */
+  /** The latest link of each address. `#open` also has the replaced links that are still in use. */
   readonly #links = new Map<string, Link>();
   readonly #open = new Set<Link>();
   /** `retryNow` aborts this to end the current pauses. */
@@ -54,7 +60,7 @@ export class Endpoints {
   #learnedAt = -Infinity;
   #isClosed = false;
 
-  /** Throws `SynodError` `config`. */
+  /** Throws `SynodError` `config` if an endpoint or another option is invalid. */
   constructor(options: RemoteOptions, clock: KvClock, dial: (address: string) => Channel) {
     const { endpoints, tls, learnEndpoints = false } = options;
     const given: unknown = typeof endpoints === 'string' ? endpoints.split(',') : endpoints;
@@ -69,7 +75,7 @@ export class Endpoints {
     return this.#addresses.length;
   }
 
-  /** Throws `SynodError` `cancelled` once the client is closed. */
+  /** The link to which new requests go. Throws `SynodError` `cancelled` once the client is closed. */
   get current(): Link {
     if (this.#isClosed) throw new SynodError('cancelled', 'the client is closed');
     return this.#current;
@@ -95,12 +101,15 @@ export class Endpoints {
     this.#closeIfUnused(link);
   }
 
-  /** The server has sent anything, even a refusal. */
+  /** Notes that the server has sent something, even a refusal, so the link needs no more time to connect. */
   responded(link: Link): void {
     link.patienceMs = timing.renewMs;
   }
 
-  /** The server has answered a request that needs a majority. One that was left for being slow is taken back. */
+  /**
+   * Notes that a server has answered a request that needs a majority. If the client had failed over from it, and the
+   * current server has not answered yet, the client goes back to it.
+   */
   answered(link: Link): void {
     link.answers++;
     if (this.#isClosed) return;
@@ -119,7 +128,10 @@ export class Endpoints {
     this.#turnTo(this.#links.get(next) ?? this.#connect(next));
   }
 
-  /** Waits before a further attempt, if each endpoint has failed once more. `link` is the one that failed last. */
+  /**
+   * Waits before a retry, but only after each full round of failures over all endpoints. `link` is the one that failed
+   * last.
+   */
   async pause(link: Link, failures: number): Promise<void> {
     if (link === this.#outdated && link !== this.#current) return;
     const rounds = failures / this.count;
@@ -130,7 +142,7 @@ export class Endpoints {
   /** Ends all pauses, because the current endpoint is known to be served again. */
   retryNow(): void {
     if (this.#isClosed) return;
-    // A channel that has failed waits for a backoff of its own, which cannot be cut short.
+    // Open a new connection. A channel that has failed waits for a backoff of its own, which cannot be cut short.
     if (!this.#isProven) {
       this.#outdated = this.#current;
       this.#turnTo(this.#connect(this.#current.address));
@@ -180,7 +192,10 @@ export class Endpoints {
     link.channel.close();
   }
 
-  /** The given endpoints always stay, because the members may name addresses that this client cannot reach. */
+  /**
+   * Adds the addresses from the cluster's member list. The given endpoints always stay, because the members may name
+   * addresses that this client cannot reach.
+   */
   #learn(link: Link): void {
     const hasTls = this.#options.tls !== undefined;
     const take = (urls: readonly string[]): void => {
@@ -197,14 +212,18 @@ export class Endpoints {
   }
 }
 
-/** Counts the endpoints that have refused one request for good, for a reason that the others may not share. */
+/** Counts the endpoints that have refused one request permanently, for a reason that the others may not share. */
 export class Refusals {
   last: SynodError | undefined;
   readonly #addresses = new Set<string>();
 
-  /** Whether the error is such a refusal, and another endpoint may still take the request. */
+  /**
+   * Notes the error if it is a permanent refusal by this endpoint alone. Returns true if so, and some endpoint has not
+   * refused yet.
+   */
   leavesOthers(error: unknown, { address }: Link, { count }: Endpoints): boolean {
-    // Outside etcd's protocol, an endpoint refuses for a certificate or as the wrong kind of port.
+    // An error that is not etcd's concerns only this endpoint if it is `refused`: a rejected certificate, or the wrong
+    // kind of port.
     const isOfEndpoint = error instanceof EtcdError ? error.isOfMember : hasCode(error, 'refused');
     if (!isOfEndpoint || isTransient(error)) return false;
     this.last = error as SynodError;

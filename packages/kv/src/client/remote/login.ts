@@ -7,7 +7,10 @@ import { pb } from '../../protocol/protocol.js';
 import { follow } from '../../common/signals.js';
 
 const timeoutMs = 5_000;
-/** etcd refuses a request with these texts before it has any effect. Here and below, only its texts tell its errors apart. */
+/**
+ * The errors by which etcd rejects a missing or outdated token, before the request has any effect. Only their texts
+ * tell etcd's errors apart.
+ */
 const staleToken =
   /etcdserver: (invalid auth token|user name is empty|revision of auth store is old)|auth: revision in header is old/;
 
@@ -21,7 +24,7 @@ export class Login {
   readonly #connection: Connection;
   readonly #credentials: Credentials;
   #pending: Promise<string> | undefined;
-  /** Empty if the server has no authentication. */
+  /** The authentication token. Undefined until a login has succeeded, and empty if the server has no authentication. */
   #token: string | undefined;
 
   constructor(connection: Connection, credentials: Credentials) {

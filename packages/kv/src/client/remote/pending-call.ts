@@ -12,7 +12,7 @@ const sweepMs = 10;
 
 /** One attempt of a call. */
 export interface Attempt {
-  /** By the client's clock. */
+  /** When the attempt times out, on the client's clock. */
   readonly deadline: number;
   /** The request does no harm if it arrives twice. */
   readonly mayRepeat: boolean;
@@ -27,7 +27,10 @@ export interface Outcome {
   reject(error: unknown): void;
 }
 
-/** It knows whether its request has left this process, and so whether a failure has certainly had no effect. */
+/**
+ * A call that is queued or in flight at one endpoint. It knows whether its request has left this process, and so
+ * whether a failure has certainly had no effect.
+ */
 export class PendingCall {
   readonly method: Method;
   readonly request: Request<Method>;
@@ -65,7 +68,10 @@ export class PendingCall {
     else this.#outcome.reject(definite === error.definite ? error : restate(error, error.code, { cause: error }));
   }
 
-  /** Sends the request by etcd's own method. A call that has none goes back to its caller. */
+  /**
+   * Sends the request as a unary gRPC call of etcd's protocol. A call that exists only in batches is rejected with
+   * `notOffered`.
+   */
   sendAsUnary(transport: Transport, clock: KvClock): void {
     if (!wireOf(this.method).path) return this.#reject(notOffered);
     const { attempt } = this;
@@ -86,7 +92,7 @@ export class PendingCall {
     if (this.#end()) this.#outcome.reject(error);
   }
 
-  /** Returns false if it had ended before. */
+  /** Marks the call as ended. Returns false if it had ended before. */
   #end(): boolean {
     if (this.hasEnded) return false;
     this.onEnd(this);

@@ -15,7 +15,7 @@ import { GrpcTransport } from './transport.js';
 import { WatchReader } from './watch-reader.js';
 
 const defaultTimeoutMs = 10_000;
-/** Watches that hear nothing make one request in this time, which finds out whether their server hangs. */
+/** The least time between the reads by which a client with silent watches checks whether its server hangs. */
 const probeEveryMs = 4_000;
 const checkOptions = optionCheck(
   'openKv',
@@ -36,7 +36,7 @@ export class RemoteBackend implements Backend {
   readonly #watchContext: WatchContext;
   #probedAt = -Infinity;
 
-  /** Throws `SynodError` `config`. */
+  /** Throws `SynodError` `config` if the endpoints, certificates or credentials are invalid. */
   constructor(
     options: RemoteOptions,
     clock: KvClock = realClock,
@@ -71,7 +71,10 @@ export class RemoteBackend implements Backend {
     return new WatchReader(new RemoteWatch(this.#watchContext, request, seen), signal);
   }
 
-  /** Every server with batches does, once its cluster has no member of 0.2.0. */
+  /**
+   * Every server that supports batches revokes the emptied lease of a `ttl` by itself, once its cluster has no member
+   * of 0.2.0.
+   */
   endsTtlLeases(): boolean {
     return this.#endpoints.hasBatches;
   }

@@ -1,3 +1,6 @@
+// Retries one request across the endpoints. A write that is not idempotent must not take effect twice, and an error
+// must not be `definite` if any attempt may have had an effect. Say that S1 commits a put, and the connection breaks
+// before the answer. Sending the put to S2 could overwrite a later write, so the call fails with an unknown outcome.
 import { SynodError } from '@synod/kernel';
 import { after, every, type KvClock } from '../../common/clock.js';
 import { EtcdError, hasCode, isFromServer, isTransient } from '../../protocol/errors.js';
@@ -19,9 +22,12 @@ const timing = {
   silenceMs: 1_500,
   /** Silence is counted in so many timer ticks, so that a stall of this process counts as only one. */
   silenceTicks: 5,
-  /** The same once a read's response has begun. Another copy of a long response would only slow it down. */
+  /**
+   * The ticks of silence that are allowed once a read's response has begun to arrive. Another copy of a long response
+   * would only slow it down.
+   */
   transferTicks: 40,
-  /** An attempt whose late result is wanted stays open at least this long. */
+  /** An attempt of a call with `onLate` stays open at least this long, even after the call has timed out. */
   lateMs: 10_000,
   lastAttemptMs: 50,
 };
@@ -36,8 +42,8 @@ interface Call<M extends Method> {
 }
 
 /**
- * The attempts of one request. A write is sent again only if it certainly had no effect. What can be repeated also goes
- * to further servers while earlier attempts are open, and the first answer counts.
+ * The attempts of one request. A write is sent again only if it certainly had no effect. A read or an idempotent write
+ * also goes to further servers while earlier attempts are open, and the first answer counts.
  */
 export class RemoteCall<M extends Method> {
   readonly #endpoints: Endpoints;
@@ -68,7 +74,7 @@ export class RemoteCall<M extends Method> {
 
   start(): void {
     const { options, timeoutMs } = this.#call;
-    // Its attempts go on, so such a call must end by itself.
+    // With `onLate`, attempts stay open beyond the deadline, so the call needs its own timer.
     if (options.onLate && timeoutMs < Infinity) {
       const expire = (): void =>
         this.#giveUp(this.#failure ?? new SynodError('deadline', 'no server answered in time'));
@@ -80,12 +86,16 @@ export class RemoteCall<M extends Method> {
   }
 
   #cancel(cause: unknown): void {
-    // Only the channel knows whether an attempt has been sent.
+    // Cancel a write through its open attempt. Only the channel knows whether it was sent, and so whether the error is
+    // definite.
     if (this.#open.size > 0 && !this.#mayRepeat) for (const { cancel } of this.#open.values()) cancel?.();
     else this.#giveUp(new SynodError('cancelled', 'cancelled', { cause }));
   }
 
-  /** A write is not sent again just before the deadline, which would turn a refusal into an unknown outcome. */
+  /**
+   * Makes another attempt. A write is not sent again just before the deadline, which would turn a refusal into an
+   * unknown outcome.
+   */
   #retry(): void {
     const { options, timeoutMs } = this.#call;
     const isLate = this.#deadline - this.#clock.now() < Math.min(timing.lastAttemptMs, timeoutMs / 10);
@@ -155,7 +165,10 @@ export class RemoteCall<M extends Method> {
     }
   }
 
-  /** A server that is only busy is not left, because repeating its requests elsewhere would multiply the load. */
+  /**
+   * Fails over to the next endpoint if the server answers no request at all for a while. A server that answers other
+   * requests is only busy, and repeating its requests elsewhere would multiply the load.
+   */
   #watchSilence(link: Link): void {
     const round = Math.floor(this.#attempts++ / this.#endpoints.count);
     const ms = Math.min(timing.silenceMs * 2 ** round, this.#call.options.maxSilenceMs ?? 30_000);
@@ -170,7 +183,10 @@ export class RemoteCall<M extends Method> {
     });
   }
 
-  /** The store's answer ends the call. It may have refused only a repeat, so the other attempts count too. */
+  /**
+   * Fails the call with the store's refusal. The error is definite only if no other attempt may have had an effect,
+   * because the store may have refused only a second copy.
+   */
   #refused(error: unknown): void {
     this.#fail(error instanceof EtcdError ? error.withOutcome(this.#hadNoEffect) : error);
   }
@@ -179,7 +195,7 @@ export class RemoteCall<M extends Method> {
     return this.#readOnly || (this.#definite && this.#open.size === 0);
   }
 
-  /** Says whether any attempt may have had an effect. */
+  /** Fails the call, with an error that says whether any of its attempts may have had an effect. */
   #giveUp(last: SynodError): void {
     const error = (last.code !== 'cancelled' && this.#definite && this.#refusals?.last) || last;
     const definite = this.#hadNoEffect;

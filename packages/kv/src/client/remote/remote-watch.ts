@@ -1,3 +1,6 @@
+// Delivers the events of a watch in order, once and without gaps, across lost connections and changes of server. If a
+// compaction or a restore makes that impossible, the watch fails. A *report* is a progress notification: a response
+// without events, which gives the revision that the server has reached.
 import { crc32 } from 'node:zlib';
 import { SynodError } from '@synod/kernel';
 import { every, type KvClock } from '../../common/clock.js';
@@ -10,11 +13,17 @@ import type { WatchFeed, WatchReader } from './watch-reader.js';
 const limits = {
   /** A stream that has been quiet for so long asks for the revision, unless its server reports it unasked. */
   quietMs: 2_000,
-  /** After so many quiet periods the server may hang. One that reports the revision does so every 5 to 10 seconds. */
+  /**
+   * After more silent periods of `quietMs` than this, the client checks whether the server hangs. A server that sends
+   * progress notifications by itself, every 5 to 10 seconds, gets the larger number.
+   */
   quietPeriods: 2,
   quietPeriodsIfReporting: 5,
   streams: 3,
-  /** A stream that breaks after so long may only have met a proxy's limit, so its server gets another one. */
+  /**
+   * A stream that breaks after this long may only have hit a proxy's limit, so the client reconnects without failing
+   * over.
+   */
   lastingMs: 5_000,
 };
 
@@ -22,9 +31,12 @@ const limits = {
 export interface WatchContext extends Pick<Backend, 'call'> {
   readonly endpoints: Endpoints;
   readonly clock: KvClock;
-  /** By subject, the watch that has delivered last, for as long as its stream lasts. */
+  /**
+   * For each range of keys with its filters (a subject), the watch that has delivered last. Other watches of that
+   * subject can merge into it. The entry is removed when its stream ends.
+   */
   readonly latest: Map<string, RemoteWatch>;
-  /** Makes a request, so that the client leaves a server that hangs. */
+  /** Sends a read, which makes the client fail over if its server hangs. */
   probe(keys: Keys): void;
 }
 
@@ -48,16 +60,21 @@ interface LastEvent {
 export class RemoteWatch implements WatchFeed {
   readonly #context: WatchContext;
   readonly #request: pb.WatchCreateRequest;
-  /** Equal for requests that differ only in their start. */
+  /** Identifies the watched keys and filters. It is equal for requests that differ only in their start revision. */
   readonly #subject: string;
   readonly #streams = new Map<Link, AbortController>();
   readonly #readers = new Set<WatchReader>();
   #refusals = new Refusals();
   /** The first revision that has not been delivered. */
   #next: bigint;
-  /** The same by etcd's requested reports. Old versions can send one ahead of events, so it only saves a lost watch. */
+  /**
+   * The first undelivered revision according to the progress notifications that the client has requested. Old versions
+   * of etcd can send one ahead of events, so this is used only for a watch that would otherwise fail with `compacted`.
+   */
   #reported = 0n;
-  /** The highest revision that the store has shown, and the last event. */
+  /**
+   * The highest revision that the store has shown. Together with the last event, it reveals a store that was restored.
+   */
   #seen: bigint;
   #last: LastEvent | undefined;
   #hasBegun = false;
@@ -112,7 +129,10 @@ export class RemoteWatch implements WatchFeed {
     }
   }
 
-  /** Ends all but the newest streams. It gives a reason, because `abort` would otherwise build an error. */
+  /**
+   * Ends the oldest streams until `count` are left, but never that of `kept`. `abort` gets a reason, because it would
+   * otherwise build an error.
+   */
   #keepOnly(count: number, kept?: Link): void {
     for (const [link, controller] of this.#streams) {
       if (link !== kept && this.#streams.size > count && this.#streams.delete(link)) controller.abort('not needed');
@@ -138,7 +158,8 @@ export class RemoteWatch implements WatchFeed {
       if (!isTransient(error) && !isOfEndpoint) this.#failure ??= { error };
       else if (!mayBeByProxy) endpoints.leave(link);
     } finally {
-      // The next stream may find a store that has gone back, which must not fail a watch that began there.
+      // Let no other watch merge into this one while it reconnects. It may find a restored store and fail, which must
+      // not affect a watch that began after the restore.
       if (latest.get(this.#subject) === this) latest.delete(this.#subject);
       endpoints.release(link);
     }
@@ -151,15 +172,16 @@ export class RemoteWatch implements WatchFeed {
   }
 
   /**
-   * From 3.5 on, etcd reports nothing to a stream while one of its watchers starts after the current revision. Such a
-   * watcher would starve the quiet ones beside it, so it starts at a revision that the store has had, and skips its events.
+   * Returns the start revision for a new watcher. From 3.5 on, etcd sends no progress notification to a stream while
+   * one of its watchers starts after the current revision. Such a watcher would starve the quiet ones beside it, so it
+   * starts at a revision that the store has had, and skips its events.
    */
   #startAt(link: Link): bigint {
     const mayStartAhead = link.channel.hasBatches || this.#seen === 0n;
     return mayStartAhead || this.#next <= this.#seen ? this.#next : this.#seen;
   }
 
-  /** Returns when another stream should take over. */
+  /** Opens a watcher on the link, and delivers its events. Returns when another stream should take over. */
   async #read(link: Link, signal: AbortSignal): Promise<StreamEnd> {
     const { clock, endpoints } = this.#context;
     const request = { ...this.#request, startRevision: this.#startAt(link), progressNotify: true, fragment: true };
@@ -168,7 +190,8 @@ export class RemoteWatch implements WatchFeed {
     let [events, report, quiet, isReporting] = [[] as Event[], 0n, 0, false];
     const tick = (): void => {
       quiet++;
-      // By default etcd reports unasked only every ten minutes, which is too rare to rely on.
+      // Stop relying on unrequested progress notifications once they stay away. By default etcd sends one only every
+      // ten minutes.
       if (quiet > limits.quietPeriodsIfReporting) isReporting = false;
       if (isReporting) return;
       if (quiet > 1) call.requestProgress();
@@ -177,7 +200,7 @@ export class RemoteWatch implements WatchFeed {
     const stopTicks = every(clock, limits.quietMs, tick, { background: true });
     try {
       for await (const response of call.responses) {
-        // Once another stream has failed the watch, the error must follow the events that it is about.
+        // Deliver nothing more once another stream has failed the watch, or later events would come before that error.
         if (signal.aborted || this.#failure) break;
         const { created, canceled, cancelReason, compactRevision, fragment, watchId } = response;
         const revision = response.header?.revision ?? 0n;
@@ -189,7 +212,8 @@ export class RemoteWatch implements WatchFeed {
         if (created) await this.#checkHistory(revision, signal);
         else if (watchId === -1n) [this.#reported, report] = [max(this.#reported, report), revision + 1n];
         else if ((events = events.concat(response.events)).length === 0) isReporting = true;
-        // etcd's gRPC proxy may confirm a watcher with its start, which the store need not have reached.
+        // etcd's gRPC proxy may confirm a watcher with the requested start revision. The store need not have reached
+        // that, so it does not count as seen.
         const isOnlyStart = created && revision === request.startRevision;
         if (revision > this.#seen && !isOnlyStart) this.#seen = revision;
         if (created && this.#startAt(link) < request.startRevision) return 'starts-too-late';
@@ -201,7 +225,10 @@ export class RemoteWatch implements WatchFeed {
     }
   }
 
-  /** `revision`: of the response. Without events, the server has sent everything up to it. */
+  /**
+   * Passes the events that are not yet delivered to all readers. `revision` is from the response's header. If there are
+   * no events, the server has sent everything up to it.
+   */
   #deliver(link: Link, all: readonly Event[], revision: bigint): void {
     const events = all.filter(({ kv }) => kv!.modRevision >= this.#next);
     const { type, kv } = events.at(-1) ?? {};
@@ -219,7 +246,10 @@ export class RemoteWatch implements WatchFeed {
     if (this.#isRunning) this.#merge();
   }
 
-  /** Gives a slow reader its own watch from this position, which starts when it has read what it has. */
+  /**
+   * Gives a slow reader its own watch from this position. That watch starts once the reader has consumed its buffered
+   * events.
+   */
   #leaveBehind(reader: WatchReader): void {
     const own = new RemoteWatch(this.#context, this.#request, Number(this.#seen));
     own.#next = this.#next;
@@ -245,7 +275,10 @@ export class RemoteWatch implements WatchFeed {
     }
   }
 
-  /** Another endpoint may belong to a restored store, where the same revision means something else. */
+  /**
+   * Whether both watches are at the same revision, and got their last event over the same link. Another endpoint may
+   * belong to a restored store, where the same revision means something else.
+   */
   #isLevelWith(other: RemoteWatch): boolean {
     return other.#next === this.#next && other.#last?.link === this.#last?.link;
   }
@@ -259,7 +292,10 @@ export class RemoteWatch implements WatchFeed {
     this.#seen = max(this.#seen, compacted);
   }
 
-  /** The watcher itself is refused, so no other endpoint is asked. */
+  /**
+   * Handles a watcher that the server has cancelled. Unless the reason is transient, the watch fails without trying
+   * another endpoint.
+   */
   #cancelled(reason: string): void {
     // etcd gives the reason only as text, which may begin with the gRPC status.
     const error = errorIn(reason.replace(/^.*desc = /, '')) ?? new SynodError('refused', reason);
@@ -267,20 +303,23 @@ export class RemoteWatch implements WatchFeed {
     this.#failure ??= { error };
   }
 
-  /** On a restored or re-created store, the watch would get no events until the store reached its revision. */
+  /**
+   * Throws `WentBack` if the store has lost history that this watch has seen. On a restored or re-created store, the
+   * watch would otherwise silently miss all events until the store reached its revision.
+   */
   async #checkHistory(ofServer: bigint, signal: AbortSignal): Promise<void> {
     const [seen, last, isResumed] = [this.#seen, this.#last, this.#hasBegun];
     [this.#hasBegun, this.#refusals] = [true, new Refusals()];
     const read = (keys: Keys, fields: Partial<pb.RangeRequest>): Promise<pb.RangeResponse | undefined> =>
       this.#context.call('range', rangeOf(keys, fields), { signal, timeoutMs: Infinity }).catch(() => undefined);
-    // The server may only be behind, so a majority is asked.
+    // A server with a lower revision may only be lagging, so confirm it with a linearizable read.
     const current = ofServer < seen && (await read(this.#ownKey, { countOnly: true }));
     const then = isResumed && last && (await read({ key: last.key, rangeEnd: noBytes }, { revision: last.revision }));
     const isRewritten = then && digestOf(then.kvs[0]) !== last.digest;
     if (isRewritten || (current && revisionOf(current) < seen)) throw new WentBack(seen);
   }
 
-  /** A key that the client may read, because it may watch it. */
+  /** The first key of the watched range. Probes read it, because a client that may watch a key may also read it. */
   get #ownKey(): Keys {
     return { key: this.#request.key, rangeEnd: noBytes };
   }

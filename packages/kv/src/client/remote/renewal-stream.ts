@@ -17,7 +17,10 @@ export function renewSingly(context: StreamContext, calls: readonly PendingCall[
   for (let at = 0; at < calls.length; at += perStream) new RenewalStream(context, calls.slice(at, at + perStream));
 }
 
-/** It is half-closed only after its last answer, because etcd's gRPC proxy would drop the open renewals. */
+/**
+ * A stream for a fixed set of lease renewals. It is half-closed only after its last answer, because etcd's gRPC proxy
+ * would drop the open renewals.
+ */
 class RenewalStream extends ClientStream {
   #unanswered: PendingCall[];
 

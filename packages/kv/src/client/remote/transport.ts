@@ -12,7 +12,10 @@ import { Login, type Credentials } from './login.js';
 
 /** An attempt waits this long for the connection, which goes on connecting afterwards. */
 export const connectMs = 1_500;
-/** gRPC's own sign of life waits behind a long answer, so it would end a connection that is only slow. */
+/**
+ * A connection is dropped after this long without a sign of life. The time is long, because the reply to gRPC's ping
+ * waits behind a large response, and a connection that is only slow must not be dropped.
+ */
 const lifeSignMs = 600_000;
 /** The largest message that Synod takes, and etcd by default. */
 const defaultRequestLimit = 2 << 20;
@@ -24,14 +27,14 @@ needsLeader.set('hasleader', 'true');
 export interface UnaryOptions {
   readonly signal: AbortSignal | undefined;
   readonly timeoutMs: number;
-  /** The first bytes of the response have arrived. */
+  /** Called when the first bytes of the response have arrived. */
   readonly onBegin?: (() => void) | undefined;
 }
 
 /** The client's end of a stream of encoded messages. */
 export interface Stream {
   write(message: Buffer): void;
-  /** No message follows. */
+  /** Half-closes the stream: the client sends no more messages. */
   end(): void;
   cancel(): void;
 }
@@ -48,7 +51,7 @@ export interface Transport {
   open(path: string, listener: StreamListener): Promise<Stream>;
   /** The addresses at which the members serve clients. */
   clientUrls(): Promise<string[]>;
-  /** While it is idle, its open streams do not keep the process alive. */
+  /** While the connection is idle, its open streams do not keep the process alive. */
   setIdle?(isIdle: boolean): void;
   /** Ends all calls and streams with `cancelled`. */
   close(): void;
@@ -60,7 +63,7 @@ export class GrpcTransport implements Transport {
 
   /** Throws `SynodError` `config` if the certificates cannot be used. */
   constructor(address: string, tls: RemoteOptions['tls'], credentials?: Credentials) {
-    // A limit on the response would report a write that has happened as refused.
+    // Accept responses of any size. A limit on the response would report a write that has happened as refused.
     const maxResponseBytes = 2 ** 31 - 1;
     this.#connection = new Connection(address, { tls, connectTimeoutMs: connectMs, lifeSignMs, maxResponseBytes });
     this.#login = credentials && new Login(this.#connection, credentials);
@@ -87,7 +90,7 @@ export class GrpcTransport implements Transport {
     if (path === pb.BatchService.batch.path) takeFastPath(stream);
     let isUnanswered = true;
     stream.once('metadata', () => (isUnanswered = false));
-    stream.on('error', () => {}); // the status follows
+    stream.on('error', () => {}); // the `status` event below reports the failure
     stream.on('data', (message: Buffer) => listener.received(message));
     stream.once('status', (end: StatusObject) => {
       while (stream.readableLength > 0) stream.read();
@@ -166,17 +169,21 @@ function rethrow(error: unknown): never {
   throw error instanceof SynodError ? translated(error) : error;
 }
 
-/** A proxy has the same words for a response that it cannot take, and then the write has happened. */
+/**
+ * Whether gRPC's error about a too large message concerns the request. A proxy uses the same text for a response that
+ * is too large, and then the write has happened.
+ */
 function isRequestTooLarge(details: string, sizeOfRequest?: () => number): boolean {
   const [, size, limit] = /received message larger than max\D*(\d+) vs\.? (\d+)/i.exec(details) ?? [];
   if (size === undefined) return false;
   return Number(limit) === defaultRequestLimit || Number(size) === sizeOfRequest?.();
 }
 
-/** Gives an error of etcd's protocol its code. */
+/** Turns a generic gRPC error into the error that its status and text mean in etcd's protocol. */
 export function translated(error: SynodError, sizeOfRequest?: () => number): SynodError {
   const { code, details = '' } = (error.cause ?? {}) as Partial<ServiceError>;
-  // gRPC's libraries report this, and the reset below, as RESOURCE_EXHAUSTED. Only their texts distinguish the cases.
+  // gRPC's libraries report both a too large request and a reset stream as RESOURCE_EXHAUSTED. Only their texts
+  // distinguish the cases.
   if (isRequestTooLarge(details, sizeOfRequest)) return new EtcdError('tooLarge', 'unknown');
   if (details === catchingUp.message)
     return new SynodError('unavailable', details, { definite: error.definite, cause: error });

@@ -4,7 +4,7 @@ import { maxUnreadBytes, overheadBytes } from './watcher.js';
 
 /** Where a reader gets its events. */
 export interface WatchFeed {
-  /** Does nothing if it has the reader already. */
+  /** Subscribes a reader. Does nothing if it is already subscribed. */
   add(reader: WatchReader): void;
   remove(reader: WatchReader): void;
 }
@@ -12,7 +12,7 @@ export interface WatchFeed {
 /** The events of whole revisions. */
 export interface Delivery {
   readonly events: Event[];
-  /** Whether several readers get it, so that each must take a copy. */
+  /** Whether several readers get these events, so that each must take a copy. */
   readonly isShared: boolean;
 }
 
@@ -23,12 +23,12 @@ type Result = IteratorResult<Event[], undefined>;
  * `for await`. It is not a generator, because that would cost several promises for each reader and event.
  */
 export class WatchReader implements AsyncIterableIterator<Event[]> {
-  /** Changes when watches merge, and when this reader falls behind. */
+  /** The source of this reader's events. It changes when watches merge, and when this reader falls behind. */
   feed: WatchFeed;
   readonly #signal: AbortSignal;
   #unread: Delivery[] = [];
   #unreadBytes = 0;
-  /** What follows the unread events. */
+  /** How the iteration ends once the unread events are consumed. Undefined while the watch is running. */
   #end: { readonly error: unknown } | 'done' | undefined;
   #answer: ((result: Result | Promise<Result>) => void) | undefined;
   #unfollow: (() => void) | undefined;
@@ -70,7 +70,7 @@ export class WatchReader implements AsyncIterableIterator<Event[]> {
     for (const { kv, prevKv } of delivery.events) this.#unreadBytes += sizeOf(kv) + sizeOf(prevKv);
   }
 
-  /** What has arrived can still be read. */
+  /** Ends the watch with an error, which is thrown after the buffered events have been read. */
   fail(error: unknown): void {
     this.#end ??= { error };
     if (this.#answer) this.#settle(this.#finish());

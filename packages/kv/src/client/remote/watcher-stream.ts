@@ -5,9 +5,12 @@ import { revisionOf } from '../../protocol/requests.js';
 import { overheadBytes, type Watcher, type WatcherCarrier } from './watcher.js';
 
 const wire = pb.WatchService.watch;
-/** The id of a report that was asked for, and of a refusal. */
+/** The watch id in a requested progress notification, and in the refusal to create a watcher. */
 const noId = -1n;
-/** A server that picks the ids itself begins at 0, so it cannot repeat this one by chance. */
+/**
+ * The first watch id that the client assigns. A server that picks the ids itself begins at 0, so it cannot repeat this
+ * one by chance.
+ */
 const firstId = 1_000_000n;
 /** A stream takes new watchers until their requests have this size. nginx resets one whose requests pass 1 MiB. */
 const maxRequestBytes = 512 << 10;
@@ -30,15 +33,15 @@ export class WatcherStream extends ClientStream implements WatcherCarrier {
   readonly #context: StreamContext;
   #use: 'unknown' | 'shared' | 'single' = 'unknown';
   readonly #unsent = new Set<Watcher>();
-  /** By the client's id, from the request to create it until the server has ended it. */
+  /** The watchers by the id that the client gave them, from their create request until the server has ended them. */
   readonly #sent = new Map<bigint, Watcher>();
-  /** Those of them that the server has not confirmed, oldest first. */
+  /** The sent watchers that the server has not confirmed, oldest first. */
   readonly #unconfirmed = new Set<Watcher>();
   readonly #wantingProgress = new Set<Watcher>();
-  /** A report that may have overtaken events. */
+  /** A progress notification that is held back, because it may have overtaken events. See `#reported`. */
   #heldReport: Report | undefined;
   #lastEventAt = -Infinity;
-  /** Requests to cancel, and for progress. */
+  /** The cancel requests and progress requests that wait for the next flush. */
   #requests: NonNullable<pb.WatchRequest['requestUnion']>[] = [];
   #nextId = firstId;
   #requestBytes = 0;
@@ -70,7 +73,10 @@ export class WatcherStream extends ClientStream implements WatcherCarrier {
     else if (this.#isConfirmed(watcher)) this.#send({ $case: 'cancelRequest', value: { watchId: watcher.id } });
   }
 
-  /** A server that does not keep ids is not asked: the gRPC proxy of etcd 3.4 crashes on this request. */
+  /**
+   * Asks the server for a progress notification. A server that picks its own watch ids is not asked, because the gRPC
+   * proxy of etcd 3.4 crashes on this request.
+   */
   requestProgress(watcher: Watcher): void {
     if (this.#use !== 'shared' || !this.#isConfirmed(watcher)) return;
     this.#wantingProgress.add(watcher);
@@ -109,17 +115,21 @@ export class WatcherStream extends ClientStream implements WatcherCarrier {
   }
 
   /**
-   * etcd 3.4 sends a report ahead of the events that wait in its queue for the stream, and some of those may be for a
-   * watcher that only seems quiet. On a busy stream, a report is therefore held until that queue has passed it.
+   * Handles a progress notification (a report). etcd 3.4 sends a report ahead of the events that wait in its queue for
+   * the stream, and some of those may be for a watcher that only seems quiet. On a busy stream, a report is therefore
+   * held until an event with a later revision arrives.
    */
   #reported(report: Report): void {
     const isBusy = this.clock.now() - this.#lastEventAt < busyMs;
-    // The older report stays, or a queue that is always long would never pass one.
+    // Keep the older held report. If newer ones replaced it, events that always lag would never pass any report.
     if (isBusy) this.#heldReport ??= report;
     else this.#passOn(report);
   }
 
-  /** Events have arrived that begin at this revision. */
+  /**
+   * Notes that events from this revision on have arrived, and releases a held progress notification that they have
+   * passed.
+   */
   #reached(revision: bigint): void {
     this.#lastEventAt = this.clock.now();
     const held = this.#heldReport;
@@ -135,7 +145,8 @@ export class WatcherStream extends ClientStream implements WatcherCarrier {
   #watcherWith(watchId: bigint): Watcher | undefined {
     // Until the stream is shared, it carries one watcher at a time.
     if (this.#use !== 'shared') return firstOf(this.#sent.values());
-    // A refusal has no id. The servers that keep ids answer their requests in order.
+    // A refusal has no watch id. Servers that keep the client's ids answer in order, so it is for the oldest
+    // unconfirmed watcher.
     return watchId === noId ? firstOf(this.#unconfirmed) : this.#sent.get(watchId);
   }
 
@@ -157,7 +168,7 @@ export class WatcherStream extends ClientStream implements WatcherCarrier {
   }
 
   #endedByServer(watcher: Watcher): void {
-    watcher.cancel(); // the server keeps a compacted watcher until then
+    watcher.cancel(); // the server keeps a compacted watcher until the client cancels it
     this.#sent.delete(watcher.id);
     this.#unconfirmed.delete(watcher);
     if (this.#use === 'unknown') this.#flush();

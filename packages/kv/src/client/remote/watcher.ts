@@ -2,14 +2,20 @@ import type { SynodError } from '@synod/kernel';
 import type { pb } from '../../protocol/protocol.js';
 import { follow } from '../../common/signals.js';
 
-/** A watcher with so much unread is cancelled at the server, because pausing the stream would stop the others too. */
+/**
+ * A watcher with more unread bytes than this is cancelled at the server, because pausing the stream would stop the
+ * others too.
+ */
 export const maxUnreadBytes = 4 << 20;
 /** The bytes that are counted for a decoded response or event, in addition to its encoding. */
 export const overheadBytes = 256;
 
 /** One watcher on one server. */
 export interface WatchCall {
-  /** Throws `SynodError`. Ends by the signal, or because the reader has fallen behind and must watch again. */
+  /**
+   * The server's responses. The iteration throws `SynodError` if the stream fails. It ends by the signal, or because
+   * the reader has fallen behind and must watch again.
+   */
   readonly responses: AsyncIterable<pb.WatchResponse>;
   requestProgress(): void;
 }
@@ -24,13 +30,13 @@ export interface WatcherCarrier {
 export class Watcher implements WatchCall {
   readonly request: pb.WatchCreateRequest;
   readonly responses: AsyncIterable<pb.WatchResponse>;
-  /** Set by its stream. */
+  /** The stream that carries this watcher. That stream sets this field and `id`. */
   carrier: WatcherCarrier | undefined;
   id = 0n;
   #isCancelled = false;
   #unread: pb.WatchResponse[] = [];
   #unreadBytes = 0;
-  /** What follows the unread responses. */
+  /** How the iteration ends once the unread responses are consumed. Undefined while more may come. */
   #end: SynodError | 'done' | undefined;
   #wake = (): void => {};
 
@@ -48,7 +54,7 @@ export class Watcher implements WatchCall {
     if (!this.#isCancelled) this.carrier?.requestProgress(this);
   }
 
-  /** `bytes`: the memory that the response takes. */
+  /** Buffers a response for the reader. `bytes` is the memory that it takes. */
   take(response: pb.WatchResponse, bytes: number): void {
     if (this.#end) return;
     const last = this.#unread.at(-1);
@@ -65,7 +71,7 @@ export class Watcher implements WatchCall {
     this.#wake();
   }
 
-  /** Ends it at the server. What has arrived can still be read. */
+  /** Cancels the watcher at the server. The buffered responses can still be read. */
   cancel(): void {
     if (this.#isCancelled) return;
     this.#isCancelled = true;
@@ -73,7 +79,7 @@ export class Watcher implements WatchCall {
     this.finish('done');
   }
 
-  /** No more responses follow. */
+  /** Ends the iteration after the buffered responses, normally or with an error. */
   finish(end: SynodError | 'done'): void {
     this.#end ??= end;
     this.#wake();

@@ -1,4 +1,5 @@
-// What `synod kv jobs` changes. Each command is one transaction that demands what it has read, and needs no definition of the job.
+// The commands of `synod kv jobs` that change a job. Each writes with one conditional transaction, and needs no
+// definition of the job.
 import { randomUUID } from 'node:crypto';
 import { SynodError } from '@synod/kernel';
 import type { Kv, Operation } from '../../protocol/api.js';
@@ -43,7 +44,10 @@ export async function retryRun(kv: Kv, job: string, id: string): Promise<void> {
   }
 }
 
-/** The id of the run that an operator means. A tick may have any spelling, unless a run has exactly that id. */
+/**
+ * Resolves the id that an operator has typed to the id of a run. The time of a tick may be spelt in any way, but a run
+ * with exactly the given id takes precedence.
+ */
 export async function idMeantBy(kv: Kv, job: string, given: string): Promise<string> {
   const keys = keysOfJob(job);
   const stored = await StoredSchedule.read(kv, keys, {});
@@ -101,12 +105,16 @@ export async function queueRun(kv: Kv, job: string, given: string | undefined, w
   throw new SynodError('refused', isOpen ? `${subjectOf(job, id)} is queued already` : hasEnded);
 }
 
-/** A time that is no tick is refused, because it is most likely one in another zone, whose work would then be done twice. */
+/**
+ * Returns the id for a new run: that of the tick which `given` names, or `given` itself if it is not a time or the job
+ * has no schedule. A time that is not a tick is refused, because it most likely means a tick in another zone, whose
+ * work would then be done twice.
+ */
 function idIn(given: string, stored: StoredSchedule, now: number): string {
   const ticks = stored.ticks();
   const times = ticks && timesIn(given, ticks);
   if (!ticks || !times) return given;
-  // The dropped ticks may be those of a former pattern.
+  // Also accept the first and the last dropped tick, which may belong to a former pattern.
   const { first, last } = stored.record?.dropped ?? {};
   const [tick, other] = times.filter((time) => ticks.after(time - 1) === time || time === first || time === last);
   const schedule = `'${ticks.pattern}' in ${ticks.timeZone}`;
@@ -128,7 +136,7 @@ function idIn(given: string, stored: StoredSchedule, now: number): string {
   return idOfTick(tick);
 }
 
-/** A job that is paused already keeps its pause. Throws `SynodError` `unknown_key`. */
+/** Pauses a job, or does nothing if it is already paused. Throws `SynodError` `unknown_key` for an unknown job. */
 export async function pauseJob(kv: Kv, job: string, wall: WallClock): Promise<void> {
   await checkIsJob(kv, job);
   const { paused } = keysOfJob(job);
@@ -146,7 +154,10 @@ export interface Resumed {
   readonly changedAt?: number | undefined;
 }
 
-/** It also moves the schedule past the pause, in which no worker may have run. Throws `SynodError` `unknown_key`. */
+/**
+ * Ends the pause of a job. Also advances the stored schedule to the present, so that the paused ticks are not caught up
+ * even if no worker was running to pass over them. Throws `SynodError` `unknown_key` for an unknown job.
+ */
 export async function resumeJob(kv: Kv, job: string, wall: WallClock): Promise<Resumed> {
   await checkIsJob(kv, job);
   const keys = keysOfJob(job);
@@ -188,7 +199,7 @@ export async function retireJob(kv: Kv, job: string): Promise<void> {
       const advice = 'Pause the job, and wait until that run has ended';
       throw new SynodError('refused', `${subjectOf(job, turn.run.id)} is ${turn.run.state}. ${advice}`);
     }
-    // Only the oldest run can start, and its start changes its key.
+    // Delete only if no run has started since the read. Only the oldest run can start, and a start rewrites its key.
     const isIdle = turn
       ? { key: keys.open + turn.run.id, modRevision: turn.revision }
       : { key: keys.open, prefix: true, createRevision: 0 };
@@ -206,7 +217,7 @@ export async function retireJob(kv: Kv, job: string): Promise<void> {
   }
 }
 
-/** A misspelt name must not pass for a job that was paused. */
+/** Throws `unknown_key` for an unknown job, so that a command such as `pause` does not succeed on a misspelt name. */
 async function checkIsJob(kv: Kv, job: string): Promise<void> {
   if (!(await isJob(kv, job))) throw new SynodError('unknown_key', `the store knows no job ${job}`);
 }

@@ -1,4 +1,4 @@
-// What the store remembers of runs, for `Job.runs` and `synod kv jobs`. It needs no definition of a job.
+// Reads the stored runs of jobs, for `Job.runs` and `synod kv jobs`. It needs no definition of a job.
 import type { CallOptions } from '@synod/replica';
 import type { Entry, Kv } from '../../protocol/api.js';
 import type { JobAttempt, JobRun } from '../api.js';
@@ -29,7 +29,7 @@ interface Ordered {
 export async function runsOf(kv: Kv, job: string, limit: number, options: CallOptions = {}): Promise<JobRun[]> {
   const open = await openRunsInOrder(kv, job, options);
   const ended = await newestEnded(kv, keysOfJob(job).ended, limit, options);
-  // A run that has ended between the two reads is in both.
+  // A run that has ended between the two reads is in both lists. The map keeps its ended version.
   const byId = new Map([...open, ...ended].map((each) => [each.run.id, each]));
   const newest = newestFirst([...byId.values()]).slice(0, limit);
   return newest.map(({ run }) => run);
@@ -65,14 +65,17 @@ export async function lastOutcomeOf(kv: Kv, job: string): Promise<JobRun | undef
   return record?.end && record.id !== undefined ? runOf(record.id, record, []) : undefined;
 }
 
-/** The open run of a job whose turn it is. */
+/** The oldest unfinished run of a job, which is the only one that workers may attempt. */
 export interface Turn {
   readonly run: JobRun;
-  /** It changes whenever a worker records a step. */
+  /** The revision at which the run's record was last written. It changes whenever a worker records a step. */
   readonly revision: number;
-  /** Whoever holds the job's lock. */
+  /** The lock entry of the worker that holds the job's lock, if any. */
   readonly holder: Entry | undefined;
-  /** A worker would now hold the lock without a task, for a time that only it knows. */
+  /**
+   * Whether the run is in the backoff after a failed attempt. A worker then holds the lock without running the task,
+   * for a time that depends on its own `pauseMs`.
+   */
   readonly isPauseDue: boolean;
 }
 
@@ -86,13 +89,13 @@ export async function turnOf(kv: Kv, job: string): Promise<Turn | undefined> {
   return { run, revision: entry.modRevision, holder: contenders[0], isPauseDue };
 }
 
-/** Undefined if the job is not paused. */
+/** Reads the pause of a job. Resolves to undefined if the job is not paused. */
 export async function pauseOf(kv: Kv, job: string): Promise<Pause | undefined> {
   const entry = await kv.get(keysOfJob(job).paused);
   return entry && parsePause(entry.value);
 }
 
-/** Whether `jobNames` has this name. */
+/** Whether the store has a run, a last outcome, a schedule or a pause for this job. */
 export async function isJob(kv: Kv, job: string): Promise<boolean> {
   const { open, ended, last, schedule, paused } = keysOfJob(job);
   const prefixes = [open, ended].map((key) => ({ key, prefix: true, createRevision: 0 }));
@@ -128,13 +131,17 @@ export async function onceRunsOf(kv: Kv, prefix: string, limit: number): Promise
   return Promise.all(names.map((name) => onceRunOf(kv, name)));
 }
 
-/** The store sorts runs by their end. A long or repeated run ends after later ones, so this may have to read further. */
+/**
+ * Reads enough ended runs to include the `limit` most recently queued. The store can sort them only by when they ended,
+ * and a long or retried run ends after runs that were queued later, so this may need several, growing reads.
+ */
 async function newestEnded(kv: Kv, prefix: string, limit: number, options: CallOptions): Promise<Ordered[]> {
   for (let count = limit + 1; ; count *= 4) {
     const entries = await kv.list(prefix, { ...options, sortBy: 'createRevision', reverse: true, limit: count });
     const runs = newestFirst(entries.map((entry) => orderedOf(entry, prefix, [])));
     if (entries.length < count) return runs;
-    // A run that was not read has ended, and so was queued, before the last one that was.
+    // Every unread run ended, and so was queued, before the last entry of this page ended. If `limit` runs were queued
+    // since then, no unread run can be newer than they are.
     const isEnough = runs[limit - 1]!.order >= entries.at(-1)!.createRevision;
     if (isEnough) return runs;
   }

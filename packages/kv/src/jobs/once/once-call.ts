@@ -22,9 +22,11 @@ import { oncePrefixes } from '../../protocol/job-keys.js';
 import type { RecordStore, Try } from '../record-store.js';
 import { TimeLimit } from '../time-limit.js';
 
-/** A task that loses every lock must not be repeated for ever. */
+/** How often one call may start its task. A task that loses every lock must not be repeated for ever. */
 const maxStarts = 2;
-/** The record of a failure is tried once, because the caller waits for its error. */
+/**
+ * The timeout for recording a failed attempt. The write is not retried, because the caller is waiting for its error.
+ */
 const failureMs = 2_000;
 const longestRenewalMs = 3_600_000;
 const checkNames = optionCheck('runOnce', 'ttl', 'keep', 'attempts', 'signal', 'timeoutMs');
@@ -42,7 +44,7 @@ export class OnceCall<T> implements Run<T> {
   readonly #key: string;
   readonly #task: Task<T>;
   readonly #options: RunOnceOptions;
-  /** It limits the wait before the task, and then again the wait for its record. */
+  /** The call's `timeoutMs`. It limits the wait before the task, and restarts for the wait to record the completion. */
   readonly #limit: TimeLimit;
   /** Fires when the caller's signal does, or when the closing client gives no more locks. */
   readonly #cancelled = new AbortController();
@@ -56,7 +58,8 @@ export class OnceCall<T> implements Run<T> {
   #done: KeyValue | undefined;
 
   constructor(store: RecordStore, name: string, task: Task<T>, options: RunOnceOptions) {
-    // Everything is checked first, so that a mistake shows neither only after the task nor only for the runner.
+    // Check all arguments first. Otherwise a mistake might show only after the task, or only to the caller that runs
+    // it.
     checkName('name', name);
     checkIsObject(options);
     checkNames(options);
@@ -88,7 +91,9 @@ export class OnceCall<T> implements Run<T> {
     return isOwn ? { ran: true, value: completion.value } : { ran: false };
   }
 
-  /** If there is no record of completion afterwards, the lock was lost. */
+  /**
+   * Makes one attempt. If this resolves and `#done` is still unset, the lock was lost, and another attempt is needed.
+   */
   async #makeAttempt(): Promise<void> {
     const attempt = new Attempt(this.#store, this, {
       blindTaskIsDoneAfter: 'lostLock',
@@ -109,13 +114,15 @@ export class OnceCall<T> implements Run<T> {
   async acquire(): Promise<Contender | undefined> {
     const { ttl, signal } = this.#options;
     const { context, holder } = this.#store;
-    // With 0, the requests of a lock would have the client's limit instead of this call's.
+    // Pass at least 1 ms when the time has run out. To a lock, 0 means one try under the client's timeout, which could
+    // exceed this call's limit.
     const timeoutMs = this.#limit.isImmediate ? 0 : Math.max(1, this.#limit.leftMs);
     const options = { ttl, signal, timeoutMs, value: holder };
     try {
       return await acquire(context, oncePrefixes.lock + this.#name, options, context.attempts.locksEnd);
     } catch (error) {
-      // The holder may be another waiter, or a runner that has died after it wrote the record.
+      // The task may be done although the lock is busy: its holder may be another waiter, or a process that died after
+      // it recorded the completion.
       if ('busy' in (error as Error)) await this.#readDone();
       if (!this.#done) throw error;
       return undefined;
@@ -136,7 +143,10 @@ export class OnceCall<T> implements Run<T> {
     return { ms: this.#limit.leftMs, signal: this.#cancelled.signal };
   }
 
-  /** A task that was done under an earlier lock only lacks its record. Any other attempt is ended with the next start. */
+  /**
+   * Writes the record of completion if a task has finished under an earlier lock. Resolves to whether the task must
+   * still run. Any other unfinished attempt gets its end in `recordStart`.
+   */
   async settle(hold: Hold): Promise<boolean> {
     const completedBy = this.#completion?.ending.token ?? hold.record.record.completedBy;
     if (completedBy === undefined) return true;
@@ -144,13 +154,17 @@ export class OnceCall<T> implements Run<T> {
     return false;
   }
 
-  /** Rejects if the callers that wait together have used up their attempts. */
+  /**
+   * Records the start of this attempt. Rejects with `refused` if the callers that wait together have used up
+   * `attempts`.
+   */
   async recordStart(hold: Hold): Promise<boolean> {
     const { held, record } = hold;
     const { runner } = this.#store;
     this.#throwIfCancelled();
     held.signal.throwIfAborted();
-    // The note of it may have failed.
+    // If this call's previous attempt never called its task, record that first, because `#noteUncalled` may have
+    // failed.
     const uncalled = this.#uncalled;
     if (uncalled) await this.#beforeTask((limits) => record.update((before) => withEnding(before, uncalled), limits));
     const round = this.#startsOfRound(hold);
@@ -162,11 +176,12 @@ export class OnceCall<T> implements Run<T> {
       return settled === before ? before : { ...settled, round };
     };
     const isRecorded = await this.#beforeTask((limits) => record.update(change, limits)).catch((error: unknown) => {
-      // Whatever has become of the write, the task has not started. The caller's time may be up, so it does not wait.
+      // The start may have been recorded, but the task has not run. Note that in the background, because the caller's
+      // time may be up.
       void this.#noteUncalled(held.token);
       throw error instanceof SynodError ? restate(error, error.code, { definite: true, cause: error }) : error;
     });
-    // A late runner may have noted its completion just now.
+    // A previous holder of the lock may just have noted that its task has completed.
     const isNeeded = await this.settle(hold);
     if (!isNeeded) return false;
     if (isRecorded && isExhausted) throw this.#exhausted(round, record.record);
@@ -177,7 +192,8 @@ export class OnceCall<T> implements Run<T> {
   #startsOfRound({ contender, record: { stored, record } }: Hold): number {
     const isWrittenSinceArrival = stored !== undefined && stored.modRevision > this.#arrivedAt!;
     if (isWrittenSinceArrival) return record.round ?? 0;
-    // Its runner may have died before this call began, as before the deploy of a fix. So its predecessors do not count.
+    // The record is older than this call, so count only the attempt that this call has waited for. Earlier ones must
+    // not use up its attempts, because they may date from before the deploy of a fix.
     const hasWaitedForRunner = contender.wasBlocked && openAttemptOf(record) !== undefined;
     return hasWaitedForRunner ? 1 : 0;
   }
@@ -185,7 +201,7 @@ export class OnceCall<T> implements Run<T> {
   async callTask({ record }: Hold, observed: Holding): Promise<T> {
     this.#starts++;
     const stopRenewals = this.#renewWhileRunning(record);
-    // The task is no method of this call.
+    // Call the task through a variable, so that it does not get this object as `this`.
     const task = this.#task;
     try {
       return await task(observed);
@@ -194,7 +210,10 @@ export class OnceCall<T> implements Run<T> {
     }
   }
 
-  /** The record of a task that runs for longer than `keep` must not expire meanwhile. Returns the function that stops this. */
+  /**
+   * Renews the lease of the attempt's record, which would otherwise expire under a task that runs for longer than
+   * `keep`. Returns a function that stops the renewals.
+   */
   #renewWhileRunning(record: GuardedRecord): () => void {
     const { backend, clock } = this.#store.context;
     const renew = (): void => {
@@ -206,7 +225,7 @@ export class OnceCall<T> implements Run<T> {
     return every(clock, everyMs, renew, { background: true });
   }
 
-  /** Rejects with the caller's error unless the attempt is done. */
+  /** Records how the task has ended. Unless the attempt is done, rejects with the error that the caller should get. */
   async recordEnd(hold: Hold, { outcome, result, wasCalled, wasLockLost, stop }: TaskEnd<T>): Promise<void> {
     const { contender, held } = hold;
     if (outcome === 'done' && result.hasReturned) {
@@ -219,9 +238,10 @@ export class OnceCall<T> implements Run<T> {
       await this.#noteUncalled(held.token);
       throw error;
     }
-    // Without the lock it may be unable to write, and the next holder records the loss.
+    // The failure can be recorded only under the lock. If that is gone, the next holder records the attempt as lost.
     if (contender.isKept) await this.#recordFailure(hold, endingOf(held.token, outcome, this.#store.now, error));
-    // After the loss of the lock the call starts the task again, so its caller may never get this error.
+    // If the lock was lost after the task failed, the call may start the task again, and its caller would never see
+    // this error. So report it in a warning.
     const isLostSince = contender.isLost && !wasLockLost;
     if (isLostSince) contender.warnOfLoss(this.subject, 'This attempt had failed before', { error });
     throw error;
@@ -234,11 +254,14 @@ export class OnceCall<T> implements Run<T> {
         'It runs again only if a process calls runOnce for it; with defineJob, the next worker would take it up';
       warn('job-interrupted', `${this.subject} was interrupted, because the client has closed. ${advice}`);
     }
-    // If this fails, the attempt reads as lost.
+    // If this write fails, the next holder of the lock records the attempt as lost.
     await record.update((before) => withEnding(before, ending), { timeoutMs: failureMs }).catch(() => {});
   }
 
-  /** Takes the attempt out of its round. That needs no lock, and never rejects. */
+  /**
+   * Records that the attempt's task was never called, so that it does not count against `attempts`. Needs no lock, and
+   * never rejects.
+   */
   #noteUncalled(token: number): Promise<void> {
     const ending = uncalledEnding(token, this.#store.now);
     this.#uncalled = ending;
@@ -255,11 +278,14 @@ export class OnceCall<T> implements Run<T> {
     this.#arrivedAt ??= revision;
   }
 
-  /** It goes on after the holder's own deadline, because a store that was down has kept the lock. The guard decides. */
+  /**
+   * Writes the record of completion. It retries even after the lock's deadline has passed on this client's clock,
+   * because a store that was down has kept the lock. If the lock is really lost, the guard fails the write.
+   */
   async #writeDone({ contender, held, record }: Hold, completedBy: number): Promise<void> {
     const key = this.#key;
     const withOwn = this.#completion ? withEnding(record.record, this.#completion.ending) : record.record;
-    // Somebody may delete the record of completion, and the task must then run again.
+    // Clear `completedBy`, so that the task runs again if somebody deletes the record of completion.
     const ended = { ...withoutRunner(withOwn, this.#store.now), completedBy: undefined };
     const write: Try<(KeyValue | undefined)[]> = (limits) => {
       // A client that closes does not wait for the store for longer than its lock lasts.
@@ -299,7 +325,10 @@ export class OnceCall<T> implements Run<T> {
     return this.#options.keep ?? defaultKeep;
   }
 
-  /** The record of an attempt must outlast the lock of a runner that dies, and the next holder's pause, to be counted. */
+  /**
+   * The TTL in seconds of a record with an unfinished attempt. If that attempt's process dies, the record must outlast
+   * its lock and the next holder's short wait, or the attempt would not be counted.
+   */
   get #keepWhileOpen(): number {
     const twoTtls = Math.min(2 * Math.max(this.#options.ttl ?? defaultTtl, 3), maxKeep);
     return Math.max(this.#keep, twoTtls);

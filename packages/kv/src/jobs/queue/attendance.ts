@@ -1,5 +1,6 @@
-// Whether a live worker attends to the oldest open run of a job. Only then does `overlap: 'skip'` skip a later run. A wrong
-// "no" costs one run that waits its turn, so every doubt goes that way.
+// Decides whether the oldest open run of a job is *attended*, which means that a live worker is working on it. Only
+// then does `overlap: 'skip'` skip a later run. In doubt the answer is no, which only makes the later run wait instead
+// of being skipped.
 import type { CallOptions } from '@synod/replica';
 import { keyValuesOf, txnOf } from '../../protocol/requests.js';
 import type { KeyValue } from '../../protocol/protocol.js';
@@ -10,9 +11,12 @@ import type { RecordStore } from '../record-store.js';
 /** The time that a worker needs to take the lock for a run that it has queued. */
 const lockingMs = 2_000;
 
-/** The worker that asks, which has not yet run a task of the job. */
+/** The worker that calls `isAttended`. It has not yet run a task of the job. */
 export interface NewWorker {
-  /** The revision at which it first saw the open runs; `Infinity` until then. Its own locks are all later. */
+  /**
+   * The revision at which the worker first listed the open runs; `Infinity` until then. Its own locks all have later
+   * revisions.
+   */
   startRevision(): number;
   hasCallerFor(id: string): boolean;
 }
@@ -28,11 +32,12 @@ export async function isAttended(
   const [run, holder] = responses.map((response) => oldestOf(keyValuesOf(response)));
   if (!run) return false;
 
-  // This worker attends to what was queued while it was there, and to what it waits for.
+  // This worker will itself take a run that was queued after it started, or for which one of its callers waits.
   const id = run.key.toString().slice(keys.open.length);
   if (run.createRevision > worker.startRevision() || worker.hasCallerFor(id)) return true;
 
-  // A store counts no time while it is down, so it may still hold the lock of a process that died with it last night.
+  // A run that was last active before the store started counts as abandoned, even if the lock is held. Leases do not
+  // expire while a store is down, so the lock may belong to a process that died with it.
   const record = parseRecord(run.value.toString());
   const activeAt = record.attempts.at(-1)?.startedAt ?? record.queuedAt;
   const { startedAt: storeStartedAt = -Infinity } = store.context.backend;
@@ -40,7 +45,8 @@ export async function isAttended(
 
   const attempt = holder && attemptOf(record, Number(holder.createRevision));
   if (attempt) return !hasExited(attempt, store.runner);
-  // Another worker holds the lock in the pause between two attempts, or is about to take it.
+  // No attempt is running. The run still counts as attended if another worker holds the lock, as in the backoff between
+  // two attempts, or if the run is so new that a worker is about to take the lock.
   const isHeldByAnother = holder !== undefined && holder.createRevision <= worker.startRevision();
   const isJustQueued = record.attempts.length === 0 && store.now - record.queuedAt < lockingMs;
   return isHeldByAnother || isJustQueued;
@@ -50,7 +56,10 @@ function oldestOf(kvs: readonly KeyValue[]): KeyValue | undefined {
   return kvs.toSorted((a, b) => Number(a.createRevision - b.createRevision))[0];
 }
 
-/** Its lock outlasts it by up to the TTL. Only a process on the same host can know better. */
+/**
+ * Whether the process of an attempt is known to have exited, although its lock may last for another TTL. That can be
+ * checked only on the same host.
+ */
 function hasExited({ host, pid }: Runner, self: Runner): boolean {
   if (host !== self.host || pid === self.pid) return false;
   try {

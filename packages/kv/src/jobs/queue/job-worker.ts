@@ -21,10 +21,16 @@ const timing = {
    * only one worker queues for the lock at a tick.
    */
   deferMs: 1_000,
-  /** A shorter wait behind another run is no backlog. A frequent job has one at each deploy. */
+  /**
+   * A run must wait this long behind another before the backlog warning. Shorter waits are normal in a deploy of a
+   * frequent job.
+   */
   backlogMs: 10_000,
   afterOutageMs: 200,
-  /** A full store gets room whenever a run expires, and new runs take it unless the workers do. */
+  /**
+   * The pause after a full store has refused a write. It is short, so that workers get the room that an expired run
+   * frees before new runs take it.
+   */
   afterFullStoreMs: 1_000,
   afterRefusalMs: 5_000,
 };
@@ -41,7 +47,7 @@ export class JobWorker<T> {
   readonly #calls = new Map<string, Set<RunCall<T>>>();
   /** The run of the latest attempt. It may have ended. */
   #current: QueuedRun<T> | undefined;
-  /** The latest run that this worker has queued without a caller. */
+  /** The id of the latest run that this process's scheduler has queued. No call of `run` waits for such a run. */
   #queuedId: string | undefined;
   #hasEndedAttempt = false;
   #isPaused = false;
@@ -128,7 +134,7 @@ export class JobWorker<T> {
 
   async #attempt(open: OpenRun): Promise<void> {
     const { clock, draining } = this.#store.context;
-    // The same run keeps its object, which may hold the end of an attempt that the store does not have yet.
+    // Reuse the `QueuedRun` for the same run, because it may hold the end of an attempt that is not recorded yet.
     const run = this.#current?.open === open ? this.#current : this.#newRun(open);
     this.#current = run;
     try {
@@ -173,7 +179,8 @@ export class JobWorker<T> {
     const { oldest } = this.#open;
     const current = this.#current;
     if (current && current.open !== oldest) current.giveUp();
-    // A restore may have brought the run back.
+    // The runs were listed afresh and this one is still open, so forget that it was over: a restore may have brought it
+    // back.
     else if (current && ended === undefined) current.isOver = false;
     this.#watchBacklog();
     this.#announce();
@@ -185,7 +192,7 @@ export class JobWorker<T> {
     this.#cancelBacklogWarning();
     if (!next) return;
     const warn = (): void => {
-      // A worker that closes no longer follows the runs.
+      // A closing worker has stopped watching the runs, so its view of the backlog may be stale.
       if (draining.aborted) return;
       if (this.#isPaused) this.warnings.paused(oldest!.id);
       else this.warnings.backlog(oldest!.id, size - 1);

@@ -10,11 +10,11 @@ const retryMs = { afterOutage: 200, afterRefusal: 5_000 };
 /** A run that has not ended. */
 export interface OpenRun {
   readonly id: string;
-  /** The create revision of its key. A run that is queued again gets another. */
+  /** The create revision of the run's key, which orders the queue. A run that is queued again gets a new one. */
   readonly place: number;
-  /** When this process has first seen it. */
+  /** When this process first saw the run, on its monotonic clock. */
   readonly seenAt: number;
-  /** Its key, as the watch has last shown it. */
+  /** The run's key and value, as the watch has last shown it. */
   stored: KeyValue;
 }
 
@@ -27,12 +27,12 @@ export interface OpenRunsListener {
 
 /** Follows the runs of one job that have not ended, with one watch, until the client begins to close. */
 export class OpenRuns {
-  /** The revision of its first list; `Infinity` until then. */
+  /** The revision of the first listing of the runs; `Infinity` until then. */
   startRevision: number = Infinity;
   readonly #context: ClientContext;
   readonly #prefix: string;
   readonly #listener: OpenRunsListener;
-  /** By id, in the order in which they were queued. */
+  /** The open runs by id, in the order in which they were queued. */
   #runs = new Map<string, OpenRun>();
 
   constructor(context: ClientContext, prefix: string, listener: OpenRunsListener) {
@@ -41,13 +41,13 @@ export class OpenRuns {
     this.#listener = listener;
   }
 
-  /** The run whose turn it is. Later runs queue behind it, so it stays the oldest for as long as it has its place. */
+  /** The run at the head of the queue. It stays there until its key is deleted, because new runs queue behind it. */
   get oldest(): OpenRun | undefined {
     const [oldest] = this.#runs.values();
     return oldest;
   }
 
-  /** The run that has waited longest for another. */
+  /** The second run in the queue, which has waited longest behind another. */
   get next(): OpenRun | undefined {
     const [, next] = this.#runs.values();
     return next;
@@ -67,7 +67,8 @@ export class OpenRuns {
     while (!signal.aborted) {
       try {
         const revision = await this.#list(keys);
-        // This returns if it has missed events, after a compaction or a restore.
+        // The watch returns if it may have missed events, after a compaction or a restore. The loop then lists the runs
+        // again.
         await untilEvents(backend, keys, revision, signal, (events) => this.#take(events, revision));
       } catch (error) {
         if (signal.aborted) return;
@@ -87,7 +88,10 @@ export class OpenRuns {
     return revision;
   }
 
-  /** Returns false, because the watch goes on. */
+  /**
+   * Applies the events after revision `listedAt` to the runs. Always returns false, which tells `untilEvents` to keep
+   * watching.
+   */
   #take(events: readonly Event[], listedAt: number): boolean {
     const ended: string[] = [];
     for (const { type, kv } of events) {
@@ -104,7 +108,10 @@ export class OpenRuns {
     return false;
   }
 
-  /** Returns the known object, brought up to date, if the run has kept its place. */
+  /**
+   * Returns the `OpenRun` for a key. A known run with the same create revision keeps its object, because the worker
+   * compares runs by identity.
+   */
   #runOf(stored: KeyValue): OpenRun {
     const { key, createRevision } = stored;
     const id = key.toString().slice(this.#prefix.length);

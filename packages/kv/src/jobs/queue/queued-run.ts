@@ -1,7 +1,11 @@
-// The oldest open run of a job, as one worker makes attempts for it. It is the `Run` of those attempts.
+// One worker's work on the oldest open (unfinished) run of a job. `Attempt` drives the steps, and this file does their
+// reads and writes. It ensures that a task starts only after its start is recorded, and that only the holder of the
+// job's lock starts an attempt or ends an open run.
 //
-// A run has one key, which moves from the open runs to the ended ones when an attempt is done or the last one has failed. The
-// same write keeps a copy as the job's last outcome, which outlasts `keep`.
+// A run has one key, which moves from the open runs to the ended ones when an attempt is done or the last one has
+// failed. The same write keeps a copy as the job's last outcome, which outlasts `keep`. The run's *place* is the create
+// revision of its open key. Writes to that key check the place, so they cannot affect a run that was deleted and queued
+// again under the same id.
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Condition, Holding, Operation } from '../../protocol/api.js';
@@ -28,11 +32,11 @@ const stuckAfterMs = 3_600_000;
 /** How an attempt of this process has ended. */
 export interface OwnAttempt<T> {
   readonly ending: Ending;
-  /** The value if it is done, and otherwise the error. */
+  /** The task's return value if the attempt is done, and otherwise the error for the caller. */
   readonly result: Result<T>;
 }
 
-/** What the attempts for one run tell the callers that wait for it. */
+/** Passes the end of each attempt, and the end of the run, to the callers of `Job.run` in this process. */
 export interface RunListener<T> {
   attempted(id: string, own: OwnAttempt<T>): void;
   ended(id: string, record: RunRecord): void;
@@ -49,17 +53,22 @@ export class QueuedRun<T> implements Run<T> {
   readonly open: OpenRun;
   readonly subject: string;
   unrecorded: Ending | undefined;
-  /** The run is known to have left its place. */
+  /** Whether the run is known to have left the queue, because it has ended or was deleted. */
   isOver = false;
-  /** From the start of the task to the end of its attempt. */
+  /** True from the start of the task until its attempt has ended. */
   isAttempting = false;
-  /** The store has not taken the start of the latest attempt, perhaps because the job is paused. */
+  /**
+   * Whether the write that records the start of the latest attempt has failed its conditions, as when the job is
+   * paused.
+   */
   wasStartRefused = false;
   readonly #store: RecordStore;
   readonly #job: Definition<T>;
   readonly #listener: RunListener<T>;
   readonly #warnings: JobWarnings;
-  /** That of the latest attempt. It ends the wait for the lock, and later fires the task's signal. */
+  /**
+   * Cancels the latest attempt. Aborting ends the wait for the lock, or fires the task's signal if the lock is held.
+   */
   #controller = new AbortController();
   #hasHeldLock = false;
 
@@ -72,7 +81,7 @@ export class QueuedRun<T> implements Run<T> {
     this.#warnings = warnings;
   }
 
-  /** If the lock is lost, the next attempt goes on from the record. */
+  /** Makes one attempt. A lost lock is not an error here, because the next attempt continues from the stored record. */
   async makeAttempt(): Promise<void> {
     this.#controller = new AbortController();
     this.wasStartRefused = false;
@@ -89,7 +98,10 @@ export class QueuedRun<T> implements Run<T> {
     if (this.unrecorded && isUncalled(this.unrecorded)) await this.#noteUncalled(this.unrecorded);
   }
 
-  /** Tells the store without the lock that the task was never called. The next holder would count the attempt as lost. */
+  /**
+   * Records, without holding the lock, that an attempt's task was never called. Otherwise the next holder of the lock
+   * would count the attempt as lost, which uses up one of the run's attempts.
+   */
   async #noteUncalled(ending: Ending): Promise<void> {
     const record = new GuardedRecord(this.#store, this.#key, [this.#hasPlace], () => Infinity);
     await this.#store.throughOutages({ kind: 'the record', key: record.key }, async (limits) => {
@@ -99,7 +111,11 @@ export class QueuedRun<T> implements Run<T> {
     });
   }
 
-  /** The others may have given the run up, although it has an attempt left. It then goes back into the queue, as by a retry. */
+  /**
+   * Puts a failed run back into the queue if one of its counted failures was an attempt whose task was never called.
+   * Say that worker S1 records the start of the last allowed attempt, and loses the lock before it calls the task. S2
+   * counts that attempt as lost, and ends the run as failed. Only S1 knows that the run has an attempt left.
+   */
   async #requeueIfFailedBy(uncalled: Ending, limits: CallOptions): Promise<void> {
     const key = this.#job.keys.ended + this.open.id;
     const { kv: ended } = await this.#store.read(key, limits);
@@ -112,7 +128,7 @@ export class QueuedRun<T> implements Run<T> {
     await this.#store.commit({ conditions, writes, keep: Infinity, reads: [] }, limits);
   }
 
-  /** Another worker has ended the run, or somebody has deleted it. */
+  /** Stops working on the run. Called when another worker has ended it, or somebody has deleted it. */
   giveUp(): void {
     if (this.isOver) return;
     this.isOver = true;
@@ -146,7 +162,8 @@ export class QueuedRun<T> implements Run<T> {
   }
 
   async read(hold: Hold): Promise<boolean> {
-    // A new run needs no read. If the watch is behind, the record of the start fails, because it demands this version.
+    // For a run without attempts, the version that the watch has delivered saves a read. If that version is stale, the
+    // write that records the start fails, because it is conditional on the key's revision.
     const { stored } = this.open;
     const isNew = parseRecord(stored.value.toString()).attempts.length === 0;
     const mayTrustWatch = isNew && !this.#hasHeldLock && !hold.contender.wasBlocked;
@@ -162,7 +179,10 @@ export class QueuedRun<T> implements Run<T> {
     return { ms: Infinity, signal: this.#store.context.draining };
   }
 
-  /** Records the end of the last attempt, and that of the run if it follows. */
+  /**
+   * Records how the latest attempt has ended, and ends the run if it is done or has no attempt left. Resolves to
+   * whether the task should start under this lock.
+   */
   async settle(hold: Hold): Promise<boolean> {
     const own = this.unrecorded;
     const change = (record: RunRecord): RunRecord =>
@@ -184,13 +204,16 @@ export class QueuedRun<T> implements Run<T> {
     return state === undefined;
   }
 
-  /** Undefined if the run needs another attempt. */
+  /** Returns the state in which the run must end, or undefined if it needs another attempt. */
   #endStateOf(settled: RunRecord): EndState | undefined {
     if (this.unrecorded?.outcome === 'done' || settled.completedBy !== undefined) return 'done';
     return settled.failures >= this.#job.attempts ? 'failed' : undefined;
   }
 
-  /** Moves the record among the ended runs, where its `keep` begins. Resolves to whether the run is there. */
+  /**
+   * Moves the record from the open runs to the ended ones, where it expires after `keep`. Resolves to whether the store
+   * then shows the run as ended in this `state`.
+   */
   async #end(hold: Hold, settled: RunRecord, state: EndState): Promise<boolean> {
     const { held, record } = hold;
     const { id, place } = this.open;
@@ -198,7 +221,8 @@ export class QueuedRun<T> implements Run<T> {
     const value = { order: place, ...settled, completedBy: undefined, end: { state, at: this.#store.now } };
     const asLast = await this.#updateOfLastOutcome(hold, value);
     const conditions = [held.guard, this.#hasPlace, ...asLast.conditions];
-    // A completion that has been noted meanwhile must keep the run from failing.
+    // A worker that has lost the lock may just have noted in the record that its task is done. So fail the run only if
+    // the record is unchanged.
     if (state === 'failed') conditions.push({ key: record.key, modRevision: Number(record.stored?.modRevision ?? 0) });
     const commit = {
       conditions,
@@ -214,7 +238,8 @@ export class QueuedRun<T> implements Run<T> {
     if (!stored) return false;
     this.isOver = true;
     const ended = parseRecord(stored.value.toString());
-    // Another worker may have ended it in another way. Its callers then read the outcome when this attempt is over.
+    // Another worker may have ended the run in a different state. The callers in this process are then not told here,
+    // and read the outcome from the store once this attempt is over.
     const isAsMeant = ended.end?.state === state;
     if (isAsMeant) this.#listener.ended(id, ended);
     return isAsMeant;
@@ -224,7 +249,8 @@ export class QueuedRun<T> implements Run<T> {
   async #updateOfLastOutcome(hold: Hold, ended: RunRecord): Promise<Together> {
     const { id, place } = this.open;
     const replace = { conditions: [], writes: [this.#putAsLast(ended)] };
-    // Runs end in the order in which they were queued. So only a retry, or the run of a tick, can be older than the last one.
+    // Runs end in the order in which they were queued. So only a retried run, or one whose id is a scheduled time (a
+    // tick), can be older than the stored last outcome. Any other run replaces it without a read.
     if (ended.order === place && tickInId(id) === undefined) return replace;
 
     const key = this.#job.keys.last;
@@ -235,8 +261,9 @@ export class QueuedRun<T> implements Run<T> {
     const isTie = timeOfRun(run) === timeOfRun(last);
     const isNewest = isTie ? ended.order! >= (last.order ?? 0) : supersedes(run, last, this.#store.now);
     if (isNewest) return replace;
-    // The key still gets a new revision. A scheduler's write demands the old one, so a late copy of that write cannot queue
-    // this tick again after its record has expired.
+    // Keep the newer outcome, but rewrite it so that its key gets a new revision. The scheduler's write that queued
+    // this tick is conditional on the old revision, so a delayed copy of it cannot queue the tick again after the run's
+    // record has expired.
     return {
       conditions: [{ key, modRevision: Number(stored.modRevision) }],
       writes: [{ put: key, value: stored.value }],
@@ -254,13 +281,15 @@ export class QueuedRun<T> implements Run<T> {
     if (context.draining.aborted || held.signal.aborted) return false;
     const lastSettled = record.record.attempts.at(-1)?.token;
     const change = (before: RunRecord): RunRecord => {
-      // A later attempt is this one, or one that the watch had not shown and that must be settled first.
+      // If the record has gained an attempt, add no other. Either an earlier try of this write has succeeded, or the
+      // watch had not yet shown another worker's attempt, whose end must be recorded first.
       const hasLaterAttempt = before.attempts.at(-1)?.token !== lastSettled;
-      // A completion may have been noted during the pause.
+      // During the backoff, a worker that had lost the lock may have noted that its task is done.
       const isNeeded = before.completedBy === undefined && !hasLaterAttempt;
       return isNeeded ? withStart(before, held.token, runner, this.#store.now) : before;
     };
-    // Unless the task starts, the attempt that this may record is no fault of the task.
+    // The write below may record the start, and the task may still never run, for example if the lock is lost. Prepare
+    // the ending for that case, which does not count as a failure. It is cleared if the task starts.
     this.unrecorded = uncalledEnding(held.token, this.#store.now);
     const isNotPaused = { key: this.#job.keys.paused, createRevision: 0 };
     await this.#request(hold, (limits) => record.update(change, limits, [isNotPaused]));
@@ -275,7 +304,10 @@ export class QueuedRun<T> implements Run<T> {
     return true;
   }
 
-  /** The lock is held meanwhile, so that no worker begins sooner. */
+  /**
+   * Waits out the exponential backoff after a failed attempt. The lock stays held, so that no other worker starts
+   * sooner.
+   */
   async #pause({ held, record }: Hold): Promise<void> {
     const { clock, draining } = this.#store.context;
     const { failures, attempts } = record.record;
@@ -284,7 +316,7 @@ export class QueuedRun<T> implements Run<T> {
     const { pauseMs } = this.#job;
     const grownMs = pauseMs * 2 ** Math.min(failures - 1, 30);
     const wholeMs = Math.min(grownMs, Math.max(pauseMs, longestPauseMs));
-    // The end was noted on another host's clock, which may be ahead of this one.
+    // `endedAt` may come from another host's clock, and so may lie in this host's future.
     const passedMs = Math.max(0, this.#store.now - endedAt);
     if (passedMs < wholeMs) await sleepUnless(clock, wholeMs - passedMs, held.signal, draining);
   }
@@ -322,7 +354,11 @@ export class QueuedRun<T> implements Run<T> {
     await this.#correctFailure(ending);
   }
 
-  /** The others may have given the run up while its last attempt went on without the lock. A retry would repeat its work. */
+  /**
+   * Changes a run from `failed` to `done` if this worker's attempt has completed after all. Say that worker S1 loses
+   * the lock during the last allowed attempt, S2 ends the run as failed, and the task on S1 then finishes. Without the
+   * correction, an operator would retry the run and repeat its work.
+   */
   async #correctFailure(ending: Ending): Promise<void> {
     const store = this.#store;
     const { keys } = this.#job;
@@ -337,7 +373,7 @@ export class QueuedRun<T> implements Run<T> {
         const conditions = [{ key, modRevision: Number(ended!.modRevision) }];
         const writes: Operation[] = [{ put: key, value, lease: ended!.lease }];
         if (isLast) {
-          // The next run may end meanwhile, and must stay the last one.
+          // The next run may end meanwhile. This condition keeps us from overwriting it as the job's last outcome.
           conditions.push({ key: keys.last, modRevision: Number(last.modRevision) });
           writes.push(this.#putAsLast(value));
         }
@@ -354,7 +390,10 @@ export class QueuedRun<T> implements Run<T> {
     return { key: this.#key, createRevision: this.open.place };
   }
 
-  /** It goes on after the holder's own deadline, because a store that was down has kept the lock. The guard decides. */
+  /**
+   * Repeats a request through outages, even after the lock's deadline has passed on this client's clock. A store counts
+   * no lease time while it is down, so the lock may still be held. If it is not, the guard in each write fails.
+   */
   #request<R>({ contender, record }: Hold, request: Try<R>): Promise<R> {
     const { draining } = this.#store.context;
     return this.#store.throughOutages({ kind: 'the record', key: record.key }, (limits) => {
@@ -365,7 +404,10 @@ export class QueuedRun<T> implements Run<T> {
   }
 }
 
-/** A task that obeys its signal just returns, or throws an error that does not say why. The caller gets the reason. */
+/**
+ * Returns the result that the caller of `Job.run` should see. A task that obeys its signal just returns, or throws an
+ * error that does not say why, so that result is replaced with the reason for the stop.
+ */
 function resultForCaller<T>(end: TaskEnd<T>): Result<T> {
   const isStopped = end.outcome !== 'done' && hasObeyed(end);
   return isStopped ? { hasReturned: false, error: end.stop?.reason } : end.result;

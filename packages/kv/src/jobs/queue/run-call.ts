@@ -18,7 +18,7 @@ import { TimeLimit } from '../time-limit.js';
 
 const checkNames = optionCheck('run', 'signal', 'timeoutMs');
 
-/** The two keys of a run. It has at most one of them. */
+/** The result of reading a run's open key and its ended key, in that order. At most one of them exists. */
 type Found = readonly (KeyValue | undefined)[];
 
 interface CallParts<T> {
@@ -72,25 +72,30 @@ export class RunCall<T> {
     return this.#resultOf(this.#ended!);
   }
 
-  /** The run may have ended. */
+  /** Makes the call read the run again, because it may have ended. */
   lookAgain(): void {
     this.#isOutdated = true;
     this.#wake();
   }
 
-  /** This process has recorded the end of the run. */
+  /** Ends the wait. Called when this process has recorded the end of the run. */
   end(record: RunRecord): void {
     this.#ended = record;
     this.#wake();
   }
 
-  /** This process is no longer attempting the run. */
+  /**
+   * Wakes the call after this process's attempt for the run has ended, so that it checks again whether to keep waiting.
+   */
   wake(): void {
     if (this.#isFailureInDoubt) this.#isOutdated = true;
     this.#wake();
   }
 
-  /** It also works during the grace period of `close`, so that the next process takes up a tick that fires then. */
+  /**
+   * Queues the run, unless the store knows it. This also works during the grace period of `close`, so that a run that
+   * is requested then is left for the next process.
+   */
   async #queue(): Promise<Found> {
     const { closing, cleanups } = this.#store.context;
     const { signal } = this.#options;
@@ -110,10 +115,11 @@ export class RunCall<T> {
     }
   }
 
-  /** One try, which does not overtake an earlier call of this client. */
+  /** Tries once to queue the run, without overtaking an earlier call of this client. */
   async #putInOrder({ turn, previousKey }: TickPlace, limits: CallOptions): Promise<Found> {
     if (turn) {
-      // On a healthy store the earlier write arrives first, so many calls need not wait for each other's commits.
+      // First try at once, on the condition that the previous call's run is queued. On a healthy store the earlier
+      // write arrives first, so many calls need not wait for each other's commits.
       const isPreviousQueued: Condition = { key: previousKey, op: '>', createRevision: 0 };
       const together = { conditions: [isPreviousQueued], writes: [] };
       const committed = await this.#runs.addUnlessOverlapping(this.id, together, limits);
@@ -157,7 +163,7 @@ export class RunCall<T> {
       const found = await this.#throughOutages(over.signal, (limits) => this.#store.readAll(this.#keys, limits));
       this.#take(found);
     } catch (error) {
-      // The caller's loop gives the reason for these two.
+      // After a cancellation or a timeout, `#throwIfOver` in the loop of `#wait` throws the proper error.
       const isOver = over.signal.aborted || this.#limit.leftMs === 0;
       if (!isOver && !this.#ended) throw error;
     } finally {

@@ -5,7 +5,7 @@ import { newRecord, type RunRecord } from '../attempts.js';
 import type { Definition } from '../definition.js';
 import type { Committed, RecordStore } from '../record-store.js';
 
-/** What the same transaction demands and writes besides. */
+/** Further conditions and writes to include in the transaction that queues or ends a run. */
 export interface Together {
   readonly conditions: readonly Condition[];
   readonly writes: readonly Operation[];
@@ -15,7 +15,10 @@ export const alone: Together = { conditions: [], writes: [] };
 
 type QueuedJob = Pick<Definition<unknown>, 'keys' | 'keep' | 'overlap'>;
 
-/** Each write leaves a run alone that the store knows, and finds its open and its ended key. It has at most one of them. */
+/**
+ * Adds runs to a job. No write changes a run that the store already knows. Each also reads the run's open key and its
+ * ended key, of which at most one exists.
+ */
 export class RunQueue {
   readonly #store: RecordStore;
   readonly #job: QueuedJob;
@@ -28,16 +31,20 @@ export class RunQueue {
     this.#isAttended = isAttended;
   }
 
-  /** Afterwards the store knows the run, unless a condition of `together` has failed. */
+  /**
+   * Queues the run, or records it as skipped. Afterwards the store knows the run, unless a condition of `together` has
+   * failed.
+   */
   async add(id: string, together: Together, limits: CallOptions): Promise<Committed> {
     const committed = await this.addUnlessOverlapping(id, together, limits);
     if (isKnown(committed) || this.#job.overlap === 'wait') return committed;
-    // A script ends once its run is skipped. If a crash has left the earlier run behind, nobody would ever finish that.
+    // Skip only if a live worker is working on the earlier run. A short-lived script exits once its run is skipped, so
+    // an earlier run that a crash has left behind would otherwise never be finished.
     const mustSkip = await this.#isAttended(limits);
     return mustSkip ? this.#putAsSkipped(id, together, limits) : this.#putAsOpen(id, together, limits);
   }
 
-  /** With `overlap: 'skip'` it does nothing while another run is open. */
+  /** Queues the run. With `overlap: 'skip'` it does nothing while another run is open. */
   addUnlessOverlapping(id: string, together: Together, limits: CallOptions): Promise<Committed> {
     const { keys, overlap } = this.#job;
     const conditions = [...together.conditions];

@@ -14,7 +14,7 @@ export class TickOrder {
   readonly #order = new WriteOrder();
   #lastKey = '';
 
-  /** `key`: where the call queues its run. */
+  /** Takes the next place in the order, for a call that will queue its run under `key`. */
   take(key: string): TickPlace {
     const previousKey = this.#lastKey;
     this.#lastKey = key;

@@ -57,7 +57,10 @@ export async function unqueuedRangesOf(drop: Drop, hasRun: (tick: number) => Pro
   return ranges;
 }
 
-/** Earlier ticks were too old for a late worker already when they were dropped. */
+/**
+ * Returns the ticks in the last minute of a dropped range. Only those can still have been queued by a late worker,
+ * because earlier ones were already too old when they were dropped.
+ */
 function ticksOfLastMinute({ first, last }: TickRange, ticks: Ticks): number[] {
   const recent: number[] = [];
   const start = Math.max(first - 1, last - liveMs);

@@ -23,7 +23,7 @@ interface FieldOfAws {
   readonly names?: readonly string[];
 }
 
-/** The minute, the hour, the day, the month and the weekday. */
+/** The ranges of the fields of a pattern on AWS: the minute, the hour, the day, the month and the weekday. */
 const fieldsOfAws: readonly FieldOfAws[] = [
   { least: 0, most: 59 },
   { least: 0, most: 23 },
@@ -34,11 +34,17 @@ const fieldsOfAws: readonly FieldOfAws[] = [
 
 export interface Reading {
   readonly ticks: Ticks;
-  /** Where the tools disagree: what the pattern means here and there, and how to write each. */
+  /**
+   * Sentences for a warning, if other cron tools read the pattern differently. Each gives both meanings, and how to
+   * write them.
+   */
   readonly doubts: readonly string[];
 }
 
-/** Throws `SynodError` `invalid_argument`. */
+/**
+ * Parses a user's cron pattern, and notes its ambiguities. Throws `SynodError` `invalid_argument` for a wrong pattern
+ * or zone.
+ */
 export function readPattern(pattern: string, timeZone: string): Reading {
   const fields = fieldsOf(pattern);
   refuseFieldsOfAws(fields, pattern);
@@ -51,7 +57,8 @@ export function readPattern(pattern: string, timeZone: string): Reading {
 
   const both = withWeekday(fields, `+${weekday}`);
   const isBothMeant = day.startsWith('*') || weekday.startsWith('*');
-  // Where no date matches both, the pattern keeps the meaning with which 0.7.0 has accepted it.
+  // As in crontab, both day fields must match if one begins with `*`. But if no date matches both, either field is
+  // enough, because release 0.7.0 accepts such a pattern with that meaning.
   const ticksOfBoth = Ticks.ifValid(both, timeZone);
   if (isBothMeant && ticksOfBoth) return { ticks: ticksOfBoth, doubts };
   const forBoth = ticksOfBoth ? `For both, write '${both}'` : 'No date matches both';
@@ -73,7 +80,10 @@ function isAny(field: string): boolean {
   return field === '*' || field === '?';
 }
 
-/** AWS has no second, but a year. It demands a `?` in one day field, which here would be the hour or the month. */
+/**
+ * Throws for a six-field pattern from AWS, which ends with a year instead of beginning with a second. It is recognised
+ * by the `?` that AWS demands in one day field, which here would be the hour or the month.
+ */
 function refuseFieldsOfAws(fields: readonly string[], pattern: string): void {
   const [, , day, month, weekday, year] = fields;
   const isOfAws = fields.length === 6 && (day === '?') !== (weekday === '?') && month !== '?' && year !== '?';
@@ -113,7 +123,7 @@ function doubtsAboutWeekday(fields: readonly string[]): string[] {
   // Quartz and AWS demand a `?` in one day field, so a pattern with one probably comes from there.
   if (fields.at(-3) === '?' && hasNumber) {
     const difference = 'Here, as in Spring, 1 is Monday, but in Quartz and on AWS it is Sunday';
-    // Those two have no weekday 0, so such a pattern has no second reading to offer.
+    // Quartz and AWS have no weekday 0, so such a pattern has no second reading to offer.
     if (/(^|[,+-])0(?!\d)/.test(weekday)) return [`${difference}. Write the days as names, such as SUN`];
     const here = withWeekday(fields, namedFrom(0, weekday));
     const there = withWeekday(fields, namedFrom(1, weekday));
@@ -125,7 +135,8 @@ function doubtsAboutWeekday(fields: readonly string[]): string[] {
   if (!step) return [];
   const sundayFirst = weekdays.filter((_, index) => index % step === 0);
   const mondayFirst = [...weekdays.slice(1), 'SUN'].filter((_, index) => index % step === 0);
-  // Names would otherwise lose the rule that both day fields must match.
+  // A weekday that begins with `*` makes both day fields apply. The suggested list of names needs a `+` to keep that
+  // rule.
   const mark = isAny(fields[3]!) ? '' : '+';
   const here = withWeekday(fields, mark + sundayFirst.join());
   const there = withWeekday(fields, mark + mondayFirst.join());

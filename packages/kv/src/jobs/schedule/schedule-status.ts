@@ -4,10 +4,10 @@ import { keysOfJob } from '../../protocol/job-keys.js';
 import { graceMs, StoredSchedule } from './stored-schedule.js';
 import type { TickRange } from './ticks.js';
 
-/** Times are Unix milliseconds. */
+/** The state of a job's schedule. Times are Unix milliseconds. */
 export interface ScheduleStatus {
   readonly job: string;
-  /** Where it is stored. */
+  /** The key under which the schedule is stored. */
   readonly key: string;
   readonly pattern: string;
   readonly timeZone: string;
@@ -18,7 +18,7 @@ export interface ScheduleStatus {
   readonly dropped: TickRange | undefined;
 }
 
-/** Undefined if the job has no schedule. */
+/** Reads the status of a job's schedule. Resolves to undefined if the job has none. */
 export async function scheduleOf(kv: Kv, job: string, now: number): Promise<ScheduleStatus | undefined> {
   const keys = keysOfJob(job);
   const stored = await StoredSchedule.read(kv, keys, {});

@@ -1,10 +1,11 @@
 // The clock of `scheduleJob`. It only queues runs, which the job's workers then attempt like any other.
 //
-// Every worker has one, and none of them leads. At its start and at each tick it reads the stored schedule, and makes one write
-// that demands what it has read. So of all workers, one queues the run and advances the schedule, and the others find that done.
+// Every worker has a scheduler, and none of them leads. At its start and at each tick it reads the stored schedule, and
+// makes one write that is conditional on what it has read. So of all workers, one queues the run and advances the
+// schedule, and the others find that done.
 //
-// A tick is *live* for a worker that was running at its time, and is less than a minute late. Any other tick that nobody has
-// dealt with is *missed*, whether the cause was a deploy, a sleep of the machine or an outage of the store.
+// A tick is *live* for a worker that was running at its time, and is less than a minute late. Any other tick that
+// nobody has dealt with is *missed*, whether the cause was a deploy, a sleep of the machine or an outage of the store.
 import { randomUUID } from 'node:crypto';
 import type { CallOptions } from '@synod/replica';
 import type { Kv, Operation } from '../../protocol/api.js';
@@ -17,7 +18,10 @@ import { StoredSchedule, withDrop, withLateTick, withReport, type ScheduleRecord
 import { idOfTick, type TickRange } from './ticks.js';
 
 const timing = {
-  /** Timers stand still while the machine sleeps, and ignore a clock that is set. So it looks at the time this often. */
+  /**
+   * Timers stand still while the machine sleeps, and ignore a clock that is set. So the scheduler reads the time of day
+   * at least this often.
+   */
   longestSleepMs: 60_000,
   afterRefusalMs: 5_000,
   /** Clocks that differ by less are not worth a warning. */
@@ -35,15 +39,20 @@ interface SchedulerParts {
 }
 
 /**
- * - `recording`: it has yet to see its own pattern in the store. Only now does it write that, or the old and the new workers
- *   of a deploy would overwrite each other at every tick.
+ * The phases of a scheduler, in order.
+ *
+ * - `recording`: the scheduler has yet to see its own pattern in the store. Only in this phase does it write that, or
+ *   the old and the new workers of a deploy would overwrite each other at every tick.
  * - `catchingUp`: it has yet to deal with the ticks from before its start.
  * - `ticking`: it asks the store only when a tick, or a warning about dropped ticks, is due.
  */
 type Phase = 'recording' | 'catchingUp' | 'ticking';
 
 interface Claim {
-  /** Names the worker and the drop, as `dropped.by` does once the claim is stored. */
+  /**
+   * Identifies this worker and the dropped range. If the stored `dropped.by` equals it, this worker has won the right
+   * to warn.
+   */
   readonly by: string;
   readonly unqueued: readonly TickRange[];
   readonly reason: Drop['reason'];
@@ -53,7 +62,7 @@ export class Scheduler {
   readonly #parts: SchedulerParts;
   readonly #name: string;
   #phase: Phase = 'recording';
-  /** It has dealt with its own ticks up to this time. At first, that is the time of its start. */
+  /** This scheduler has dealt with its own ticks up to this time. At first, that is the time of its start. */
   #position: number;
   /** The oldest unreported drop that this worker has seen in the store. The worker wakes when its warning is due. */
   #unreported: Drop | undefined;
@@ -66,7 +75,10 @@ export class Scheduler {
     this.#position = parts.store.now;
   }
 
-  /** Goes on through the grace period of `close`, so that the next process finds a tick of that time queued. Never rejects. */
+  /**
+   * Queues ticks until the job stops, and never rejects. It goes on during the grace period of `close`, so that a tick
+   * in that period is queued for the next process.
+   */
   async run(): Promise<void> {
     const { store, job, worker, stopped } = this.#parts;
     const { clock } = store.context;
@@ -82,7 +94,8 @@ export class Scheduler {
         worker.warnings.refused(error);
         await sleepUnless(clock, timing.afterRefusalMs, stopped);
       }
-      // The clock was set back at some moment of this turn. The ticks since that moment are live.
+      // If the clock was set back during this iteration, move the position back to the iteration's start by the new
+      // clock, so that the ticks since then are queued as usual.
       if (this.#position > store.now) this.#position = Math.round(store.now - (clock.now() - turnBeganAt));
     }
   }
@@ -93,7 +106,10 @@ export class Scheduler {
     return Math.min(schedule.ticks.after(this.#position), reportAt);
   }
 
-  /** Makes at most one write. If another worker's has come first, the next step reads again. */
+  /**
+   * Reads the stored schedule, and does the next thing that is due, with at most one write. If another worker has
+   * written first, that write fails, and the next step reads again.
+   */
   async #step(limits: CallOptions): Promise<void> {
     const { kv, store, job, schedule, worker } = this.#parts;
     const askedAt = store.now;
@@ -109,7 +125,7 @@ export class Scheduler {
     }
     const drop = this.#unreported;
     if (drop && reportTimeOf(drop, now) <= now) return this.#claimWarning(stored, drop, limits);
-    // The pause may have ended since it was read, so only the ticks before that are known to be in it.
+    // The pause may have ended since it was read, so only the ticks up to `askedAt` are known to fall into it.
     if (stored.pause) return this.#passPause(stored, askedAt, limits);
 
     const liveAfter = Math.max(this.#position, now - liveMs);
@@ -125,7 +141,10 @@ export class Scheduler {
     if (isDealtWith) this.#position = tick;
   }
 
-  /** Undefined if a later worker has recorded another pattern, or somebody has retired the schedule. */
+  /**
+   * Returns the stored schedule if it has this worker's pattern and zone. Undefined if a later worker has recorded
+   * another pattern, or somebody has retired the schedule.
+   */
   #ownRecordIn({ record }: StoredSchedule): ScheduleRecord | undefined {
     return record && this.#parts.schedule.ticks.equals(record) ? record : undefined;
   }
@@ -134,15 +153,20 @@ export class Scheduler {
   #settledUntil(stored: StoredSchedule, now: number): number {
     const reachesBeforeStart = this.#phase === 'catchingUp' && this.#ownRecordIn(stored) !== undefined;
     const inStore = stored.settledUntil(now);
-    // A restore makes the store forget ticks, but a worker that has seen them does not.
+    // Once the catch-up is over, never go back behind this worker's own position. A restore makes the store forget
+    // ticks that the worker has already handled.
     return reachesBeforeStart ? inStore : Math.max(inStore, this.#position);
   }
 
-  /** A new or changed schedule begins at this worker's start, and catches up nothing from before. */
+  /**
+   * Stores this worker's pattern and zone. A new or changed schedule begins at this worker's start, and catches up
+   * nothing from before.
+   */
   async #record(stored: StoredSchedule, limits: CallOptions): Promise<void> {
     const { store, schedule, worker } = this.#parts;
     const { pattern, timeZone } = schedule.ticks;
-    // Without a stored pattern, another scheduler may have called `run` on this one.
+    // If no schedule is stored, an external scheduler may have been calling `run`. Assume that it used the same
+    // pattern.
     const formerTicks = stored.ticks() ?? schedule.ticks;
     const missed = await stored.missedUntil(formerTicks, this.#position, store.now);
     const changedAt = stored.pause ? this.#position : undefined;
@@ -157,7 +181,8 @@ export class Scheduler {
   /** Moves past the ticks of a pause, so that they are not caught up even if somebody just deletes its key. */
   async #passPause(stored: StoredSchedule, until: number, limits: CallOptions): Promise<void> {
     const { ticks } = this.#parts.schedule;
-    // Another worker may have moved the schedule past `until` meanwhile. That time must not be taken for one in the future.
+    // Judge by the current time, and not by `until`. Another worker may have advanced the schedule past `until`, which
+    // must not be mistaken for a wrong clock's time in the future.
     const { now } = this.#parts.store;
     const own = this.#ownRecordIn(stored);
     const isBehind = own !== undefined && ticks.after(Math.max(0, stored.settledUntil(now))) <= until;
@@ -187,10 +212,14 @@ export class Scheduler {
     else await this.#write(stored, record, limits);
   }
 
-  /** Resolves to false if the store has changed since it was read. */
+  /**
+   * Queues a tick that has come due while this worker was running, unless it is already handled. Resolves to false if
+   * the store has changed since it was read.
+   */
   async #queueLive(stored: StoredSchedule, tick: number, limits: CallOptions): Promise<boolean> {
     const own = this.#ownRecordIn(stored);
-    // A late worker may have slept through a pause, which has left no run.
+    // Trust the schedule if it has passed this tick. The tick may have no run because it fell into a pause that this
+    // worker has slept through.
     if (own && stored.hasPassed(tick, this.#parts.store.now)) return true;
     const hasRun = await stored.hasRun(tick);
     const isNext = own !== undefined && own.lastTick < tick;
@@ -203,7 +232,10 @@ export class Scheduler {
     return this.#queue(stored, tick, record, limits);
   }
 
-  /** It takes the time after the look for the tick's run, whose record may expire at any moment. */
+  /**
+   * Whether the tick may have had a run whose record has expired. This reads the clock afresh, after the caller has
+   * looked for the record, because the record may have expired just before that lookup.
+   */
   #mayHaveRun(stored: StoredSchedule, tick: number): boolean {
     const { job, store } = this.#parts;
     return stored.mayHaveRun(tick, job.keep * 1_000, store.now);
@@ -234,7 +266,10 @@ export class Scheduler {
     return { put: this.#parts.job.keys.schedule, value: record };
   }
 
-  /** Claims the warning about a drop that no worker can queue from any more. The write lets only one worker warn. */
+  /**
+   * Tries to become the worker that warns of a range of dropped ticks, once they are too old for any worker to queue.
+   * The write is conditional, so only one worker wins.
+   */
   async #claimWarning(stored: StoredSchedule, drop: Drop, limits: CallOptions): Promise<void> {
     const unqueued = await unqueuedRangesOf(drop, (tick) => stored.hasRun(tick));
     const by = `${this.#name}/${drop.last}`;

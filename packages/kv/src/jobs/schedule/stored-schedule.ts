@@ -1,4 +1,5 @@
-// What the store knows about the ticks of a job. Its workers and `synod kv jobs` judge by the same rules.
+// Reads a job's stored schedule, and decides which ticks were handled or missed. Workers and `synod kv jobs` share
+// these rules.
 import type { CallOptions } from '@synod/replica';
 import type { Condition, Entry, Kv } from '../../protocol/api.js';
 import { parseRecord } from '../attempts.js';
@@ -10,33 +11,39 @@ import { idOfTick, isTime, tickInId, Ticks, type TickRange } from './ticks.js';
 /** A tick may stay unqueued for so long, as during a deploy, before it is overdue. */
 export const graceMs = 120_000;
 
-/** This is stored as JSON, so later releases may only add fields. */
+/** The value of a job's schedule key. It is stored as JSON, so later releases may only add fields. */
 export interface ScheduleRecord {
   readonly pattern: string;
   readonly timeZone: string;
   /** Every tick up to this time was queued, dropped or paused. Before the first tick, it is the start of the first worker. */
   readonly lastTick: number;
-  /** The latest ticks that were dropped. `by` tells a worker that the warning is its task, even if the answer to its write was lost. */
+  /**
+   * The latest ticks that were dropped. `by` names the worker that must warn, which can thus find that out even if the
+   * answer to its write was lost.
+   */
   readonly dropped?: (TickRange & { readonly by: string }) | undefined;
   /** The drops of which no worker has warned yet, oldest first. */
   readonly unreported?: readonly Drop[] | undefined;
-  /** When this pattern was recorded, if that was during a pause. It has no earlier ticks. */
+  /**
+   * When this pattern was recorded, if that was during a pause. The pattern's earlier ticks are not reported as skipped
+   * by the pause.
+   */
   readonly changedAt?: number | undefined;
 }
 
 /** A job's schedule, its pause and its last outcome, at one revision. */
 export class StoredSchedule {
-  /** Undefined if the job has none, or somebody has overwritten it. */
+  /** The stored schedule. Undefined if the job has none, or the value is malformed. */
   readonly record: ScheduleRecord | undefined;
   readonly pause: Pause | undefined;
-  /** They hold while these keys are as they were read. */
+  /** Conditions that hold as long as the schedule, the last outcome and the pause are as they were read. */
   readonly isUnchanged: readonly Condition[];
   readonly #kv: Kv;
   readonly #keys: JobKeys;
   readonly #limits: CallOptions;
   readonly #lastRun: { readonly id?: string | undefined; readonly queuedAt: number } | undefined;
 
-  /** `limits` also apply to each later read. */
+  /** Reads the three keys in one transaction. `limits` also apply to the reads that the returned object makes later. */
   static async read(kv: Kv, keys: JobKeys, limits: CallOptions): Promise<StoredSchedule> {
     const gets = [keys.schedule, keys.last, keys.paused].map((get) => ({ get }));
     const { results } = await kv.transaction({ then: gets }, limits);
@@ -68,18 +75,22 @@ export class StoredSchedule {
     return this.#lastRun?.id;
   }
 
-  /** Undefined also if this runtime does not know the stored pattern or zone. */
+  /**
+   * Returns the ticks of the stored pattern. Undefined if there is no schedule, or this runtime does not know its
+   * pattern or zone.
+   */
   ticks(): Ticks | undefined {
     return this.record && Ticks.ifValid(this.record.pattern, this.record.timeZone);
   }
 
-  /** The time up to which ticks need no further look; `-Infinity` if nothing tells. */
+  /** Returns the time up to which all ticks count as handled, or `-Infinity` if the store has no evidence of that. */
   settledUntil(now: number): number {
     const known = this.#knownUntil(now);
     const ticks = known === -Infinity && this.#isFarAhead(now) ? this.ticks() : undefined;
     const isAheadByTicks = ticks !== undefined && ticks.after(now) < this.record!.lastTick;
     if (!isAheadByTicks) return known;
-    // A wrong clock has overwritten all that told. The latest tick is then judged by its run, or nothing would ever be missed.
+    // A fast clock has moved every stored time into the future. Settle only the ticks before the latest one that could
+    // be overdue, so that the caller looks for that tick's run. Otherwise no tick would ever count as missed.
     const first = ticks.after(0);
     const until = now - graceMs;
     return first <= until ? ticks.lastUntil(until, first) - 1 : known;
@@ -94,7 +105,11 @@ export class StoredSchedule {
     return Math.max(this.#beforeLeap(now), ...times.filter((time) => time <= now));
   }
 
-  /** A clock that leaps ahead drops the ticks that it leaps over. So the first of them tells where the schedule was. */
+  /**
+   * Returns where the schedule stood before a wrong clock moved it into the future, or `-Infinity` if that is unknown
+   * or has not happened. A worker whose clock leaps ahead drops the ticks in between, so the first dropped tick marks
+   * that point.
+   */
   #beforeLeap(now: number): number {
     const dropped = this.record?.dropped;
     const ticks = dropped && this.#isFarAhead(now) ? this.ticks() : undefined;
@@ -115,10 +130,12 @@ export class StoredSchedule {
     if (tick <= known) return true;
     const isUnknowable = known === -Infinity && this.#isFarAhead(now) && now - tick >= liveMs;
     if (isUnknowable) return true;
-    // A later run, such as one for an older tick, may have displaced this tick as the last outcome.
+    // The tick may have run and then been replaced as the last outcome by a run that was queued after it, even by one
+    // for an older tick.
     const last = this.#lastRun;
     if (last === undefined || last.queuedAt > now) return false;
-    // But a late worker queues its live ticks one after the other.
+    // If the last run belongs to a tick, allow a margin: a worker that is up to `liveMs` late queues its due ticks one
+    // by one, so the previous tick may have been queued after this one's time.
     const marginMs = tickInId(last.id) === undefined ? 0 : liveMs;
     return tick <= last.queuedAt - marginMs;
   }
@@ -131,7 +148,7 @@ export class StoredSchedule {
     return tick <= lastTick && lastTick <= now && !isDropped;
   }
 
-  /** The ticks up to a time that were missed. Those of a pause are not. */
+  /** Returns the range of missed ticks up to `until`. Ticks during the current pause do not count as missed. */
   missedUntil(ticks: Ticks, until: number, now: number): Promise<TickRange | undefined> {
     return this.unqueued(ticks, this.settledUntil(now), Math.min(until, this.pause?.since ?? Infinity));
   }
@@ -168,7 +185,10 @@ export function withLateTick(record: ScheduleRecord | undefined, tick: number): 
   return { ...record, unreported: record.unreported.map(noted) };
 }
 
-/** Takes the oldest drop off the unreported ones. `unqueued` is the rest of it, of which the worker `by` will warn. */
+/**
+ * Removes the oldest drop from `unreported`. `unqueued` are those of its ticks that nobody has queued, of which the
+ * worker `by` will warn.
+ */
 export function withReport(record: ScheduleRecord, unqueued: readonly TickRange[], by: string): ScheduleRecord {
   const [drop, ...others] = record.unreported!;
   const hasLaterDrop = record.dropped !== undefined && record.dropped.last !== drop!.last;
@@ -184,7 +204,7 @@ export function parseSchedule(value: string): ScheduleRecord | undefined {
     const times = dropped ? [lastTick, dropped.first, dropped.last] : [lastTick];
     if (typeof pattern === 'string' && typeof timeZone === 'string' && times.every(isTime)) return record;
   } catch {
-    // It is no JSON, or has another shape.
+    // The value is not JSON, or does not have the shape of a schedule.
   }
   return undefined;
 }

@@ -1,4 +1,4 @@
-// The tick that an operator means by a date or a time. A misread one would run the same work under a second id.
+// Finds the tick that an operator means by a date or a time. A misread one would run the same work under a second id.
 import type { Ticks } from './ticks.js';
 import { offsetOf } from './zones.js';
 
@@ -70,7 +70,7 @@ function parse(text: string): WrittenTime | undefined {
   const wallTime = `${year}-${month}-${day}T${hour ?? '00'}:${minute}:${second}.${fraction.padEnd(3, '0').slice(0, 3)}Z`;
   // oxlint-disable-next-line no-restricted-globals -- it reads no clock
   const parsed = new Date(wallTime);
-  // The runtime takes 30 February for a day in March.
+  // Refuse a date that does not exist. The runtime would take 30 February for a day in March.
   if (parsed.toJSON() !== wallTime) return undefined;
   const offsetMs = offset === undefined ? undefined : minutesOf(offset) * minuteMs;
   return { wall: parsed.getTime(), hasTime: hour !== undefined, offsetMs };
@@ -93,14 +93,20 @@ function minutesOf(offset: string): number {
   return offset.startsWith('-') ? -minutes : minutes;
 }
 
-/** When the clocks of a zone show what those of UTC show at `wall`. */
+/**
+ * Returns the instants at which a zone's clocks show a local time, which `wall` gives as if it were UTC. A clock change
+ * can make that none or two.
+ */
 function timesOfWall(wall: number, timeZone: string): number[] {
   const offsets = new Set([wall - dayMs, wall + dayMs].map((time) => offsetOf(timeZone, time)));
   const candidates = [...offsets].map((offset) => wall - offset * minuteMs);
   return candidates.filter((time) => wallOf(time, timeZone) === wall);
 }
 
-/** At most two, which is enough to show that a date is ambiguous. */
+/**
+ * Returns the first ticks of a day in the schedule's zone: at most two, which is enough to show that a date is
+ * ambiguous.
+ */
 function ticksOfDay(midnight: number, ticks: Ticks): number[] {
   const { timeZone } = ticks;
   // Midnight itself may be left out when the clocks change.

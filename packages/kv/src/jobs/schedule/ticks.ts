@@ -15,13 +15,13 @@ export interface TickRange {
 
 /** The times of a cron pattern in a time zone, in Unix milliseconds. It sets no timer, and reads no clock. */
 export class Ticks {
-  /** With single spaces between its fields. */
+  /** The cron pattern, with single spaces between its fields. */
   readonly pattern: string;
   readonly timeZone: string;
   readonly #cron: Cron;
   readonly #fields: CronPattern;
 
-  /** Undefined if the constructor would throw. */
+  /** Like the constructor, but returns undefined for an invalid pattern or zone. */
   static ifValid(pattern: string, timeZone: string): Ticks | undefined {
     try {
       return new Ticks(pattern, timeZone);
@@ -30,10 +30,10 @@ export class Ticks {
     }
   }
 
-  /** Throws `SynodError` `invalid_argument`. */
+  /** Throws `SynodError` `invalid_argument` if the pattern or the zone is invalid, or the pattern never matches. */
   constructor(pattern: string, timeZone: string) {
     const fields = typeof pattern === 'string' ? pattern.trim().split(/\s+/) : [];
-    // croner takes a text with a colon for a single date.
+    // Refuse a colon, because croner would read the text as a single date, and not as a pattern.
     const isPattern = (fields.length === 5 || fields.length === 6) && !pattern.includes(':');
     if (!isPattern) throw invalid('pattern', "have five or six fields, as in '0 6 * * *'", pattern);
     if (!isTimeZone(timeZone)) throw invalid('timeZone', 'name a time zone, such as Europe/Berlin', timeZone);
@@ -41,7 +41,9 @@ export class Ticks {
     this.timeZone = timeZone;
     try {
       this.#fields = new CronPattern(this.pattern);
-      // A list of times runs once each when the clocks change. A pattern for every hour would lose one by that rule.
+      // Choose how croner treats daylight saving changes. Each time in a list runs once, even in an hour that is
+      // repeated. A pattern that lists all 24 hours would lose an hour's ticks by that rule, so it follows the clock
+      // instead.
       const fixedTimeRule = this.#fields.hour.every(Boolean) ? 'single-value' : 'no-wildcard';
       this.#cron = new Cron(this.pattern, { timezone: timeZone, fixedTimeRule });
     } catch (error) {
@@ -61,7 +63,7 @@ export class Ticks {
     // Looks back twice as far each time, until there is a tick.
     let tick = Infinity;
     for (let spanMs = 1_000; tick > until; spanMs *= 2) tick = this.after(Math.max(until - spanMs, earlierTick - 1));
-    // Then halves the span in which later ones may lie.
+    // Then bisects the span between that tick and `until`, to find the last tick.
     let end = until;
     while (this.after(tick) <= end) {
       const middle = Math.floor((tick + end) / 2);
@@ -100,7 +102,10 @@ export class Ticks {
     return countOf(second) * countOf(minute) * countOf(hour) * this.#shareOfDays;
   }
 
-  /** It is 1 if the pattern ticks on every day. Days such as `L` and `5#2` are left out. */
+  /**
+   * The approximate fraction of days on which the pattern ticks, or 1 for every day. Days such as `L` and `5#2` are
+   * left out.
+   */
   get #shareOfDays(): number {
     const { day, month, dayOfWeek, starDOM, starDOW, useAndLogic } = this.#fields;
     const ofMonth = countOf(day) / 31;
@@ -121,7 +126,7 @@ export function idOfTick(tick: number): string {
   return new Date(tick).toISOString();
 }
 
-/** Undefined if the id is not that of a tick. */
+/** Returns the time of the tick that a run's id names, or undefined if the id is not exactly a `toISOString()`. */
 export function tickInId(id: string | undefined): number | undefined {
   // oxlint-disable-next-line no-restricted-globals -- it reads no clock
   const time = Date.parse(id ?? '');

@@ -1,13 +1,13 @@
-// What the runtime knows about time zones.
+// Validates time zones and finds their offsets, using the runtime's `Intl` data.
 
 /** The zones of the IANA database that have three letters. */
 const shortZones = new Set(['CET', 'EET', 'EST', 'GMT', 'HST', 'MET', 'MST', 'PRC', 'ROC', 'ROK', 'UCT', 'UTC', 'WET']);
-/** Making a format costs far more than using it. */
+/** One cached format for each zone. Making a format costs far more than using it. */
 const formats = new Map<string, Intl.DateTimeFormat>();
 
 export function isTimeZone(timeZone: unknown): timeZone is string {
   if (typeof timeZone !== 'string') return false;
-  // The runtime knows further abbreviations, but in its own sense: `BST` is Bangladesh.
+  // Accept only IANA's three-letter names. The runtime knows others, but with surprising meanings: `BST` is Bangladesh.
   if (/^[a-z]{3}$/i.test(timeZone)) return shortZones.has(timeZone.toUpperCase());
   try {
     formatOf(timeZone);
