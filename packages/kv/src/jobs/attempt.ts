@@ -109,7 +109,7 @@ export interface Run<T> {
   /** Reads the record. Resolves to whether the run is still open. */
   read(hold: Hold): Promise<boolean>;
   /** How much longer this process may wait before the task, and the signal that ends such a wait. */
-  patience(): { readonly ms: number; readonly signal: AbortSignal };
+  waitLimit(): { readonly ms: number; readonly signal: AbortSignal };
   /** Records what is known of earlier attempts. Resolves to whether the task is still needed. */
   settle(hold: Hold): Promise<boolean>;
   /** Records the start of this attempt. Resolves to whether the record has this attempt, so that the task may start. */
@@ -212,7 +212,7 @@ export class Attempt<T> {
     // gone.
     const followsAnother = hold.contender.wasBlocked && this.#run.unrecorded === undefined;
     const mayHaveLateRunner = followsAnother && openAttemptOf(hold.record.record) !== undefined;
-    const { ms, signal } = this.#run.patience();
+    const { ms, signal } = this.#run.waitLimit();
     if (!mayHaveLateRunner || ms === 0) return true;
 
     this.#enter('awaitingLateRunner');

@@ -19,7 +19,7 @@ const retryMs = 200;
 const requestMs = { least: 1_000, most: 10_000 };
 
 /** Tells `throughOutages` how long to retry a request, and how to name it in a warning. */
-export interface Patience {
+export interface RetryLimits {
   /** Names the call in the warning about an outage, before its key. */
   readonly kind: string;
   readonly key: string;
@@ -108,8 +108,8 @@ export class RecordStore {
   }
 
   /** Repeats a request until the store answers or the time is up. */
-  async throughOutages<R>(patience: Patience, request: Try<R>): Promise<R> {
-    const { kind, key, signal, leftMs = (): number => Infinity, isImmediate } = patience;
+  async throughOutages<R>(retryLimits: RetryLimits, request: Try<R>): Promise<R> {
+    const { kind, key, signal, leftMs = (): number => Infinity, isImmediate } = retryLimits;
     const { clock, closing, waits } = this.context;
     const endWait = waits.begin(kind, key);
     try {

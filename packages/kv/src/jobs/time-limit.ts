@@ -1,5 +1,5 @@
 import type { KvClock } from '../common/clock.js';
-import type { Patience } from './record-store.js';
+import type { RetryLimits } from './record-store.js';
 
 /** The `timeoutMs` of one call of `runOnce` or `Job.run`. Without one, it never runs out. */
 export class TimeLimit {
@@ -34,7 +34,7 @@ export class TimeLimit {
   }
 
   /** Returns the settings with which `throughOutages` retries a request for as long as this limit allows. */
-  patienceFor(wait: Pick<Patience, 'kind' | 'key' | 'signal'>): Patience {
+  retryLimitsFor(wait: Pick<RetryLimits, 'kind' | 'key' | 'signal'>): RetryLimits {
     return { ...wait, leftMs: () => this.leftMs, isImmediate: this.isImmediate };
   }
 }

@@ -50,7 +50,7 @@ const shortLimitMs = 500;
 const endsOfServer = ['removed', 'replaced', 'disk_lost'] as const;
 
 /** The facts about a failed call that decide whether an injected fault explains the failure. */
-export interface Circumstances {
+export interface FailureFacts {
   readonly isEmbedded: boolean;
   readonly isAlive: boolean;
   /** The fault that may have kept the client from the store during the call, if any. */
@@ -62,8 +62,8 @@ export interface Circumstances {
 }
 
 /** Returns the excuse that allows a call to end with this error, or undefined if the error is a violation. */
-export function excuseFor(operation: KvOperation, error: Error, circumstances: Circumstances): Excuse | undefined {
-  const { isEmbedded, isAlive, outage, wasContended, wasIntruded } = circumstances;
+export function excuseFor(operation: KvOperation, error: Error, facts: FailureFacts): Excuse | undefined {
+  const { isEmbedded, isAlive, outage, wasContended, wasIntruded } = facts;
   const hasServerEnded = isEmbedded && endsOfServer.some((code) => hasCode(error, code));
   if (!isAlive || hasServerEnded) return 'the end of its process';
   // Nothing else excuses `elect`, which must outlast every outage, and campaign again after a loss.

@@ -103,10 +103,10 @@ export class SpareLeases {
     const endHold = this.#context.cleanups.hold();
     // Cancel by a signal, because an expired `timeoutMs` would make the client fail over from a server that is only far
     // away.
-    const patience = new AbortController();
-    const cancelTimer = after(this.#context.clock, limits.revocationMs, () => patience.abort());
+    const cancellation = new AbortController();
+    const cancelTimer = after(this.#context.clock, limits.revocationMs, () => cancellation.abort());
     try {
-      await this.#context.backend.call('leaseRevoke', { ID }, { signal: patience.signal, isIdempotent: true });
+      await this.#context.backend.call('leaseRevoke', { ID }, { signal: cancellation.signal, isIdempotent: true });
     } catch {
       // The failure is harmless: the lease has already ended, or will expire.
     } finally {

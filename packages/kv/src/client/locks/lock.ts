@@ -149,7 +149,7 @@ class Acquisition {
       isOver,
       isLeaseLost,
       isOutage: isTransient(failure),
-      hasPatience: Boolean(this.#options.timeoutMs),
+      waitsThroughOutages: Boolean(this.#options.timeoutMs),
       isCutOffByRemoval: isCutOffByRemoval(failure),
     });
     if (step !== 'giveUp') {

@@ -2,7 +2,7 @@
 // each table, the first row that applies decides.
 
 /** The facts that decide whether a caller queues again, after its contender has failed to get the lock. */
-export interface Departure {
+export interface RequeueFacts {
   /** The time limit has passed, the caller's signal has fired, or the client closes. */
   readonly isOver: boolean;
   /** The contender's lease has ended. */
@@ -13,7 +13,7 @@ export interface Departure {
    * The caller has given a `timeoutMs` above 0, and so waits through outages. Without one, an outage fails `lock` like
    * any other call.
    */
-  readonly hasPatience: boolean;
+  readonly waitsThroughOutages: boolean;
   /**
    * The embedded server was removed while a write was in flight. An instance rejoins the cluster by itself, so the wait
    * can go on.
@@ -24,7 +24,7 @@ export interface Departure {
 export type NextStep = 'queueAfterLoss' | 'queueAfterOutage' | 'giveUp';
 
 /** The facts that decide which error a caller gets when it gives up on a lock. */
-export interface Surrender {
+export interface GiveUpFacts {
   readonly isClientClosing: boolean;
   readonly isCancelled: boolean;
   /** The caller has given `timeoutMs: 0`, and has found another contender ahead. */
@@ -45,14 +45,14 @@ export type Refusal = 'closed' | 'cancelled' | 'busy' | 'outage' | 'unanswered' 
 
 type Table<Facts, Verdict> = readonly (readonly [applies: (facts: Facts) => boolean, verdict: Verdict])[];
 
-const nextSteps: Table<Departure, NextStep> = [
+const nextSteps: Table<RequeueFacts, NextStep> = [
   [({ isOver }) => isOver, 'giveUp'],
   [({ isLeaseLost }) => isLeaseLost, 'queueAfterLoss'],
   [({ isCutOffByRemoval }) => isCutOffByRemoval, 'queueAfterOutage'],
-  [({ isOutage, hasPatience }) => isOutage && hasPatience, 'queueAfterOutage'],
+  [({ isOutage, waitsThroughOutages }) => isOutage && waitsThroughOutages, 'queueAfterOutage'],
 ];
 
-const refusals: Table<Surrender, Refusal> = [
+const refusals: Table<GiveUpFacts, Refusal> = [
   [({ isClientClosing }) => isClientClosing, 'closed'],
   [({ isCancelled }) => isCancelled, 'cancelled'],
   [({ isTurnedAway }) => isTurnedAway, 'busy'],
@@ -63,12 +63,12 @@ const refusals: Table<Surrender, Refusal> = [
   [({ hasSeenOutage }) => hasSeenOutage, 'outage'],
 ];
 
-export function nextStepAfter(departure: Departure): NextStep {
-  return verdictOf(nextSteps, departure) ?? 'giveUp';
+export function nextStepAfter(facts: RequeueFacts): NextStep {
+  return verdictOf(nextSteps, facts) ?? 'giveUp';
 }
 
-export function refusalFor(surrender: Surrender): Refusal {
-  return verdictOf(refusals, surrender) ?? 'unanswered';
+export function refusalFor(facts: GiveUpFacts): Refusal {
+  return verdictOf(refusals, facts) ?? 'unanswered';
 }
 
 function verdictOf<Facts, Verdict>(table: Table<Facts, Verdict>, facts: Facts): Verdict | undefined {

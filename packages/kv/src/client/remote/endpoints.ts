@@ -32,7 +32,7 @@ export interface Link {
   readonly channel: Channel;
   readonly openedAt: number;
   /** The age from which the link is replaced by a new connection when the client fails over from it. */
-  patienceMs: number;
+  replaceAfterMs: number;
   /** Counts the server's answers to requests that need a majority. A rising count shows that the server is working. */
   answers: number;
   users: number;
@@ -103,7 +103,7 @@ export class Endpoints {
 
   /** Notes that the server has sent something, even a refusal, so the link needs no more time to connect. */
   responded(link: Link): void {
-    link.patienceMs = timing.renewMs;
+    link.replaceAfterMs = timing.renewMs;
   }
 
   /**
@@ -121,9 +121,9 @@ export class Endpoints {
   /** Turns to the next endpoint, unless another call has done so already. Requests in flight on this link continue. */
   leave(link: Link): void {
     if (link !== this.#current || this.#isClosed) return;
-    const { address, openedAt, patienceMs } = link;
+    const { address, openedAt, replaceAfterMs } = link;
     const next = this.#addresses[(this.#addresses.indexOf(address) + 1) % this.count]!;
-    if (this.#clock.now() - openedAt >= patienceMs) this.#connect(address, patienceMs * 2);
+    if (this.#clock.now() - openedAt >= replaceAfterMs) this.#connect(address, replaceAfterMs * 2);
     this.#learnedAt = -Infinity;
     this.#turnTo(this.#links.get(next) ?? this.#connect(next));
   }
@@ -158,12 +158,12 @@ export class Endpoints {
   }
 
   #connect(address: string, wantedMs = 0): Link {
-    const patienceMs = Math.min(Math.max(wantedMs, timing.connectMs), timing.maxConnectMs);
+    const replaceAfterMs = Math.min(Math.max(wantedMs, timing.connectMs), timing.maxConnectMs);
     const link = {
       address,
       channel: this.#dial(address),
       openedAt: this.#clock.now(),
-      patienceMs,
+      replaceAfterMs,
       answers: 0,
       users: 0,
     };

@@ -139,7 +139,7 @@ export class OnceCall<T> implements Run<T> {
     return !this.#done;
   }
 
-  patience(): { ms: number; signal: AbortSignal } {
+  waitLimit(): { ms: number; signal: AbortSignal } {
     return { ms: this.#limit.leftMs, signal: this.#cancelled.signal };
   }
 
@@ -317,8 +317,8 @@ export class OnceCall<T> implements Run<T> {
   }
 
   #throughOutages<R>(signal: AbortSignal | undefined, request: Try<R>): Promise<R> {
-    const patience = this.#limit.patienceFor({ kind: 'runOnce for', key: this.#key, signal });
-    return this.#store.throughOutages(patience, request);
+    const retryLimits = this.#limit.retryLimitsFor({ kind: 'runOnce for', key: this.#key, signal });
+    return this.#store.throughOutages(retryLimits, request);
   }
 
   get #keep(): number {

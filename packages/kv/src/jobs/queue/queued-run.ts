@@ -21,7 +21,7 @@ import { GuardedRecord } from '../guarded-record.js';
 import type { JobWarnings } from '../job-warnings.js';
 import type { OpenRun } from './open-runs.js';
 import type { RecordStore, Try } from '../record-store.js';
-import type { Together } from './run-queue.js';
+import type { ExtraClauses } from './run-queue.js';
 import { supersedes, timeOfRun } from '../run-time.js';
 import { tickInId } from '../schedule/ticks.js';
 
@@ -175,7 +175,7 @@ export class QueuedRun<T> implements Run<T> {
     return hasPlace;
   }
 
-  patience(): { ms: number; signal: AbortSignal } {
+  waitLimit(): { ms: number; signal: AbortSignal } {
     return { ms: Infinity, signal: this.#store.context.draining };
   }
 
@@ -246,7 +246,7 @@ export class QueuedRun<T> implements Run<T> {
   }
 
   /** The write that makes this run the job's last outcome, unless that belongs to a newer run. */
-  async #updateOfLastOutcome(hold: Hold, ended: RunRecord): Promise<Together> {
+  async #updateOfLastOutcome(hold: Hold, ended: RunRecord): Promise<ExtraClauses> {
     const { id, place } = this.open;
     const replace = { conditions: [], writes: [this.#putAsLast(ended)] };
     // Runs end in the order in which they were queued. So only a retried run, or one whose id is a scheduled time (a

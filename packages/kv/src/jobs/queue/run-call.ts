@@ -210,8 +210,8 @@ export class RunCall<T> {
   }
 
   #throughOutages<R>(signal: AbortSignal | undefined, request: (limits: CallOptions) => Promise<R>): Promise<R> {
-    const patience = this.#limit.patienceFor({ kind: 'the run', key: this.#keys[0], signal });
-    return this.#store.throughOutages(patience, request);
+    const retryLimits = this.#limit.retryLimitsFor({ kind: 'the run', key: this.#keys[0], signal });
+    return this.#store.throughOutages(retryLimits, request);
   }
 
   get #subject(): string {

@@ -6,12 +6,12 @@ import type { Definition } from '../definition.js';
 import type { Committed, RecordStore } from '../record-store.js';
 
 /** Further conditions and writes to include in the transaction that queues or ends a run. */
-export interface Together {
+export interface ExtraClauses {
   readonly conditions: readonly Condition[];
   readonly writes: readonly Operation[];
 }
 
-export const alone: Together = { conditions: [], writes: [] };
+export const alone: ExtraClauses = { conditions: [], writes: [] };
 
 type QueuedJob = Pick<Definition<unknown>, 'keys' | 'keep' | 'overlap'>;
 
@@ -35,7 +35,7 @@ export class RunQueue {
    * Queues the run, or records it as skipped. Afterwards the store knows the run, unless a condition of `together` has
    * failed.
    */
-  async add(id: string, together: Together, limits: CallOptions): Promise<Committed> {
+  async add(id: string, together: ExtraClauses, limits: CallOptions): Promise<Committed> {
     const committed = await this.addUnlessOverlapping(id, together, limits);
     if (isKnown(committed) || this.#job.overlap === 'wait') return committed;
     // Skip only if a live worker is working on the earlier run. A short-lived script exits once its run is skipped, so
@@ -45,20 +45,20 @@ export class RunQueue {
   }
 
   /** Queues the run. With `overlap: 'skip'` it does nothing while another run is open. */
-  addUnlessOverlapping(id: string, together: Together, limits: CallOptions): Promise<Committed> {
+  addUnlessOverlapping(id: string, together: ExtraClauses, limits: CallOptions): Promise<Committed> {
     const { keys, overlap } = this.#job;
     const conditions = [...together.conditions];
     if (overlap === 'skip') conditions.push({ key: keys.open, prefix: true, createRevision: 0 });
     return this.#putAsOpen(id, { ...together, conditions }, limits);
   }
 
-  #putAsOpen(id: string, together: Together, limits: CallOptions): Promise<Committed> {
+  #putAsOpen(id: string, together: ExtraClauses, limits: CallOptions): Promise<Committed> {
     const put = { put: this.#job.keys.open + id, value: newRecord(this.#store.now) };
     const writes = (): Operation[] => [put, ...together.writes];
     return this.#store.tryCommit({ ...this.#unlessKnown(id, together), writes, keep: Infinity }, limits);
   }
 
-  #putAsSkipped(id: string, together: Together, limits: CallOptions): Promise<Committed> {
+  #putAsSkipped(id: string, together: ExtraClauses, limits: CallOptions): Promise<Committed> {
     const { keys, keep } = this.#job;
     const record = newRecord(this.#store.now);
     const value: RunRecord = { ...record, end: { state: 'skipped', at: record.queuedAt } };
@@ -69,7 +69,7 @@ export class RunQueue {
     return this.#store.tryCommit({ ...this.#unlessKnown(id, together), writes, keep }, limits);
   }
 
-  #unlessKnown(id: string, together: Together): { conditions: Condition[]; reads: string[] } {
+  #unlessKnown(id: string, together: ExtraClauses): { conditions: Condition[]; reads: string[] } {
     const reads = [this.#job.keys.open + id, this.#job.keys.ended + id];
     const isUnknown = reads.map((key) => ({ key, createRevision: 0 }));
     return { conditions: [...isUnknown, ...together.conditions], reads };

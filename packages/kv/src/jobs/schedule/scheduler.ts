@@ -82,13 +82,13 @@ export class Scheduler {
   async run(): Promise<void> {
     const { store, job, worker, stopped } = this.#parts;
     const { clock } = store.context;
-    const patience = { kind: 'the schedule', key: job.keys.schedule, signal: stopped };
+    const retryLimits = { kind: 'the schedule', key: job.keys.schedule, signal: stopped };
     while (!stopped.aborted) {
       const turnBeganAt = clock.now();
       try {
         const dueInMs = this.#phase === 'ticking' ? this.#nextDueAt() - store.now : 0;
         if (dueInMs > 0) await sleepUnless(clock, Math.min(dueInMs, timing.longestSleepMs), stopped, clock.wallSet?.());
-        else await store.throughOutages(patience, (limits) => this.#step(limits));
+        else await store.throughOutages(retryLimits, (limits) => this.#step(limits));
       } catch (error) {
         if (stopped.aborted) return;
         worker.warnings.refused(error);
