@@ -38,13 +38,6 @@ export function startReplica<Command, Result>(
   // only.
   options: GivenInstanceOptions<Command, Result> | GivenReplicaOptions<Command, Result>,
 ): Promise<Replica<Command, Result>>;
-/**
- * Starts one server of a replicated state machine with `servers` or `join`. Resolves once the server is listening and
- * has replayed its disk.
- *
- * @throws {@link SynodError} `config` if an option is invalid or an address cannot be bound.
- * @throws {@link DataDirectoryError} if this server cannot use the data directory.
- */
 export function startReplica<Command, Result>(
   options: GivenReplicaOptions<Command, Result>,
 ): Promise<Replica<Command, Result>>;

@@ -8,7 +8,7 @@ import { Scenario } from './scenario.js';
 
 export interface Counter {
   total: number;
-  /** What goes wrong with the next command. `silently`: it adds one too many. */
+  /** Makes the next command fail in this way. With `silently`, the command adds one too many and does not throw. */
   fails?: 'throwing' | 'silently' | 'halting' | undefined;
 }
 
@@ -42,7 +42,7 @@ export class Counters {
     return this.#running.map((node) => this.counters.get(node)!.total);
   }
 
-  /** What each running server has found. */
+  /** The divergence verdict of each running server, or `none`. */
   get verdicts() {
     return Object.fromEntries(this.#running.map((node) => [node, this.s.status(node).divergence?.verdict ?? 'none']));
   }

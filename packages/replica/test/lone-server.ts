@@ -17,9 +17,9 @@ type Result = MultiProtocol['result'];
 interface Options extends Partial<MultiOptions> {
   /** The number of founders. Default 3. */
   readonly servers?: number;
-  /** The other founders have not recorded its disk yet. */
+  /** If true, the other initial members have not recorded this server's disk yet. */
   readonly isNew?: boolean;
-  /** Without one, no block is applied. */
+  /** The application's state machine. Without one, no block is applied. */
   readonly machine?: StateMachine<string>;
 }
 
@@ -35,7 +35,7 @@ export function batch(words: string, fields: Partial<Batch> = {}): Batch {
 /** The server S1 of a replica. The test plays all its peers, so it decides every message, and when time passes. */
 export class LoneServer {
   driver!: ReplicaDriver<string, unknown>;
-  /** What has ended the replica. */
+  /** The error that has ended the replica, if any. */
   failure: Error | undefined;
   /** While it is set, a write lasts until `completeWrite` is called. */
   hasSlowDisk = false;
@@ -93,7 +93,7 @@ export class LoneServer {
     if (machine) this.inOneTurn(() => this.driver.serverStarted());
   }
 
-  /** The messages of a type that it has sent to its peers since its start. */
+  /** The messages of a type that the server has sent to its peers since its start. */
   sent<T extends Type>(type: T) {
     return this.#sent.filter((message) => message.type === type) as unknown as (Message<T> & { to: string })[];
   }
@@ -157,12 +157,14 @@ export class LoneServer {
     return [...config.members.filter((member) => member !== old), { ...(old ?? added), ...fields }];
   }
 
-  /** Hears S2 as the leader. */
+  /** Makes the server a follower of S2, by delivering a heartbeat. */
   follow(round = 1): void {
     this.receive('S2', { type: 'heartbeat', ballot: ballot(round), round: 1 });
   }
 
-  /** Times out, and finds all peers willing to vote. Returns the ballot that it prepares. */
+  /**
+   * Lets the election timeout pass, and has all peers grant the pre-vote. Returns the ballot that the server prepares.
+   */
   campaign(): Ballot {
     this.tick(60_000);
     const stance = { type: 'stance', at: this.now, willing: true, promised: ballot(0), leader: undefined } as const;

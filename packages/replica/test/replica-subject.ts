@@ -7,7 +7,10 @@ import { decode, restore, stored, wordsIn } from '../src/simulation/replica-life
 const tuning = { heartbeatMs: 40, electionMs: 120 };
 const ignore = (): void => {};
 
-/** The replica, for the search over disks. A node that is no founder asks to join. A change names the server to remove. */
+/**
+ * Adapts the replica to the search over disk faults. A node that is not an initial member asks to join, and the
+ * search's `change` removes the server that it names.
+ */
 export const replicaSubject: SearchSubject<MultiProtocol> = {
   quietMs: 400,
   create: (world) => new ReplicaServers(world),

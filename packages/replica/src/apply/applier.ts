@@ -82,7 +82,7 @@ export class Applier<Command> implements Progress {
    */
   readonly #hasWholeLog: boolean;
   /**
-   * The last committed block that may be applied. The event loop of the protocol passes a head on only when the writes
+   * The last committed block that may be applied. The protocol's loop passes a head on only when the writes
    * of its step are done, so the log's own head may be further ahead.
    */
   #head: Head;

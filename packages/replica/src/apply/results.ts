@@ -70,7 +70,7 @@ export class Results {
     try {
       value = deserializePortably(Buffer.from(rest, 'latin1'));
     } catch {
-      return unknownOutcome(); // a snapshot has brought it from another runtime
+      return unknownOutcome(); // the result came in a snapshot, in another runtime's format
     }
     return { threw: kind !== 'v', value: kind === 'e' ? Object.assign(new Error(), value) : value };
   }
@@ -122,6 +122,6 @@ function store({ threw, value }: Outcome): Stored {
     if (!threw || !isNativeError(value)) return (threw ? 't' : 'v') + serializePortably(value).toString('latin1');
     return `e${serializePortably({ ...value, name: value.name, message: value.message }).toString('latin1')}`;
   } catch {
-    return '?'; // it holds something that cannot be copied, such as a function
+    return '?'; // the value holds something that cannot be copied, such as a function
   }
 }

@@ -13,22 +13,28 @@ import { corrupt, recordsIn, type Image } from '@synod/server/internal/backup';
 import type { StoreNoteFields } from '../apply/store-note.js';
 import { diverged } from '../comparison/findings.js';
 
-/** The ends of one server's log. */
+/** Describes the log in one server's store: its first block, its head and its snapshot. `image` gives the records. */
 export interface Log extends Omit<MultiRecord<'log'>, 'type'>, Pick<MultiRecord<'snapshots'>, 'current' | 'first'> {
   readonly image: Image;
 }
 
-/** New disks count their sessions from 1, so all old batches move to session 0. */
+/**
+ * Returns a batch or watermark with its session set to 0. A session numbers the starts of a server, and the restored
+ * disks count theirs from 1 again, so their new batches must not look older than those in the backup.
+ */
 export function inSession0<T extends { readonly session: number }>(old: T): T {
   return { ...old, session: 0 };
 }
 
-/** A head as the founders of a restored cluster have it. */
+/** Returns a head for the restored cluster: with the new members, and with all earlier batches moved to session 0. */
 export function renewed(head: Head, config: Config): Head {
   return { ...head, config, watermarks: head.watermarks.map(inSession0) };
 }
 
-/** The blocks, their notes and the snapshot, checked as they pass. An accepted block is included: it may have been chosen. */
+/**
+ * Yields the blocks, their notes and the chunks of the snapshot, and throws `corrupt` if they are incomplete or do not
+ * fit together. A last block that was only accepted is included, because a majority may have accepted it too.
+ */
 export async function* recordsOf(log: Log): AsyncGenerator<[string, MultiRecord]> {
   const { image, head, accepted, first, current } = log;
   const last = head.height + (accepted ? 1 : 0);
@@ -48,7 +54,7 @@ export async function* recordsOf(log: Log): AsyncGenerator<[string, MultiRecord]
   }
   if (next <= last) throw corrupt(`block ${next} of ${last} is missing`);
   for await (const entry of recordsIn(image, 'note/', codec)) {
-    // The note of block 0 is about the whole store.
+    // Keep the notes of the blocks that are still stored, and the note at height 0, which is the store's metadata.
     if (entry[0] >= multiKeys.note(first) || entry[0] === multiKeys.note(0)) yield entry;
   }
   if (!current) return;
@@ -62,7 +68,7 @@ export async function* recordsOf(log: Log): AsyncGenerator<[string, MultiRecord]
   }
 }
 
-/** If several logs are equally long, it prefers one whose server has not diverged. */
+/** Returns the longest log in these stores. Among equally long ones, it prefers one whose server has not diverged. */
 export async function longestLog(images: readonly Image[]): Promise<Log> {
   const logs = await Promise.all(images.map(readLog));
   logs.sort((a, b) => compareLength(b, a));
@@ -77,7 +83,7 @@ function compareLength(a: Log, b: Log): number {
   return a.head.height - b.head.height || compareBallots(a.accepted ?? noBallot, b.accepted ?? noBallot);
 }
 
-/** What a majority has found against the state of this store's server, if anything. */
+/** The message that describes the divergence of this store's server, if the store holds a final verdict against it. */
 export async function divergenceIn(log: Pick<Log, 'image'>): Promise<string | undefined> {
   const note = await storeNoteOf(log);
   const { verdict, isFinal } = note?.library?.comparison ?? {};
@@ -102,7 +108,7 @@ export async function* chunksOf({ image, current }: Log, from: number, to: numbe
   }
 }
 
-/** The note about the whole store. Releases up to 0.2.0 wrote none. */
+/** Reads the store's metadata record, the note at height 0. Releases up to 0.2.0 wrote none. */
 export async function storeNoteOf({ image }: Pick<Log, 'image'>): Promise<StoreNoteFields | undefined> {
   for await (const [, record] of recordsIn(image, multiKeys.note(0), codec)) {
     if (record.type === 'note') return JSON.parse(record.text) as StoreNoteFields;

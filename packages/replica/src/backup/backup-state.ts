@@ -13,7 +13,7 @@ import { chunksOf, longestLog, recordsOf, renewed, storeNoteOf, type Log } from 
 const chunkBytes = 512 << 10;
 const snapshotId = 1;
 
-/** A state and the application's version that has written it. */
+/** A state to store as a snapshot: `write` yields its bytes, in the format of the application's `version`. */
 export interface Snapshot {
   readonly version: string;
   readonly write: () => AsyncIterable<Uint8Array>;
@@ -25,12 +25,15 @@ interface Replayed<Command> {
   restore(data: AsyncIterable<Uint8Array>): Promise<void>;
 }
 
-/** The version of the application that began the store. Undefined if a release up to 0.2.0 has written it. */
+/** The oldest application version in the options of the store's first start. Undefined for releases up to 0.2.0. */
 export async function versionIn(images: readonly Image[]): Promise<VersionTag | undefined> {
   return (await storeNoteOf(await longestLog(images)))?.unnamed;
 }
 
-/** Brings an empty machine to the end of the log. Rejects with what the machine or the codec throws. */
+/**
+ * Restores the snapshot of the longest log into an empty state machine, and applies the later commands. Rejects with
+ * whatever the machine or the codec throws.
+ */
 export async function replayInto<Command>(
   images: readonly Image[],
   machine: Replayed<Command>,
@@ -54,7 +57,10 @@ export async function replayInto<Command>(
   }
 }
 
-/** Stores a snapshot of the log's last block, and no blocks. A server that joins later can only get that snapshot. */
+/**
+ * Fills a new store with the given state, as a snapshot at the log's last height. No blocks are stored, so a server
+ * that joins later must take that snapshot, and cannot replay its way to the unchanged state.
+ */
 export async function fillWithState(
   images: readonly Image[],
   founders: readonly ClusterServer[],
@@ -96,6 +102,6 @@ async function lastHeadOf(log: Log): Promise<Head> {
   for await (const [, record] of recordsOf(log)) {
     if (record.type === 'block' && record.block.height > head.height) head = advance(head, record.block);
   }
-  // At height 0, a server that joins would see no need for the snapshot.
+  // Give an empty log the height 1. At height 0, a joining server would think itself current, and fetch no snapshot.
   return head.height === 0 ? { ...head, height: 1 } : head;
 }

@@ -20,8 +20,9 @@ export { divergenceIn } from './backup-log.js';
 export { replayInto, versionIn, type Snapshot } from './backup-state.js';
 
 /**
- * The replica. The log keeps its heights and commands, but loses its changes of membership, so it looks as if the new servers
- * had founded it. Otherwise a server that joins later would replay the old members, and take the new ones for former ones.
+ * Checks and restores the backups of a replica. A restored log keeps its heights and commands, but loses its changes of
+ * membership, so the new servers appear to be its initial members. Otherwise a server that joins later would replay the
+ * old changes, and conclude that the new servers have been removed.
  */
 export const replica: System<MultiRecord> = {
   name: 'replica',
@@ -50,7 +51,11 @@ export const replica: System<MultiRecord> = {
   },
 };
 
-/** @param snapshot - Writes a state that takes the place of the whole log. Without it, the log is kept. */
+/**
+ * Describes the cluster to restore from these backups, and how to fill the store of each of its servers.
+ *
+ * @param snapshot - Writes a state that takes the place of the whole log. Without it, the log is kept.
+ */
 export function planReplica(
   images: readonly Image[],
   { id, servers }: Pick<Cluster, 'id' | 'servers'>,
@@ -72,8 +77,8 @@ export async function votersIn(image: Image): Promise<string[]> {
 }
 
 /**
- * Why the state that goes with the longest log may be wrong. Rejects with `SynodError` `diverged` if it is known to be, and
- * another of the stores could take its place.
+ * Returns warnings if the state of the server with the longest log may be wrong. Rejects with `SynodError` `diverged`
+ * if that server is known to have diverged, and one of the other stores has not.
  */
 async function doubtsAbout(log: Log, images: readonly Image[]): Promise<string[]> {
   const { server } = log.image;

@@ -225,7 +225,7 @@ export class Comparer {
 
   /** Takes any digest and sends any report that is due. The timer is set again only while there is work left. */
   #tick(): void {
-    if (!this.#host.isLive) return; // `goLive` follows
+    if (!this.#host.isLive) return; // `goLive` will set the timer again
     if (!this.#host.isAtHead) return this.#wake();
     if (this.#periods.isIdle) this.#takeDigest();
     const standing = this.#standing;

@@ -24,11 +24,15 @@ const maxCommandBytes = 1.5 * 2 ** 20;
  * ```
  */
 export const structuredCodec = {
+  /** Serializes a value. Throws if it holds something that cannot be cloned, such as a function. */
   encode: (value: unknown): Uint8Array => {
     const bytes = serializePortably(value);
     if (!isPortable(bytes)) warnOfOwnFormat();
     return bytes;
   },
+  /**
+   * Reads a value that `encode` has written. Throws for invalid bytes, and a `HaltError` for another runtime's format.
+   */
   decode: <T>(bytes: Uint8Array): T => deserializeOrHalt(bytes) as T,
 };
 
@@ -50,19 +54,21 @@ export interface Encoded {
 
 /** The commands of a batch. */
 export interface Decoded<Command> {
-  /** The version that submitted them. Undefined if an earlier release did. */
+  /** The application's version that is to apply the batch. Undefined if an earlier release of Synod wrote it. */
   readonly version: VersionTag | undefined;
-  /** Only a batch without commands has one. */
+  /** The library's own log entry, such as a version switch. Only a batch without commands carries one. */
   readonly notice: Notice | undefined;
-  /** The ids, by the place of their command. */
+  /** The command ids, indexed by position in the batch. A command without an id leaves a hole. */
   readonly ids: readonly (string | undefined)[];
-  /** Whether a codec has encoded them. JSON is read whatever the codec is, so an existing log can get one. */
+  /** Whether a codec has encoded the commands. JSON batches never use the codec, so an existing log can adopt one. */
   readonly needsCodec: boolean;
   /** Decodes one command. Throws what the codec throws, or a `HaltError` if only another runtime can read it. */
   readonly command: (place: number, codec: Codec<Command> | undefined) => Command;
 }
 
-/** Throws `SynodError` `invalid_argument` if the command cannot be encoded or is too large. */
+/**
+ * Encodes a command with the codec, or as JSON. Throws `SynodError` `invalid_argument` if that fails or is too large.
+ */
 export function encodeCommand<Command>(command: Command, codec: Codec<Command> | undefined): Encoded['data'] {
   let data: unknown;
   let cause: unknown;
@@ -74,7 +80,7 @@ export function encodeCommand<Command>(command: Command, codec: Codec<Command> |
   if (typeof data === 'string' && !codec) {
     return data.length * 3 <= maxCommandBytes ? data : withinLimit(data, Buffer.byteLength(data));
   }
-  // Copied, because a codec may reuse its buffer.
+  // Copy the bytes, because a codec may reuse its buffer.
   if (isUint8Array(data)) return withinLimit(Buffer.from(data), data.length);
   const why = cause === undefined ? '' : `: ${messageOf(cause)}`;
   const problem = !codec
@@ -136,7 +142,7 @@ export function unpackBatch<Command>({ count, data }: Batch): Decoded<Command> {
 
 function decodeWith<Command>(codec: Codec<Command>, bytes: Uint8Array): Command {
   try {
-    // An application's codec may keep or change its bytes, or read them through their `buffer`.
+    // Give the codec a copy of the bytes, because it may keep or change them, or read their whole underlying `buffer`.
     return codec.decode(codec.decodesInPlace ? bytes : Uint8Array.prototype.slice.call(bytes));
   } catch (error) {
     throw haltForRefusedHeader(bytes, error) ?? error;

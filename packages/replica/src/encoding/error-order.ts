@@ -3,7 +3,7 @@
 // Node 20 writes the `cause` of an error before its `stack`. Later versions demand the opposite order, although the header of
 // the format is the same. V8's format has no lengths for nested values, so finding the errors takes a walk through all of it.
 
-/** What follows a tag. */
+/** The kinds of field that can follow a type tag in V8's serialization format. */
 type Field = 'number' | 'double' | 'bytes' | 'digits' | 'value' | { readonly valuesUntil: string };
 
 const primitives: Readonly<Record<string, readonly Field[]>> = {
@@ -79,12 +79,16 @@ class Walk {
     else if (field === 'number') this.#readNumber();
     else if (field === 'double') this.#skip(8);
     else if (field === 'bytes') this.#skip(this.#readNumber());
-    // The lowest bit is the sign, and the others count the bytes.
+    // The digits of a BigInt follow a number whose lowest bit is the sign, and whose other bits are the length in
+    // bytes.
     else if (field === 'digits') this.#skip(this.#readNumber() >>> 1);
     else while (!this.#takeTag(field.valuesUntil)) this.passValue();
   }
 
-  /** An error is its class, message, cause and stack, each of which may be missing, and then a full stop. */
+  /**
+   * Moves past an error, and swaps its cause and stack. Node 20 writes the class, message, cause and stack, each of
+   * which may be missing, and then the end tag `.`.
+   */
   #passError(): void {
     const error = this.#nextObject++;
     this.#openErrors.add(error);
@@ -94,7 +98,7 @@ class Walk {
     if (this.#takeTag('c')) this.passValue();
     const stackStart = this.#offset;
     if (this.#takeTag('s')) this.passValue();
-    // The stack is a string, so moving it changes the number of no object.
+    // Move the stack before the cause. References stay valid: they count only objects, and the stack is a string.
     const stack = this.#bytes.slice(stackStart, this.#offset);
     this.#bytes.copyWithin(causeStart + stack.length, causeStart, stackStart);
     this.#bytes.set(stack, causeStart);
@@ -102,7 +106,10 @@ class Walk {
     this.#openErrors.delete(error);
   }
 
-  /** Node 20 cannot read an error whose cause refers back to it. Servers on later versions must then fail too. */
+  /**
+   * Moves past a reference to an earlier object, and rejects an error whose cause refers back to it. Node 20 cannot
+   * read such an error, so later versions must fail too, or the servers would have different outcomes.
+   */
   #passReference(): void {
     if (this.#openErrors.has(this.#readNumber())) throw new RangeError('an error contains itself');
   }

@@ -3,16 +3,16 @@
 import type { Report } from './report.js';
 import type { VersionTag } from './version-tag.js';
 
-/** What a server has computed, for the others to compare. */
+/** A server's evidence about its own state (throws and digests), for the other servers to compare with theirs. */
 export interface ReportNotice {
   readonly type: 'report';
   readonly report: Report;
 }
 
-/** Puts the version of its batch in force, if `from` still is. */
+/** Activates the version that its batch names, provided that `from` is still the active version. */
 export interface SwitchNotice {
   readonly type: 'switch';
-  /** Absent if the log has no command yet. */
+  /** The version that was active when the switch was proposed. Absent if none was active yet. */
   readonly from?: VersionTag | undefined;
   /** The versions that the new one succeeds. */
   readonly earlier: readonly VersionTag[];
@@ -22,13 +22,15 @@ export interface SwitchNotice {
 export interface SnapshotNotice {
   readonly type: 'snapshot';
   readonly isWanted: boolean;
-  /** The height at which the server took its place. Absent until it has applied that notice itself. */
+  /**
+   * The height at which the server joined the queue. Absent until the server has seen its own first notice in the log.
+   */
   readonly since?: number | undefined;
 }
 
 export type Notice = ReportNotice | SwitchNotice | SnapshotNotice;
 
-/** How the library's state reaches the other servers. */
+/** Sends notices to all servers, by appending them to the log. */
 export interface NoticePort {
   /**
    * Appends a notice, and calls `done` once it is applied or has failed. Returns a function that stops the attempts, or

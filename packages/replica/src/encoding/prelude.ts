@@ -13,12 +13,14 @@ export type Primitive = number | boolean | bigint | null | undefined | string;
 export interface Prelude {
   /** The remembered results by the ids of their commands, oldest first. */
   readonly results: Map<string, Primitive>;
-  /** The snapshot of an earlier release lacks the library's state, or both of these. */
+  /**
+   * The application's version that wrote the snapshot. Snapshots of earlier releases lack `library`, or both fields.
+   */
   readonly version: VersionTag | undefined;
   readonly library: SavedLibraryState | undefined;
 }
 
-/** The byte before each value. */
+/** The type tags of V8's format. One precedes each value. */
 const tags = {
   padding: 0x00,
   undefined: 0x5f,
@@ -38,7 +40,10 @@ const digitBytes = 8;
 const beyondAscii = /[\x80-\uffff]/;
 const beyondLatin1 = /[\u0100-\uffff]/;
 
-/** The version and the library's state come last, where earlier releases ignore them. */
+/**
+ * Encodes the library's part of a snapshot. The version and the library's state come last, where earlier releases
+ * ignore them.
+ */
 export function writePrelude({ results, version, library }: Prelude): Uint8Array {
   const writer = new ByteWriter().raw(portableHeader);
   writer.number(tags.beginMap);
@@ -68,7 +73,7 @@ function writeString(writer: ByteWriter, value: string): void {
   } else {
     const units = Buffer.from(value, 'utf16le');
     const start = new ByteWriter().number(tags.twoByteString).number(units.length).finish();
-    // The code units begin at an even offset.
+    // V8 aligns UTF-16 text to an even offset, so insert a padding byte if needed.
     if ((writer.length + start.length) % 2 === 1) writer.number(tags.padding);
     writer.raw(start).raw(units);
   }
@@ -86,7 +91,7 @@ function writeNumber(writer: ByteWriter, value: number): void {
   }
 }
 
-/** Twice the number of bytes, plus one if it is negative, and then its magnitude in little-endian order. */
+/** Writes a BigInt: a header of twice its length in bytes, plus one if negative, then its little-endian magnitude. */
 function writeBigInt(writer: ByteWriter, value: bigint): void {
   const isNegative = value < 0n;
   const hex = value === 0n ? '' : (isNegative ? -value : value).toString(16);
@@ -96,7 +101,7 @@ function writeBigInt(writer: ByteWriter, value: bigint): void {
   writer.raw(magnitude);
 }
 
-/** Throws `SynodError` `corrupt` if the bytes are no prelude. */
+/** Decodes the library's part of a snapshot. Throws `SynodError` `corrupt` if the bytes are malformed. */
 export function readPrelude(bytes: Uint8Array): Prelude {
   const reader = new PreludeReader(bytes);
   reader.skipHeader();
@@ -119,7 +124,10 @@ class PreludeReader {
     return this.#at < this.#bytes.length;
   }
 
-  /** Any version will do. Earlier releases wrote that of their runtime, and these values are the same in all of them. */
+  /**
+   * Skips V8's header without checking its version. Earlier releases wrote the version of their runtime, and the values
+   * in a prelude are encoded the same way in all of those.
+   */
   skipHeader(): void {
     if (this.#byte() !== portableHeader[0]) throw damaged('has no header');
     this.#varint();

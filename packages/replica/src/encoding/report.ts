@@ -1,4 +1,4 @@
-// What a server knows about its own state, in the form in which it is stored and sent.
+// The stored and transmitted form of the data by which servers compare their states (see `comparison/comparison.ts`).
 import type { NodeId } from '@synod/kernel';
 import type { VersionTag } from './version-tag.js';
 
@@ -24,21 +24,21 @@ export interface Digest {
 
 /** The outcomes of a range of blocks, and the latest digests. */
 export interface Evidence extends Range {
-  /** A block that is not listed had no throw. */
+  /** The blocks in which commands threw. No throw was seen in any other block of the range. */
   readonly throws: readonly Throws[];
-  /** Here `apply` may have skipped commands, so more of them may have thrown than `throws` lists. */
+  /** The ranges of blocks in which `apply` may have skipped commands, so that `throws` may be incomplete. */
   readonly gaps: readonly Range[];
   readonly digests: readonly Digest[];
   /** The state up to this height was copied from elsewhere, or its origin is unknown. */
   readonly copiedUpTo: number;
 }
 
-/** Where two states have parted, and what shows it. */
+/** The blocks in which two servers began to differ. `kind` says whether their throws or their digests show it. */
 export interface Difference extends Range {
   readonly kind: 'outcomes' | 'digest';
 }
 
-/** What a server puts into the log. */
+/** A server's evidence as it appends it to the log, with the facts that the others need to weigh it. */
 export interface Report extends Evidence {
   readonly disk: string;
   readonly isVoter: boolean;
@@ -46,7 +46,7 @@ export interface Report extends Evidence {
   readonly quorum: number;
   /** No outcome up to this height counts any more, because `acceptChangedOutcomes` has changed some. */
   readonly retractedUpTo: number;
-  /** A majority has contradicted the sender. */
+  /** Set if the sender has diverged: the blocks in which a majority has contradicted it. */
   readonly verdict?: Difference | undefined;
   /** The sender differs from a member, and no majority says which of them is right. */
   readonly dispute?: Difference | undefined;
@@ -55,9 +55,9 @@ export interface Report extends Evidence {
 /** A server whose report is in the log, as this server sees it. */
 export interface Witness {
   readonly server: NodeId;
-  /** Its latest report. */
+  /** The latest report of `server` in the log. */
   readonly report: Report;
-  /** The height of the latest digest that it has in common with this server. */
+  /** The height of the latest digest on which the witness and this server agreed, or 0. */
   readonly agreedAt: number;
   /** The first difference from this server that no majority has decided. */
   readonly difference?: Difference | undefined;

@@ -1,10 +1,10 @@
-// The library's state as the store's note and every snapshot hold it.
+// The stored form of `LibraryState`, which is kept in the store's metadata record and in every snapshot.
 import type { Block } from '@synod/paxos/multi';
 import type { Difference, Evidence, Witness } from './report.js';
 import type { VersionTag } from './version-tag.js';
 
 export interface SavedLibraryState {
-  /** The last block that it includes. */
+  /** The height of the last block that this saved state includes. */
   readonly height: number;
   readonly versions: VersionHistory;
   readonly comparison: SavedComparer;
@@ -12,7 +12,7 @@ export interface SavedLibraryState {
 
 /** The versions that a log has had. */
 export interface VersionHistory {
-  /** Absent until the first command or switch. */
+  /** The active version. Absent until the log has a command or a version switch. */
   readonly inForce?: VersionTag | undefined;
   readonly past: readonly VersionTag[];
 }
@@ -20,22 +20,22 @@ export interface VersionHistory {
 /** The height and the time of the last block with commands. The height is 0 if that is not known. */
 export type LastChange = Pick<Block, 'height' | 'time'>;
 
-/** What a comparison keeps in the store and in snapshots. */
+/** The stored form of a `Comparison`: this server's evidence, and the latest report of each server. */
 export interface SavedComparison {
   readonly own: Evidence;
   readonly witnesses: readonly Witness[];
   /** The last height at which a majority had this server's digest. */
   readonly matchedAt: number;
-  /** See `Report.retractedUpTo`. */
+  /** Evidence up to this height is void, because a server has changed outcomes with `acceptChangedOutcomes`. */
   readonly retractedUpTo: number;
   readonly verdict?: Difference | undefined;
   readonly isFinal?: boolean;
 }
 
 export interface SavedComparer extends SavedComparison {
-  /** The disk that has computed all this. */
+  /** The id of the disk whose server collected this evidence. It tells a server's own evidence from a copied one. */
   readonly disk: string;
   readonly lastChange: LastChange;
-  /** A difference has lasted without a majority to decide it. */
+  /** Whether the server was in dispute: a difference had lasted, and no majority had decided it. */
   readonly isDisputed?: boolean;
 }

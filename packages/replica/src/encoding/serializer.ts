@@ -1,7 +1,7 @@
-// The runtime's serializer for whole objects, made fit for bytes that another runtime may have to read.
+// Wraps `v8.serialize` and `v8.deserialize` for bytes that another runtime may have to read.
 //
-// Node and Deno write V8's format, whose header holds a version. Bun writes the format of JavaScriptCore. Neither engine
-// reads the other's, and neither reads a version above its own.
+// Node and Deno write V8's format, whose header holds a version. Bun writes the format of JavaScriptCore. Neither
+// engine reads the other's, and neither reads a version above its own.
 import { isUint8Array } from 'node:util/types';
 import { deserialize, serialize } from 'node:v8';
 import { HaltError } from '../halt-error.js';
@@ -11,9 +11,9 @@ import { withStacksBeforeCauses } from './error-order.js';
 export const portableHeader: Uint8Array = Uint8Array.of(0xff, 15);
 /** Bun puts this before a value that holds a Buffer. */
 const bunEnvelope = Buffer.from('\xffBUN', 'latin1');
-/** Any other value of Bun begins with the version of JavaScriptCore's format, in this range. */
+/** Without `bunEnvelope`, Bun's bytes begin with the version of JavaScriptCore's format, which is in this range. */
 const javaScriptCoreVersions = { least: 12, most: 31 };
-/** What V8 and Bun say of a header that they cannot read. */
+/** Matches the error messages that V8 and Bun throw for a header that they cannot read. */
 const refusedHeader = /^Unable to deserialize (cloned data due to invalid or unsupported version|data)\.$/;
 
 interface Header {
@@ -33,7 +33,7 @@ export function isPortable(bytes: Uint8Array): boolean {
   return headerOf(bytes)?.engine === 'V8';
 }
 
-/** Like `v8.deserialize`, but it reads the errors of Node 20 on every version. */
+/** Like `v8.deserialize`, but later versions of Node can also read `Error` objects that Node 20 has serialized. */
 export function deserializePortably(bytes: Uint8Array): unknown {
   try {
     return deserialize(bytes);
@@ -44,7 +44,7 @@ export function deserializePortably(bytes: Uint8Array): unknown {
   }
 }
 
-/** Like `deserializePortably`, but throws a `HaltError` for the bytes of a runtime that this one cannot follow. */
+/** Like `deserializePortably`, but throws a `HaltError` for the format of another engine, or of a newer version. */
 export function deserializeOrHalt(bytes: Uint8Array): unknown {
   try {
     return deserializePortably(bytes);
@@ -53,13 +53,19 @@ export function deserializeOrHalt(bytes: Uint8Array): unknown {
   }
 }
 
-/** The halt for a codec that has called `v8.deserialize` itself, if that has refused the header of another runtime. */
+/**
+ * Returns a `HaltError` if an application's codec has failed because its own call of `v8.deserialize` refused the
+ * format of another runtime. Returns undefined for any other error.
+ */
 export function haltForRefusedHeader(bytes: Uint8Array, error: unknown): HaltError | undefined {
   const isRefusal = refusedHeader.test(String((error as Error | undefined)?.message));
   return isRefusal ? haltIfForeign(bytes, error) : undefined;
 }
 
-/** Other servers can read such bytes. If the failure counted as an outcome, only this one would skip the command. */
+/**
+ * Returns a `HaltError` if the bytes are in the format of another engine, or of a newer version. Other servers can read
+ * them, so if the failure counted as the command's outcome, only this server would skip it, and diverge.
+ */
 function haltIfForeign(bytes: Uint8Array, cause: unknown): HaltError | undefined {
   const header = headerOf(bytes);
   if (!header) return undefined;
@@ -71,15 +77,15 @@ function haltIfForeign(bytes: Uint8Array, cause: unknown): HaltError | undefined
   return new HaltError(`${problem}, so the server needs ${writer} that can`, { cause });
 }
 
-/** Undefined if no known serializer has written these bytes. */
+/** Reads the engine and the format version. Undefined if no known serializer has written these bytes. */
 function headerOf(bytes: Uint8Array): Header | undefined {
   // A program can pass anything to `structuredCodec.decode`.
   if (!isUint8Array(bytes)) return undefined;
   const hasEnvelope = bunEnvelope.every((byte, at) => bytes[at] === byte);
-  // The envelope has a version of its own, in one byte.
+  // Skip Bun's envelope, if there is one, and the byte after it, which is the envelope's own version.
   const first = bytes[hasEnvelope ? bunEnvelope.length + 1 : 0] ?? 0;
   const second = bytes[1] ?? 0;
-  // V8's version is a varint, and far from needing a second byte.
+  // V8's header is 0xff and then the version as a varint. All versions so far are below 128, and so take one byte.
   if (first === portableHeader[0] && second < 0x80) return { engine: 'V8', version: second };
   const isJavaScriptCore = first >= javaScriptCoreVersions.least && first <= javaScriptCoreVersions.most;
   return isJavaScriptCore ? { engine: 'JavaScriptCore', version: first } : undefined;

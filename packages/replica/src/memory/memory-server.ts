@@ -27,14 +27,14 @@ export interface MemoryServerOptions<Command> extends Pick<
 /** One run of a server in memory, from its start to its stop or crash. */
 export class MemoryServer<Command, Result> {
   readonly replica: Replica<Command, Result>;
-  /** Its disk. Once the server has ended, this is what the next start finds. */
+  /** The server's in-memory disk. Once the server has ended, this holds the data for its next start. */
   storage: MemoryStorage;
   isRunning = true;
   readonly #options: MemoryServerOptions<Command>;
   readonly #driver: ReplicaDriver<Command, Result>;
   readonly #replayed: Promise<void>;
   #loop: NodeLoop<MultiProtocol> | undefined;
-  /** What ended it, unless it was stopped. */
+  /** The error that ended the server. Undefined while it runs, and after a stop. */
   #cause: Error | undefined;
   #stopped: Promise<void> | undefined;
 
@@ -67,7 +67,7 @@ export class MemoryServer<Command, Result> {
       await Promise.race([this.replica.ended, this.#replayed]);
     }
     if (this.isRunning) return;
-    // The end may have come before there was a loop.
+    // The server may have ended while its loop was still opening, when `end` could not stop the loop yet.
     this.#endLoop();
     throw this.#cause ?? new SynodError('unavailable', `${this.replica.id} was stopped while it started`);
   }
@@ -106,7 +106,10 @@ export class MemoryServer<Command, Result> {
     });
   }
 
-  /** The loop of a crashed server finishes its turn, which must have no visible effect. */
+  /**
+   * Wraps a callback so that it does nothing once the server has ended. The loop of a crashed server still finishes its
+   * turn, and that must have no visible effect.
+   */
   #whileRunning<Args extends unknown[]>(task: (...args: Args) => void): (...args: Args) => void {
     return (...args) => {
       if (this.isRunning) task(...args);
@@ -123,7 +126,7 @@ export class MemoryServer<Command, Result> {
     this.#driver.beginStop();
     await new Promise<void>((resolve) => this.#driver.finishWork(callsMs, resolve));
     await this.#loop?.stop();
-    await new Promise<void>((resolve) => this.#options.clock.soon(resolve)); // its last messages are delivered
+    await new Promise<void>((resolve) => this.#options.clock.soon(resolve)); // lets the last messages arrive
     this.end();
   }
 }

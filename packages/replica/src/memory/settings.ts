@@ -1,4 +1,4 @@
-// What the test cluster and a lone replica in memory have in common.
+// Settings and helpers that the test cluster and the single-node replica in memory share.
 import { inspect } from 'node:util';
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { ReplicaOptions } from '../options.js';
@@ -6,7 +6,10 @@ import type { MemoryServerOptions } from './memory-server.js';
 
 type GivenLogger = ReplicaOptions<never, never>['logger'];
 
-/** Short timeouts, because no network is waited for, and a short log behind a snapshot, so that a test soon needs `restore`. */
+/**
+ * Timeouts are short, because there is no real network. Only one block is kept behind a snapshot, so that a server
+ * which lags in a test soon needs `restore`.
+ */
 export const tuning = { heartbeatMs: 25, electionMs: 150, keptBlocks: 1 } as const;
 
 const levels = ['debug', 'info', 'warn', 'error'] as const;

@@ -1,20 +1,24 @@
 import type { Notice } from '../encoding/notices.js';
 import type { VersionTag } from '../encoding/version-tag.js';
 
-/** What the parts of the library's state need from it. */
+/** The view of `LibraryState` that `Comparer`, `Versions` and `SnapshotTurns` use. */
 export interface Host {
-  /** The last block that it has taken. */
+  /** The height of the last block that the library's state includes. */
   readonly height: number;
   /** The replay is over, and the server has not ended. */
   readonly isLive: boolean;
   readonly hasEnded: boolean;
   /** The state includes every block that is committed on this server. The cluster may have more. */
   readonly isAtHead: boolean;
-  /** The state has reached a height that the whole log had after this server started, so what it knows is not from the past. */
+  /**
+   * Whether this server has caught up since its start: it has learned the height of the cluster's log, and reached it.
+   */
   readonly hasLatestLog: boolean;
-  /** Asks the cluster for such a height, unless a call has brought one. */
+  /**
+   * Asks the leader for the height of the log, so that `hasLatestLog` can become true. Does nothing if one is known.
+   */
   catchUp(): void;
-  /** As `NoticePort.announce`. The version defaults to one that all members have. */
+  /** Appends a notice to the log, as `NoticePort.announce` does. `version` defaults to one that all members can run. */
   announce(notice: Notice, done: () => void, version?: VersionTag): (() => void) | undefined;
   save(): void;
   onChange(): void;

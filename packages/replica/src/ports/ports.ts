@@ -1,10 +1,13 @@
 import type { Clock, EventLevel, NodeId } from '@synod/kernel';
 import type { Context, MultiProtocol } from '@synod/paxos/multi';
 
-/** What the parts of a replica need from around them. They use callbacks, so that the simulator can run them. */
+/**
+ * Gives the parts of a replica access to the clock, the replicated log and the event log. It uses callbacks and no
+ * promises, so that the synchronous simulator can run those parts.
+ */
 export interface Ports {
   readonly clock: Clock;
-  /** The machine's state, for reading. Every change goes through `invoke`. */
+  /** A read-only view of the Multi-Paxos state. Every change goes through `invoke`. */
   readonly context: {
     readonly self: Context['self'];
     readonly log: Readonly<Pick<Context['log'], 'head' | 'accepted' | 'applied' | 'block' | 'note'>>;
@@ -13,12 +16,15 @@ export interface Ports {
     readonly linked: ReadonlySet<NodeId>;
   };
   readonly isLeader: () => boolean;
-  /** Passes a command to the machine, which takes them in order. After the replica has ended, `done` may never be called. */
+  /**
+   * Passes a command to the Multi-Paxos state machine, which handles commands in order. After the replica has ended,
+   * `done` may never be called.
+   */
   readonly invoke: (command: MultiProtocol['command'], done?: (result: MultiProtocol['result']) => void) => void;
   readonly report: (level: EventLevel, kind: string, message: string, fields?: Record<string, string>) => void;
 }
 
-/** Receives the end of a call. */
+/** The callbacks that receive a call's result or error, like those of a promise. */
 export interface Settle<T> {
   readonly resolve: (value: T) => void;
   readonly reject: (error: unknown) => void;

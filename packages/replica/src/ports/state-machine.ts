@@ -16,7 +16,7 @@ export interface StateMachine<Command> extends Pick<
   readonly earlierVersions?:
     | readonly (Reader<Command> & Pick<StateMachine<Command>, 'version' | 'snapshot'>)[]
     | undefined;
-  /** Replaces the state. `done` gets a failure, if there is one. */
+  /** Replaces the state with the snapshot in `chunks`, and then calls `done`, with the error if it has failed. */
   readonly restore?: ((chunks: Iterable<Uint8Array>, done: (failure?: { error: unknown }) => void) => void) | undefined;
   /** The size of a snapshot's chunks. Default 512 KiB. */
   readonly chunkBytes?: number;

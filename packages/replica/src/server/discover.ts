@@ -12,10 +12,11 @@ export function hostOf(address: string): string {
   return address.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
 }
 
-/** Asks the option `discover`. `own`: this server's address. `listen`: the one that it binds. */
+/** Resolves the option `discover` to addresses. `own` is this server's address, and `listen` the one that it binds. */
 export async function addressesOf(discover: Discover, own: string, listen: string = own): Promise<readonly string[]> {
   if (typeof discover === 'string') {
-    // Nobody would answer at the addresses of the other IP version, and that prevents a founding.
+    // Look up only the IP version that this server uses. No instance would answer at the addresses of the other
+    // version, and a listed address that stays silent prevents the bootstrap of a cluster.
     const version = isIPv4(hostOf(listen)) ? 4 : isIP(hostOf(own));
     const found = await lookup(hostOf(discover), { all: true, family: version });
     const port = discover.slice(discover.lastIndexOf(':'));

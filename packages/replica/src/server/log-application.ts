@@ -19,10 +19,14 @@ import { addressesOf, hostOf } from './discover.js';
 import { progressOf } from './progress.js';
 import { ReplicaGate } from './replica-gate.js';
 
-/** So many of the last events are searched for why peers refuse this server. */
+/** How many recent entries of the event log are searched for the reasons why peers refuse this server. */
 const refusalsAmong = 1_000;
 
-/** @param replicaOf - Gives the replica once the program has it. */
+/**
+ * Builds the `Application` with which `startServer` runs a replica.
+ *
+ * @param replicaOf - Returns the replica, or undefined while it is still starting.
+ */
 export function logApplication<Command, Result>(
   options: ExactOptions<Command, Result>,
   { cluster, quorumTimeoutMs, instance }: CheckedOptions,
@@ -81,7 +85,8 @@ export function logApplication<Command, Result>(
   const ownVersion = showVersion(tagOf(version));
   return {
     fingerprint: fingerprintOf(tagOf(version)),
-    // Peers dial before the disk is read. An older one must be asked to wait, and not be told that the versions differ.
+    // Peers connect before this server has read the active version from its disk. Offer all earlier versions from the
+    // start, so that a peer on one of them is asked to wait, instead of being told that the versions differ.
     alternativeFingerprints: options.earlierVersions?.map((earlier) => fingerprintOf(tagOf(earlier.version))),
     explainFingerprint(theirs, peer) {
       const theirVersion = /^replica-2, version (.*)$/s.exec(theirs)?.[1];
@@ -102,7 +107,8 @@ export function logApplication<Command, Result>(
     },
     store: {
       format,
-      // The machine compares the founders, because it knows whether the membership has changed since.
+      // The store does not check the option `servers` against its first start. The protocol does that instead, because
+      // only it knows whether the membership has changed since.
       configuration: format,
       difference: () => undefined,
       sequential: true,
@@ -141,7 +147,8 @@ export function logApplication<Command, Result>(
     },
     backup: {
       replicaSets: [],
-      // The last block may be stored only as accepted. A restore keeps that block too.
+      // Sync before a backup, so that the store holds every acknowledged command. The last block may be stored as
+      // accepted and not yet as committed, which is enough, because a restore keeps that block too.
       barrier: () => started().sync(),
       isEmpty: async () => !door.refusal && !driver.node.isAdmitted && driver.node.status().height === 0,
     },
@@ -177,10 +184,11 @@ function whenDamagedInCluster(isInstance: boolean): string {
 }
 
 function link(config: Config, members: Instruments['members'], isInstance: boolean): void {
-  if (config.members.length === 0) return; // a new disk, which has yet to learn them
+  if (config.members.length === 0) return; // a new disk does not know the members yet
   members.setPeers(config.members);
   for (const { id, since, disk, address, replaces } of config.members) {
-    // The links would refuse every later disk under this id.
+    // Tie a replaced member's id to its new disk. Instances are exempt: one may return under the same id with yet
+    // another disk, which the links would then refuse.
     if (replaces && !isInstance) members.setMember(id, { since, disk, address });
   }
 }

@@ -3,7 +3,7 @@ import type { Progress } from '@synod/server/embed';
 import type { ReplicaNode } from '../node/replica-node.js';
 import { maxReadyLag } from '../node/service-log.js';
 
-/** What a replica reports to its server's probes and metrics. */
+/** Collects the replica's figures and problems for the server's health probes and metrics. */
 export function progressOf(
   node: Pick<
     ReplicaNode<never, never>,
@@ -18,7 +18,7 @@ export function progressOf(
   for (const { role } of members) roles[role]++;
   const warnings = [node.whyDiverged === undefined ? divergence?.message : undefined, machineWarning];
   return {
-    // A follower may hear a leader that does not hear it.
+    // The leader must also respond to this server. Over a one-way link, a follower hears a leader that it cannot reach.
     hasMajority: hasMajority && (leader === undefined || responds(leader)),
     problem:
       node.mismatch?.message ??

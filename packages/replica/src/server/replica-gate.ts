@@ -4,7 +4,10 @@ import type { ReplicaDriver } from '../node/driver.js';
 
 type Driver = Pick<ReplicaDriver<never, never>, 'beginStop' | 'finishWork' | 'loopEnded'>;
 
-/** Passes the steps of a server's stop or failure on to the driver, because a replica's calls wait outside the loop. */
+/**
+ * Tells the driver when the server begins to stop, drains its requests or fails. The base class alone could not end a
+ * replica's calls, because they wait in `Calls`, outside the protocol's loop.
+ */
 export class ReplicaGate extends RequestGate<MultiProtocol> {
   readonly #driver: Driver;
   #isOpen = false;
@@ -14,7 +17,7 @@ export class ReplicaGate extends RequestGate<MultiProtocol> {
     this.#driver = driver;
   }
 
-  /** The replica's own commands pass while the server stops, too. */
+  /** Passes a command of the replica to the loop. This works during a stop too, so that open calls can finish. */
   pass(command: MultiProtocol['command'], done: (result: MultiProtocol['result']) => void): void {
     if (this.#isOpen) this.invokeWithin(command, done);
   }

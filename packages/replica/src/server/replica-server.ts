@@ -13,10 +13,13 @@ import type { ExactOptions } from '../options.js';
 import { Replica } from '../replica.js';
 import { logApplication } from './log-application.js';
 
-/** The pause before the next server, if the cluster has refused a disk that was still empty. It may refuse the next one too. */
+/**
+ * The pause before another attempt to rejoin, if the removed store was still empty. The cluster may refuse the next
+ * store too, and the attempts must not run in a tight loop.
+ */
 const retryMs = 1_000;
 
-/** The servers behind one replica. There is one, unless an instance is removed and joins afresh. */
+/** Starts and stops the server of one replica. If an instance is removed, it starts another on an empty store. */
 export class ReplicaServer<Command, Result> {
   readonly #options: ExactOptions<Command, Result>;
   readonly #checked: CheckedOptions;
@@ -28,7 +31,7 @@ export class ReplicaServer<Command, Result> {
   #store: StoreConfiguration | undefined;
   /** Settles when the latest attempt to start a server has succeeded or failed. */
   #opening: Promise<void> | undefined;
-  /** Undefined until the program has it. */
+  /** The object that the program gets. Undefined until the start has succeeded. */
   #replica: Replica<Command, Result> | undefined;
 
   constructor(options: ExactOptions<Command, Result>, checked: CheckedOptions) {
@@ -84,8 +87,9 @@ export class ReplicaServer<Command, Result> {
   async #rejoin(): Promise<void> {
     const { id, cluster, dataDirectory, after = 0 } = this.#options;
     await this.#running?.stop();
-    // If a server has run in this process, the driver has judged its state. If the recovery has already found the removal, only
-    // the old store can tell whether the saved state that the program has brought was in doubt.
+    // A state that may be wrong must not rejoin. If a server has run in this process, the driver has checked that. But
+    // if the removal was found while the store was being opened, no server has run. Only the old store can then tell
+    // whether the program's saved state (`after`) was in doubt.
     const bringsUncheckedState = !this.#running && after > 0;
     const check = (store: Storage): void => {
       if (bringsUncheckedState && recordsDoubt(store)) throw new SynodError('diverged', doubtAtRejoin(id));
@@ -101,7 +105,10 @@ export class ReplicaServer<Command, Result> {
     this.#driver.node.report('warn', 'store-set-aside', message);
   }
 
-  /** The server's own stop comes back to the driver through its gate, as does one that an operator has asked for. */
+  /**
+   * Refuses new calls, waits for any start in progress, and stops the server. The server then has the driver finish its
+   * work through `ReplicaGate`, just as when an operator requests the stop.
+   */
   async #stop(): Promise<void> {
     this.#driver.beginStop();
     await this.#opening;
@@ -115,7 +122,7 @@ function isEmpty(store: Storage): boolean {
   return record?.type !== 'log' || record.head.height === 0;
 }
 
-/** Whether the last server on this store had a verdict, or knew of a difference that no majority had decided. */
+/** Whether the store records that its server had diverged, or knew of a difference that no majority had decided. */
 function recordsDoubt(store: Storage): boolean {
   const key = multiKeys.note(0);
   const bytes = store.get(key);

@@ -6,7 +6,9 @@ import type { Head } from '@synod/paxos/multi';
 export class Agreement {
   readonly #chosen = new Map<number, Ballot>();
 
-  /** Throws if another block was committed at that height. Its height and its ballot identify a block. */
+  /**
+   * Records a commit, and throws if another block was committed at that height. Blocks are compared by their ballots.
+   */
   committed({ height, ballot }: Pick<Head, 'height' | 'ballot'>): void {
     const chosen = this.#chosen.get(height);
     if (!chosen) this.#chosen.set(height, ballot);

@@ -9,7 +9,7 @@ import type { SimulatedCluster } from './simulated-cluster.js';
 /** How long a disturbance may go on delaying calls after its end, in virtual ms: links come up, and a leader is elected. */
 const aftermathMs = 3_000;
 
-/** The excuse of a call that has failed for a cause. */
+/** The label under which calls are counted that failed because of a fault. The simulator limits their share. */
 export const failedCall = 'a call that a fault has failed';
 
 type Cluster = SimulatedCluster<string, number>;
@@ -18,15 +18,15 @@ interface Call {
   readonly what: string;
   readonly node: NodeId;
   readonly beganAt: Time;
-  /** Its server was still fetching the history up to its own admission. The operator's change goes on until then. */
+  /** Whether the server had not yet caught up to its own admission. That counts as an ongoing change of membership. */
   readonly wasJoining: boolean;
-  /** It needs a version that its server did not know to be in force. */
+  /** Whether the command needs a version that was not yet active on its server when the call began. */
   readonly awaitsVersion: boolean;
 }
 
 /**
- * The clients of simulated replicas. Every call must end, and may fail only for a cause among the faults and the
- * operator's acts. That goes by what has happened in the simulation and by the committed members, and not by the error.
+ * The clients of simulated replicas. Every call must end, and may fail only if a fault or an action of the operator
+ * explains it. That is judged from the simulation's events and the committed members, never from the call's error.
  */
 export class Clients {
   readonly #cluster: Cluster;
@@ -44,14 +44,15 @@ export class Clients {
     this.#history = history;
   }
 
-  /** The node must be up. `done`: whether the command was answered with its result. */
+  /** Submits a word at a running node. `done` is told whether the command was answered. */
   submit(node: NodeId, word: string, id: string | undefined, done: (isAnswered: boolean) => void = () => {}): void {
     const replica = this.#cluster.replica(node)!;
     const sufficientVersion = this.#programs.sufficientVersion(node, word, id);
     const awaitsVersion = this.#programs.isNew(word) && replica.status().version !== 2;
     const call = this.#begin(`the command ${word}`, node, awaitsVersion);
     const end = (isAnswered: boolean, error?: SynodError): void => {
-      // A server that started with `after` knows of a repeat only that it was applied.
+      // A server that started with `after` may lack the result for a repeated id. Its error `wasApplied` counts as an
+      // answer.
       const isKnownRepeat = id !== undefined && error?.wasApplied === true && this.#programs.skipsBlocks;
       this.#end(call, isKnownRepeat ? undefined : error);
       done(isAnswered || isKnownRepeat);
@@ -80,10 +81,11 @@ export class Clients {
     };
     for (const [kind, call] of Object.entries(kinds)) {
       const served = new Set<NodeId>();
-      // A call may still fail in the aftermath of the last fault.
+      // Retry until every node has answered, because a call may still fail shortly after the last fault.
       wait(`every member takes ${kind}`, () => {
         const isWaiting = (node: NodeId): boolean => this.#openCalls.some((open) => open.node === node);
-        // A change of voters can decide a dispute. The cluster checks that only a wrong state gets that verdict.
+        // Skip the nodes that have diverged. That can still happen here, when a change of voters decides a dispute.
+        // `SimulatedCluster` checks separately that no healthy node gets this verdict.
         const serving = nodes.filter((node) => this.#cluster.replica(node)?.whyDiverged === undefined);
         const due = serving.filter((node) => !served.has(node) && !isWaiting(node) && this.#cluster.replica(node));
         for (const node of due) call(node, (isAnswered) => isAnswered && served.add(node));
@@ -93,7 +95,7 @@ export class Clients {
     wait('every call has ended', () => this.#openCalls.length === 0);
   }
 
-  /** Without those whose process has ended. */
+  /** The calls that are still open, except those whose process has ended since they began. */
   get #openCalls(): Call[] {
     return [...this.#open].filter(({ node, beganAt }) => !this.#cluster.disturbances.hasStopped(node, beganAt));
   }
@@ -115,14 +117,15 @@ export class Clients {
   #hasCause({ node, beganAt, wasJoining, awaitsVersion }: Call): boolean {
     const replica = this.#cluster.replica(node);
     if (awaitsVersion || replica?.whyDiverged !== undefined) return true;
-    // The operator has stopped its server.
+    // A call may fail if the operator is stopping its server.
     if (replica && this.#cluster.driver(node).isStopRequested) return true;
     const { disturbances, head, membersChangedAt } = this.#cluster;
     const since = beganAt - aftermathMs;
     const isChanging = membersChangedAt >= since || wasJoining;
     if (isChanging || !this.#cluster.memberAt(node)) return true;
     const voters = head.config.members.filter(({ role }) => role === 'voter');
-    // A voter that has been away all the time only counts against the majority.
+    // A voter that was absent throughout the call does not by itself excuse a failure. It only leaves fewer voters to
+    // form a majority.
     const present = voters.filter((voter) => !this.#wasAwaySince(voter, since)).map((it) => this.#cluster.nodeOf(it));
     const near = present.filter((voter) => voter !== this.#distant);
     if (node === this.#distant || near.length < quorumSize(voters.length)) return true;

@@ -6,27 +6,27 @@ import type { SimulationControls } from '@synod/simulator';
 import type { ReplicaNode } from '../node/replica-node.js';
 import type { Topology } from './simulated-cluster.js';
 
-/** An address that swallows every question. At other free addresses, a question fails at once. */
+/** An address at which discovery requests time out. At any other unused address, they fail at once. */
 export const blackHole = 'nowhere';
 const askTimeoutMs = 3_000;
-/** All deployments have one name. */
+/** All simulated deployments share this cluster name, so the name does not keep them apart. */
 const cluster = 'app';
 const silence: Reply = { type: 'silence', reason: 'no Synod server answers there' };
 
 type Server = Profile['servers'][number];
-/** A driver, which has a node once its server has recovered. */
+/** The part of a `ReplicaDriver` that discovery uses. `node` is available once the server has read its disk. */
 interface Discovering {
   readonly node: Pick<ReplicaNode<never, never>, 'needsDiscovery' | 'logState' | 'discovered' | 'report'>;
 }
 
 export interface DatacenterOptions {
-  /** What `discover` gives a node: addresses, or why it has failed. */
+  /** Simulates a node's option `discover`. Returns addresses, or the message of a failed lookup. */
   readonly discover: (node: NodeId) => readonly string[] | string;
   /** The application's `version`. Default: the same everywhere. */
   readonly versionOf?: (node: NodeId) => number;
   /** How much longer each message to or from a node travels. */
   readonly distanceMs?: (node: NodeId) => number;
-  /** Called when a question of `node` ends. `asked`: the node that was running at the address, if any. */
+  /** Called when a discovery request of `node` ends. `asked` is the node that was running at the address, if any. */
   readonly onReply?: (node: NodeId, asked: NodeId | undefined, reply: Reply) => void;
 }
 
@@ -40,14 +40,14 @@ interface Host extends Server {
   disk: string;
   members: readonly Server[];
   discovered: readonly Server[];
-  /** The hosts that it has greeted, with the founding that each had then. */
+  /** The peers whose handshake this host has accepted, with the cluster id that each had at that time. */
   readonly greeted: Map<Host, readonly string[]>;
   readonly refusals: Map<NodeId, string>;
 }
 
 /**
- * Gives simulated instances what their servers would: each runs the shipped discovery, and two of them have a link only
- * if one dials the other's address, they run one version, and both discoveries accept it.
+ * Simulates the networking of instances. Each runs the production discovery code, and two of them have a link only if
+ * one dials the other's address, they run one version, and both discoveries accept it.
  */
 export class Datacenter implements Topology {
   readonly #options: DatacenterOptions;
@@ -57,7 +57,7 @@ export class Datacenter implements Topology {
   #network!: Parameters<Topology['start']>[0];
   #starts = 0;
 
-  /** The simulation is made later, with this as its topology. */
+  /** `simulation` is a function, because the simulation is created later, with this object as its topology. */
   constructor(options: DatacenterOptions, simulation: () => SimulationControls) {
     this.#options = options;
     this.#simulation = simulation;
@@ -67,7 +67,7 @@ export class Datacenter implements Topology {
     this.#network = network;
   }
 
-  /** A node starts as this server. */
+  /** Registers a starting node under the id and address of `server`, and gives it its own discovery. */
   add(node: NodeId, server: Server, driver: Discovering, clock: Clock): void {
     this.#starts++;
     this.#hosts.set(node, {
@@ -112,7 +112,8 @@ export class Datacenter implements Topology {
       return false;
     }
     if (!host.discovery.accepts(other.id, founding)) return false;
-    // The network refuses another history next. Such a peer must not take over the link of its id.
+    // The simulated network itself refuses a peer with another cluster id, right after this check. Return early, so
+    // that messages for its server id are not routed to that peer.
     if (historyRecord.differ(founding, this.#network.claimOf(node)!.founding)) return true;
     const isDuplicate = this.#linkedTo(node).some((linked) => linked.id === other.id && linked.node !== peer);
     if (isDuplicate) return false;
@@ -123,7 +124,7 @@ export class Datacenter implements Topology {
   }
 
   #portsOf(node: NodeId, driver: Discovering, clock: Clock): DiscoveryPorts {
-    // Only a running process calls its ports, and that is the node's last one.
+    // Look up the node's latest start. That is the right one, because only a running process calls these ports.
     const host = (): Host => this.#hosts.get(node)!;
     return {
       clock,
@@ -151,7 +152,7 @@ export class Datacenter implements Topology {
   #profileOf({ node, id, address, disk, members, discovery }: Host): Profile {
     const linked = this.#linkedTo(node);
     const reached = [{ id, address }, ...linked];
-    // A server names each member at the address at which it reaches it.
+    // Like a real server, list each linked member at the address of its link, which may differ from the stored one.
     const located = members.map((member) => reached.find((server) => server.id === member.id) ?? member);
     const acquaintances = members.length === 0 && discovery.namesAcquaintances ? linked : [];
     return { cluster, server: id, disk, servers: [...located, ...acquaintances], ...discovery.description };
@@ -176,7 +177,10 @@ export class Datacenter implements Topology {
     if (!isSame) this.#network.reviewLinks(host.node);
   }
 
-  /** The question and its answer each cross the network, and wait for a process that is paused. */
+  /**
+   * Simulates a discovery request. The request and its reply each cross the network, and wait if their receiver is
+   * paused.
+   */
   #ask(host: Host, address: string, done: (reply: Reply) => void): void {
     const { clock } = host;
     const asked = this.#listenerAt(address);

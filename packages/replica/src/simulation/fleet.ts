@@ -15,22 +15,22 @@ export interface FleetOptions<Command> extends SimulatedClusterOptions<Command>,
 }
 
 /**
- * Identical instances in the simulator, with what their servers and their platform do. It checks that one cluster is
- * founded, that it shares no member with the `outsiders`, and that its voters become fewer only where the rules allow it.
+ * Simulates identical instances, and the platform that restarts them. It checks that only one cluster is bootstrapped,
+ * that it shares no member with the `outsiders`, and that its voters become fewer only where the rules allow it.
  */
 export class Fleet<Command, Result> {
   readonly cluster: SimulatedCluster<Command, Result>;
-  /** Without the outsiders. */
+  /** The nodes that have been started at least once, except the `outsiders`, which belong to other clusters. */
   readonly started = new Set<NodeId>();
   readonly addresses = new Map<NodeId, string>();
-  /** The disks that have asked to leave. */
+  /** The disks of the instances whose removal was requested, by `leave` or by the operator. */
   readonly #leaving = new Set<string>();
   readonly #options: FleetOptions<Command>;
-  /** The disks that have ever asked to stop. */
+  /** The disks of the instances that have ever begun an orderly stop, and so may have given up their vote. */
   readonly #resigned = new Set<string>();
   #founders: string | undefined;
   #mostVoters = 0;
-  /** The node that is making a store by itself. */
+  /** The node that `beginAlone` is currently running as a single-node store. */
   #alone: NodeId | undefined;
 
   constructor(options: FleetOptions<Command>) {
@@ -85,7 +85,10 @@ export class Fleet<Command, Result> {
     return drivers.every((driver) => !driver.isStopRequested && !driver.isLeaving);
   }
 
-  /** Whether a voter that stops can give its vote to a learner, or leave it to its partner in a growing pair. */
+  /**
+   * Whether a stopping voter can give up its vote: to a learner, or to the other voter in a cluster of two voters that
+   * has never reached the configured number.
+   */
   get canHandOverVote(): boolean {
     const { members, voters } = this;
     const isGrowingPair = voters.length === 2 && this.#mostVoters < this.#options.instance(voters[0]!).voters;
@@ -98,7 +101,7 @@ export class Fleet<Command, Result> {
     this.cluster.simulation.restart(node);
   }
 
-  /** Leaves a node down, with a store of which it is the only member. */
+  /** Runs a node until it has bootstrapped a single-node store, and then crashes it. */
   beginAlone(node: NodeId): void {
     const { simulation } = this.cluster;
     this.#alone = node;
@@ -108,13 +111,13 @@ export class Fleet<Command, Result> {
     this.#alone = undefined;
   }
 
-  /** Stops a node in order. `then` runs once it is down, unless a fault came first. */
+  /** Stops a node gracefully. `then` runs once it is down, unless a fault has ended it first. */
   stop(node: NodeId, then?: () => void): void {
     this.#resigned.add(this.cluster.stored(node, 'identity')?.disk ?? '');
     this.cluster.stop(node, then);
   }
 
-  /** Its platform starts it again afterwards, on an empty disk. */
+  /** Makes an instance leave the cluster. The simulated platform later starts it again on an empty disk. */
   leave(node: NodeId, options: CallOptions = {}, onEnd?: (outcome: string) => void): void {
     this.#leaving.add(this.cluster.stored(node, 'identity')!.disk);
     this.cluster.driver(node).leave(options, {
@@ -133,8 +136,8 @@ export class Fleet<Command, Result> {
   }
 
   /**
-   * Starts a node that has ended by itself on an empty store, which has what `ReplicaServer` gives it. That happens within its
-   * process if the driver has asked for it, and otherwise its platform starts a new one.
+   * Restarts a node that has ended by itself, on an empty store that is prepared as `ReplicaServer` does for a rejoin.
+   * The node keeps its process if its driver has asked to rejoin, and otherwise gets a new one.
    */
   startAfresh(node: NodeId): void {
     const { cluster } = this;
@@ -196,7 +199,10 @@ export class Fleet<Command, Result> {
     }
   }
 
-  /** The voters have become fewer although none has left. */
+  /**
+   * Checks a block that has reduced the number of voters although none asked to leave. That is allowed only if one of
+   * two voters stops, in a cluster that has never reached the configured number of voters.
+   */
   #checkShrinking(before: readonly Member[], after: readonly Member[]): void {
     const { voters } = this.#options.instance(after[0]!.id);
     const isGrowing = votersIn(before).length === 2 && this.#mostVoters < voters;

@@ -10,11 +10,11 @@ interface Turn {
   readonly order: number;
 }
 
-/** What a program keeps beside the words. */
+/** Lets a simulated program start with saved words, and add its own data to the snapshots of the word list. */
 interface Extras {
   /** How many words the state has at its start. */
   readonly words: number;
-  /** Its part of a snapshot, in one line. */
+  /** Returns the program's own part of a snapshot, as one line of text. */
   save(): string;
   load(saved: string): void;
 }
@@ -26,7 +26,7 @@ type Done = (isAnswered: boolean, error?: SynodError) => void;
  * and one position everywhere, each command at most once, definite failures without effect, and current reads.
  */
 export class History {
-  /** What the servers have applied, as one list. */
+  /** All words that any server has applied, in the order of the log. */
   readonly words: string[] = [];
   readonly answers: Record<string, number> = {};
   readonly #fail: (problem: string) => void;
@@ -34,12 +34,14 @@ export class History {
   readonly #applied = new Set<string>();
   readonly #refused = new Set<string>();
   readonly #states = new Map<NodeId, { words: string[] }>();
-  /** The place of the last command without an id that each process got an answer for, and when it was submitted. */
+  /**
+   * For each process, its last answered command without an id: the position in `words`, and the order of submission.
+   */
   readonly #last = new WeakMap<Replica, Turn>();
   readonly #lastSufficient = new WeakMap<Replica, Turn>();
   #submitted = 0;
 
-  /** `fail` ends the run. */
+  /** `fail` reports a violated guarantee, which ends the simulation. */
   constructor(fail: (problem: string) => void) {
     this.#fail = fail;
   }
@@ -90,7 +92,9 @@ export class History {
     };
   }
 
-  /** `done`: whether the command was answered with its result, and else why not. */
+  /**
+   * Submits a word, and checks the answer. `done` is told whether the command got its result, and otherwise the error.
+   */
   submit(
     replica: Replica,
     word: string,
@@ -110,7 +114,7 @@ export class History {
       done(true);
     };
     const reject = (error: unknown): void => {
-      // A program refuses a word by throwing its place.
+      // The simulated `apply` throws for some words after adding them. Such an error carries the word's position.
       if (error instanceof Error && 'place' in error) return resolve(error.place as number);
       if (!(error instanceof SynodError) || error.code === 'config') throw error;
       if (error.definite && id === undefined) this.#refused.add(word);
@@ -122,7 +126,7 @@ export class History {
     orReject(reject, () => replica.submit(word, { id, sufficientVersion }, { resolve, reject }));
   }
 
-  /** A read must include all that any server had applied before it began. */
+  /** Calls `sync`, and checks that the node then has every word that any server had applied before the call. */
   sync(
     node: NodeId,
     replica: Replica,
@@ -145,7 +149,7 @@ export class History {
   #apply(words: string[], word: string, position: Position): number {
     const at = words.push(word) - 1;
     const problem = at < this.words.length ? this.#differs(at, word, position) : this.#record(word, position);
-    // What `apply` throws is an outcome, so the run is ended by other means.
+    // Report through `#fail`. A throw would not end the run, because the replica takes it as the command's outcome.
     if (problem) this.#fail(problem);
     return words.length;
   }
@@ -170,7 +174,7 @@ export class History {
   }
 }
 
-/** A replica throws if it refuses a call at once. */
+/** Runs `call`, and passes a throw to `reject`. A node throws synchronously when it refuses a call at once. */
 export function orReject(reject: (error: unknown) => void, call: () => void): void {
   try {
     call();

@@ -8,13 +8,16 @@ import { drawCalls, type ReplicaOperation } from './replica-system.js';
 
 export const changes = ['start', 'stop', 'kill', 'leave', 'move'] as const;
 
-/** `wipes`: the node loses its disk, if a majority remains. `move` restarts all nodes, each at another address. */
+/**
+ * An operation of the schedule. With `wipes`, a stopped or killed node also loses its disk, if a majority remains.
+ * `move` restarts all running nodes at newly drawn addresses.
+ */
 export type Operation =
   | Extract<ReplicaOperation, { pick: number }>
   | ProgramOperation
   | { readonly type: (typeof changes)[number]; readonly server: NodeId; readonly wipes: boolean };
 
-/** A schedule's limits are numbers, so each of its surroundings is 1 if it is present, and 0 if not. */
+/** Draws the schedule for a seed. `limits` can hold only numbers, so flags such as `distantMember` are 1 or 0. */
 export function planInstances(system: System, seed: number, options: PlanOptions): Schedule<Operation> {
   const random = seededRandom(seed, 'surroundings');
   const oneIn = (count: number): number => Number(random() < 1 / count);
@@ -40,7 +43,10 @@ export function planInstances(system: System, seed: number, options: PlanOptions
   return options.faults ? schedule : withEnoughFaults(schedule);
 }
 
-/** The first instances start around one early moment, which is often that of a fault, and some die at once. */
+/**
+ * Draws the starts, stops and other changes of instances. The first instances start around one early moment, which is
+ * often that of a fault. The first two changes follow within 1.5 s, to disturb the bootstrap.
+ */
 function drawChanges({ random, nodes, scaled, moment }: OperationDraw, voters: number): Timed<Operation>[] {
   const begin = Math.min(...Array.from({ length: 8 }, moment));
   const start = (server: NodeId, at: number): Timed<Operation> => ({ at, type: 'start', server, wipes: false });
@@ -67,7 +73,10 @@ function drawJointStops({ random, nodes, scaled, moment }: OperationDraw): Timed
   );
 }
 
-/** Most copies start within one round trip, and some much later. Each is killed once, often while they decide. */
+/**
+ * Draws the starts of the instances that run on copies of one disk. Most start within one round trip of each other, and
+ * some much later. Each is killed once, often while they are deciding which of them may serve.
+ */
 function drawCopies({ random, moment }: OperationDraw): Timed<Operation>[] {
   const begin = Math.min(moment(), moment(), moment());
   return copies.flatMap((server): Timed<Operation>[] => {

@@ -12,24 +12,27 @@ import { isOutdated, isRollbackExposed } from './operator.js';
 import { programOperations, Programs } from './programs.js';
 import { replicaSystem } from './replica-system.js';
 
-/** Every `discover` lists this node, because groups that share no server may found two clusters. */
+/** Every `discover` lists this node, because groups that share no server may bootstrap two clusters. */
 const shared = 'S1';
 
-/** A round trip to the distant member takes more than two of the leader's ticks. */
+/** The member with a slow link, and its extra delay each way. A round trip takes more than two heartbeat intervals. */
 const distant = { node: 'S2', ms: 420 };
-/** The pause between steady writes. */
+/** The interval between the writes of `#restartUnderWrites`. */
 const steadyMs = 150;
 
-/** The excuse of a run that cannot heal. */
+/**
+ * The label under which runs are counted whose bootstrap can never finish, because a deciding vote was on a lost disk.
+ */
 const undecidedFounding = 'a founding whose deciding vote is lost';
 
 /**
- * Identical instances that start in any order, with a `discover` that is stale, partial or failing, and that come and go
- * without an operator. In all runs: the guarantees of {@link Fleet} and {@link History}. After healing, exactly the
+ * Identical instances that start in any order, with a `discover` that is stale, partial or failing, and that come and
+ * go without an operator. In all runs: the guarantees of {@link Fleet} and {@link History}. After healing, exactly the
  * running instances are members at their addresses, enough of them vote, and all are ready and hold the same state.
- * That still holds after a voter has stopped for good, if another instance could take its vote.
+ * That still holds after a voter has stopped permanently, if another instance could take its vote.
  *
- * Some runs begin with a store that ran alone, or have a distant member, an {@link OtherDeployment} or an {@link OtherVersion}.
+ * Some runs begin with a single-node store, or have a distant member, an {@link OtherDeployment} or an
+ * {@link OtherVersion}.
  */
 export const instancesSystem: System = {
   ...replicaSystem,
@@ -73,22 +76,25 @@ class Run implements RunningSystem<Operation> {
   readonly #clients: Clients;
   readonly #programs: Programs;
   readonly #random: Random;
-  /** The fleet's nodes, without its neighbours. */
+  /** The nodes of the cluster under test, without those of `OtherDeployment` and `OtherVersion`. */
   readonly #nodes: readonly NodeId[];
-  /** How many of them vote when all is well. */
+  /** The number of voters that the cluster must have once all faults have ended. */
   readonly #voters: number;
-  /** The addresses that they get. There are few, so an instance often gets that of a member which is down. */
+  /** The addresses to give to instances. There are few, so an instance often gets that of a member which is down. */
   readonly #pool: readonly string[];
   readonly #removeAfterMs: number;
   readonly #hasDistantMember: boolean;
   readonly #otherDeployment: OtherDeployment | undefined;
   readonly #otherVersion: OtherVersion | undefined;
   #listsOtherDeployment = false;
-  /** The nodes that have reported another history. */
+  /** The nodes that have logged `link-other-history`, which means that they have met a server of another cluster. */
   readonly #reporters = new Set<NodeId>();
-  /** The last node that lost a disk, and the height a little later, when no leader can still give that disk a vote. */
+  /**
+   * The last node that lost its disk, and the height of the log a little later, when no leader can still give that disk
+   * a vote. No other node may lose its disk until the log has passed this height.
+   */
   #loss: { readonly node: NodeId; height: number } | undefined;
-  /** Some operations come after the last fault. */
+  /** How many scheduled operations have yet to run. `settle` waits for them, because some come after the last fault. */
   #operationsLeft: number;
   #isHealed = false;
 
@@ -248,7 +254,7 @@ class Run implements RunningSystem<Operation> {
     return this.#nodes.every(isInPlace) && voters.length === this.#voters;
   }
 
-  /** The platform replaces an instance that is no longer ready, which then starts on an empty disk. */
+  /** Restarts each diverged instance on an empty disk, as a platform does with one that fails its readiness probe. */
   #replaceDiverged(): void {
     const submit = (node: NodeId, word: string): void => this.#clients.submit(node, word, undefined);
     const serving = this.#programs.settle(this.#nodes, this.#wait, submit);
@@ -260,7 +266,7 @@ class Run implements RunningSystem<Operation> {
     }
   }
 
-  /** The distant member and the last node restart while the log never rests, and must become ready all the same. */
+  /** Restarts the distant member and the last node under continuous writes, and checks that they still become ready. */
   #restartUnderWrites(): void {
     const fleet = this.#fleet;
     const { simulation } = this;
@@ -288,7 +294,7 @@ class Run implements RunningSystem<Operation> {
     const { simulation } = this;
     const voter = fleet.voters[drawIndex(this.#random, fleet.voters.length)]!;
     const others = this.#nodes.filter((node) => node !== voter);
-    // A longer failure could get its successor removed.
+    // Keep the network failure well below `removeAfterMs`, or the learner that should take the vote might be removed.
     const failureMs = this.#random() < 0.5 ? 0 : (this.#random() * this.#removeAfterMs) / 2;
     const setLinks = (set: 'cut' | 'mend'): void => {
       for (const other of others) {
@@ -304,7 +310,7 @@ class Run implements RunningSystem<Operation> {
     this.#wait('a voter stops', () => hasStopped);
     simulation.loseDisk(voter);
     this.#clients.callAll(others, this.#wait);
-    // The end of an earlier fault may have started it already.
+    // The end of an earlier fault may have restarted the voter already.
     if (!simulation.isUp(voter)) fleet.start(voter, this.#freeAddress());
     this.#wait('an instance on an empty disk takes the place of one that has stopped', () => this.#isFormed);
     this.#history.count('handed over for good');
@@ -316,7 +322,7 @@ class Run implements RunningSystem<Operation> {
     this.#history.count('other history reported');
   }
 
-  /** The founders are split evenly, and the deciding vote was on a disk that is lost. */
+  /** Whether the bootstrap is stuck: the initial members' votes are tied, and the deciding one was on a lost disk. */
   get #isUndecidable(): boolean {
     const { cluster, started } = this.#fleet;
     if (!this.#loss || cluster.head.height > 0) return false;
@@ -333,7 +339,10 @@ class Run implements RunningSystem<Operation> {
     return !swapped && !cut && !damaged;
   }
 
-  /** Permits one lost disk at a time, and the next when the cluster has made up for it. */
+  /**
+   * Returns whether this node may lose its disk now, and if so records the loss. Only one disk is lost at a time, and
+   * the next only after the cluster has recovered from that.
+   */
   #takeLoss(node: NodeId): boolean {
     const { cluster, voters, started } = this.#fleet;
     const { height, config } = cluster.head;
@@ -359,7 +368,8 @@ class Run implements RunningSystem<Operation> {
     if (!this.#isHealed && this.#random() < 0.05) return 'the lookup has failed';
     if (copies.includes(node)) return this.#otherDeployment!.discover(node);
     if (node === newVersion) return this.#otherVersion!.discover();
-    // While one of these is down, another instance at its address must not answer in its place.
+    // Always list the shared node and the voters. One that is down gets an address where nobody answers, because
+    // another instance may have taken its real address, and must not answer in its place.
     const always = [shared, ...voters].map((each) =>
       running.includes(each) ? addresses.get(each)! : `former ${each}`,
     );

@@ -1,3 +1,3 @@
-// The checks of the simulation that need neither a replica's host nor Node.
+// Exports the simulation's checks that depend neither on a running server nor on the modules of Node.js.
 export { Agreement } from './agreement.js';
 export { History } from './history.js';

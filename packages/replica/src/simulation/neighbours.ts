@@ -20,12 +20,13 @@ interface Surroundings {
 }
 
 /**
- * A store that began alone, and whose disk was copied to three hosts. Its `discover` still lists addresses that now go to
- * the fleet. At most one copy may serve, unless a question between the two was lost.
+ * Simulates a second deployment: a single-node store whose disk was copied, so that three hosts have it. Its `discover`
+ * also lists addresses that belong to the fleet under test. Two copies may serve at once only if a discovery request
+ * between them was lost.
  */
 export class OtherDeployment {
   readonly #surroundings: Surroundings;
-  /** For each process, the running copies that one of its questions did not reach. */
+  /** For each process, the running copies that have left one of its discovery requests unanswered. */
   readonly #missed = new WeakMap<object, Set<NodeId>>();
   #haveServedApart = false;
 
@@ -43,9 +44,11 @@ export class OtherDeployment {
 
   discover(node: NodeId): readonly string[] {
     const { fleet, pool } = this.#surroundings;
-    // A starting copy would wait for as long as it sees the fleet.
+    // Hide the fleet from a copy that is still starting, which would otherwise wait for as long as it sees that
+    // cluster.
     if (!this.#serving.includes(node)) return copies;
-    // A member that dials empty instances keeps them from founding, and the fleet would do nothing in the whole run.
+    // Hide the fleet until it has bootstrapped. Empty instances do not bootstrap while a member of any cluster dials
+    // them, so the fleet would otherwise do nothing in the whole run.
     return fleet.members.length > 0 ? [...copies, ...pool] : copies;
   }
 
@@ -56,7 +59,7 @@ export class OtherDeployment {
     this.#missed.set(process, missed.add(asked));
   }
 
-  /** Called after each step of a copy. */
+  /** Checks, after each step of a copy, that it does not serve beside another copy that it could reach. */
   check(node: NodeId): void {
     const serving = this.#serving;
     if (!serving.includes(node)) return;
@@ -74,7 +77,8 @@ export class OtherDeployment {
       if (!simulation.isUp(node)) fleet.start(node);
     }
     const running = (): number => copies.filter((node) => simulation.isUp(node)).length;
-    // Two that have both served may each yield to an answer of the other, if one restarts in between.
+    // If two copies have both served and one of them restarts, each may stop in favour of the other, so that none is
+    // left.
     const haveAllYielded = (): boolean => this.#haveServedApart && running() === 0;
     wait('one copy serves, and the others have ended', () => haveAllYielded() || (running() === 1 && this.isServing));
     count(this.#haveServedApart ? 'copies served apart' : 'copies yielded');
@@ -94,8 +98,9 @@ export class OtherDeployment {
 }
 
 /**
- * An empty instance with another `version`, which could found a cluster by itself. Once a member of the fleet has answered
- * it, the fleet vanishes from its `discover` and it restarts, as in a rollout that does not wait for readiness.
+ * An empty instance with another `version`, which could bootstrap a cluster by itself. Once a member of the fleet has
+ * answered it, the fleet vanishes from its `discover` and it restarts, as in a rollout that does not wait for
+ * readiness.
  */
 export class OtherVersion {
   readonly #surroundings: Surroundings;
@@ -124,7 +129,7 @@ export class OtherVersion {
     });
   }
 
-  /** Called after each of its steps. */
+  /** Checks, after each step of this instance, that it has not become a member of any cluster. */
   check(): void {
     const replica = this.#surroundings.fleet.cluster.replica(newVersion);
     invariant(!replica?.isAdmitted, 'an instance that a member has answered founds no cluster');

@@ -15,10 +15,10 @@ import type {
 import { Operator, spareOf } from './operator.js';
 import { SimulatedCluster, type SimulatedClusterOptions } from './simulated-cluster.js';
 
-/** What the operator does. */
+/** An action of the simulated operator: adding, removing, replacing or restarting a server. */
 type MembershipOperation =
   | { readonly type: 'join'; readonly server: NodeId; readonly learner: boolean; readonly addFirst: boolean }
-  /** `leader`: the leader instead of `server`, if there is one. */
+  /** If `leader` is true and there is a leader, the operation targets it instead of `server`. */
   | { readonly type: 'remove' | 'replace' | 'stop'; readonly server: NodeId; readonly leader: boolean };
 
 interface Application<Command> extends Pick<
@@ -48,7 +48,7 @@ export class OperatedCluster<Command> {
     const limits = {
       founders: [5, 3, 1, 3, 2][seed % 5]!,
       snapshotEvery: seed % 7 === 0 ? 0 : 3 + (seed % 37),
-      // With this, snapshots follow the size of the log instead, and the voters take turns.
+      // If this is not 0, it replaces `snapshotEvery`: snapshots follow the size of the log, and voters take turns.
       leastLogBytes: seed % 13 < 3 ? 2_000 : 0,
       chunkBytes: 128 << (seed % 4),
       keptBlocks: seed % 2 === 0 ? 0 : 3,
@@ -84,21 +84,21 @@ export class OperatedCluster<Command> {
     this.simulation = this.servers.simulation;
   }
 
-  /** Starts the founders, and runs until they have a leader. */
+  /** Starts the initial members, and runs until they have a leader. */
   start(): void {
     this.servers.start();
   }
 
-  /** Whether every change has ended. */
+  /** Whether no change of membership and no stop is in progress. */
   get isIdle(): boolean {
     const isStopping = (node: NodeId): boolean => this.servers.replica(node)?.isStopping === true;
     return this.#operator.isIdle && !this.simulation.nodes.some(isStopping);
   }
 
-  /** The nodes of the members that run on their own, whole disks. Undefined while one of them has no role yet. */
+  /** The nodes of the members whose disks are intact. Undefined while one of them still waits for its vote. */
   get intact(): NodeId[] | undefined {
     const { intact } = this.#operator;
-    // A server that has diverged gets no vote.
+    // Do not wait for a joining server that has diverged, because it never gets its vote.
     const awaitsVote = ({ role, address }: Member): boolean =>
       role === 'joining' && this.servers.replica(address)?.whyDiverged === undefined;
     return intact.some(awaitsVote) ? undefined : intact.map(({ address }) => address);
@@ -140,7 +140,7 @@ export class OperatedCluster<Command> {
     return chunks === (current?.chunks ?? 0) && !keys.some(isReplaced) && first + 16 > (current?.head.height ?? 0);
   }
 
-  /** One of the running nodes, by a number from 0 to 1. */
+  /** Maps a random number in [0, 1) to one of the running nodes, or to the first node if none runs. */
   pick(pick: number): NodeId {
     const { nodes } = this.simulation;
     const running = nodes.filter((node) => this.simulation.isUp(node));
@@ -153,7 +153,7 @@ export class OperatedCluster<Command> {
     })?.id;
   }
 
-  /** An orderly restart, with a hand-over. */
+  /** Stops a node gracefully, and restarts it. Returns false if it is down or already stopping. */
   #stop(node: NodeId): boolean {
     if (this.servers.replica(node)?.isStopping !== false) return false;
     this.servers.stop(node, () => this.simulation.restart(node));
@@ -161,7 +161,10 @@ export class OperatedCluster<Command> {
   }
 }
 
-/** The servers that are no founders join early. In three runs of four, others come and go all the time. */
+/**
+ * Draws the operator's actions. Servers that are not initial members join early. Three runs of four also have random
+ * joins, removals, replacements and restarts.
+ */
 function drawChanges({ random, nodes, scaled, moment }: OperationDraw, founders: number): Timed<MembershipOperation>[] {
   const join = (at: number, server: NodeId): Timed<MembershipOperation> => {
     return { at, type: 'join', server, learner: random() < 0.15, addFirst: random() < 0.3 };

@@ -19,11 +19,13 @@ export class Operator<Command> {
   readonly #random: Random;
   readonly #count: (answer: string) => void;
   readonly #isTainted: (node: NodeId) => boolean;
-  /** Servers with a change whose outcome is open. */
+  /**
+   * The changes of membership that were requested and whose outcome is not known yet, by the server that they concern.
+   */
   readonly #changing = new Map<NodeId, Change>();
   readonly #starts = new Map<NodeId, Start>();
   readonly #started: Set<NodeId>;
-  /** Replacements that have started, and whose disk is not known yet. */
+  /** The number of replacement servers that have started, but have not stored their disk's id yet. */
   #starting = 0;
 
   constructor(
@@ -42,7 +44,7 @@ export class Operator<Command> {
     return this.#changing.size === 0 && this.#starting === 0;
   }
 
-  /** The members that run on their own, whole disks. */
+  /** The members that still have the disk with which they were admitted, with no writes lost. */
   get intact(): Member[] {
     return this.#cluster.head.config.members.filter((member) => this.#isIntact(member));
   }
@@ -54,7 +56,8 @@ export class Operator<Command> {
     if (simulation.now === 0) return 'founder';
     const isSwapped = simulation.disk(node).swapped;
     if (this.#starts.has(node) && !isSwapped) return this.#starts.get(node)!;
-    // Founders that have all lost their disks would found a second cluster.
+    // Restart as an initial member only if all other initial members still have their first disks. Several of them on
+    // empty disks could bootstrap a second cluster.
     const knowing = others.filter((id) => memberOf(head.config, id)?.since === 0 && this.#cluster.memberAt(id));
     if (founders.includes(node) && others.length > 0 && knowing.length === others.length) return 'founder';
     return isSwapped ? 'replacement' : 'join';
@@ -83,7 +86,7 @@ export class Operator<Command> {
     return this.#change({ type: 'remove', id }, 'removed');
   }
 
-  /** The old process is left running, and is never notified. */
+  /** Replaces a member with a new server on its spare node. The old process is left running, and is not told. */
   replace(id: NodeId): boolean {
     const address = spareOf(id);
     const { simulation, head } = this.#cluster;
@@ -100,7 +103,7 @@ export class Operator<Command> {
     return true;
   }
 
-  /** Whether the guarantees hold under this fault, now. */
+  /** Whether this fault may be injected now, without going beyond the faults that the replica promises to survive. */
   allows(fault: Fault): boolean {
     if (!forgetfulFaults.includes(fault.kind) || !('node' in fault)) return true;
     const { simulation } = this.#cluster;
@@ -138,7 +141,7 @@ export class Operator<Command> {
     for (const member of this.#cluster.head.config.members) {
       const change = this.#changing.get(member.id);
       if (member.role === 'learner' && !change) continue;
-      // A server that has diverged gives no peer its snapshot.
+      // A server whose state may be wrong counts as lost, because once it has diverged it gives no peer its snapshot.
       const isLost = member.address === lost || this.#isTainted(member.address);
       if (isLost || change?.type === 'replace' || !this.#isIntact(member)) voters++;
       else if (member.role === 'voter' && !change) [intact, voters] = [intact + 1, voters + 1];
@@ -152,7 +155,10 @@ export class Operator<Command> {
     this.#cluster.simulation.restart(node);
   }
 
-  /** Asks one server after another until the outcome is known. */
+  /**
+   * Requests a change from random members until its outcome is known. Returns false, without asking, if the server
+   * already has an open change, or if the change would endanger the majority.
+   */
   #change(change: Change, answer: string, then?: () => void): boolean {
     const { simulation } = this.#cluster;
     if (this.#changing.has(change.id)) return false;
@@ -176,7 +182,8 @@ export class Operator<Command> {
         if (error.code === 'no_quorum') this.#count('declined');
       };
       orReject(reject, () => replica?.change(change, { timeoutMs }, { resolve, reject }));
-      // Only one process at a time pursues the change, so that none does after it has ended here.
+      // Ask again only after the last request has failed or its process has ended. With two requests open, one could
+      // still make the change after the operator considers it finished.
       const watch = (): void => {
         if (this.#changing.get(change.id) !== change) return;
         if (isOpen && this.#cluster.replica(node) === replica) simulation.after(retryMs, watch);
@@ -200,11 +207,11 @@ export function isOutdated(simulation: SimulationControls, node: NodeId): boolea
 /** Whether the other nodes will refuse a disk that this fault rolls back. True if it rolls none back. */
 export function isRollbackExposed(cluster: Disks, fault: Extract<Fault, { node: NodeId }>, others: NodeId[]): boolean {
   const [{ simulation }, { node }] = [cluster, fault];
-  // An outdated disk that is a majority by itself serves until a peer that it does not know reaches it.
+  // Peers cannot stop a rolled-back disk that takes itself for the only voter: it serves until one of them reaches it.
   const wasSoleVoter = 'forMs' in fault && simulation.now - fault.forMs <= cluster.soleVoterAt(node);
   if (fault.kind === 'lying-fsync' ? wasSoleVoter : simulation.disk(node).cut && isSoleVoter(cluster, node))
     return false;
-  // Nothing is promised where a peer does not remember what a disk has lost.
+  // A rollback is detected only by peers that remember the lost writes, so all other disks must be intact.
   const areWhole = others.every((other) => !simulation.disk(other).swapped && !simulation.disk(other).damaged);
   if (fault.kind === 'lying-fsync') return areWhole && simulation.isRollbackDetected(node, fault.kept, others);
   if (fault.kind !== 'swapped-disk' || !simulation.disk(node).cut) return true;

@@ -25,15 +25,15 @@ type Release = 1 | 2;
 /** Where the program keeps its state: in memory, or on disk with `after`, or on disk with an `apply` that skips. */
 const storages = ['memory', 'memory', 'after', 'skipping'] as const;
 
-/** A state beside its words. It is part of every snapshot. */
+/** The flags that a simulated state has in addition to its words. They are part of every snapshot. */
 interface Condition {
-  /** It differs from the right state, which shows in the digest and in the outcomes of some commands. */
+  /** Whether the state differs from the right one, which shows in the digest and in the outcomes of some commands. */
   isWrong: boolean;
-  /** It was wrong at some time, so its server may have wrong outcomes on record. */
+  /** Whether the state was ever wrong, so that its server may have wrong outcomes on record. */
   isTainted: boolean;
 }
 
-/** What a durable state holds after a block. */
+/** The state that a program with its own storage has saved after a block, and finds again after a restart. */
 interface Kept extends Condition {
   readonly disk: string | undefined;
   readonly words: number;
@@ -46,7 +46,10 @@ interface Process extends Condition {
   hasHalted: boolean;
 }
 
-/** The word after which every wrong state shows in an outcome. */
+/**
+ * The suffix of the words that expose a wrong state: such a state throws for every word whose number is a multiple of
+ * 5.
+ */
 const probe = 'probe5';
 
 /**
@@ -69,7 +72,7 @@ export class Programs {
   readonly #appliedBy = new Map<string, Release>();
   /** The words that only release 2 understands. */
   readonly #newWords = new Set<string>();
-  /** The nodes that have ever had a tainted state. */
+  /** The nodes whose state has ever been wrong, or is about to be made wrong. */
   readonly #tainted = new Set<NodeId>();
   /** The nodes whose next start has `acceptChangedOutcomes`. */
   readonly #accepting = new Set<NodeId>();
@@ -157,7 +160,10 @@ export class Programs {
     };
   }
 
-  /** `maySpoil`: whether the other voters remain a majority of right ones. */
+  /**
+   * Performs or schedules an operation, and returns whether it was allowed. `maySpoil` tells whether a majority of the
+   * voters keeps a right state if this node's state is made wrong.
+   */
   operate(operation: ProgramOperation, maySpoil: () => boolean): boolean {
     const { simulation } = this.#cluster();
     const { node } = operation;
@@ -169,7 +175,8 @@ export class Programs {
       return true;
     }
     if (operation.type === 'spoil') {
-      // A durable state may outlive the record of its failure, and then only a digest tells it from its copies.
+      // Corrupt a state only if the comparison can detect it. Without a digest, that needs a changed outcome and a
+      // state in memory, because a state on disk may survive a crash that loses the record of that outcome.
       const isDetectable = this.#hasDigest || (!operation.isSilent && this.#storage === 'memory');
       if (this.#hasSpoilt || !isDetectable || !maySpoil()) return false;
       this.#hasSpoilt = true;
@@ -183,7 +190,8 @@ export class Programs {
   restarts(node: NodeId, error: Error): boolean {
     if (error instanceof HaltError) return true;
     if (!(error instanceof SynodError)) return false;
-    // A command that returned by mistake, or because it was skipped, throws on replay. The operator accepts that.
+    // A command that returned by mistake, or because it was skipped, throws on replay. The simulated operator then
+    // restarts the server with `acceptChangedOutcomes`.
     const mayHaveReturned = this.#tainted.has(node) || this.#storage === 'skipping';
     if (mayHaveReturned && error.message.includes('acceptChangedOutcomes')) {
       this.#accepting.add(node);
@@ -203,7 +211,8 @@ export class Programs {
       this.#history.count('diverged');
       return true;
     }
-    // A sole voter is a majority, whatever its state.
+    // A healthy node may be judged diverged only if a node with a wrong state was once the only voter, and so a
+    // majority.
     return [...this.#tainted].some((each) => cluster.soleVoterAt(each) > -Infinity);
   }
 
@@ -246,16 +255,16 @@ export class Programs {
     const { simulation } = this.#cluster();
     const first = this.#appliedBy.get(word) ?? by;
     this.#appliedBy.set(word, first);
-    // What `apply` throws is an outcome, so the run is ended by other means.
+    // Report violations directly. A throw would not end the run, because the replica takes it as the command's outcome.
     if (process.hasHalted) simulation.violation(`${node} applies ${word} after its halt`);
     if (first !== by) simulation.violation(`${word} is applied by two releases`);
     if (by === 1 && this.#newWords.has(word)) simulation.violation(`${word} is applied by the old release`);
   }
 
-  /** Carries out a failure that waits for the node. Returns whether the command gets the opposite outcome. */
+  /** Injects the node's pending `halt` or `spoil`, if any. Returns whether the command gets the opposite outcome. */
   #fail(node: NodeId, process: Process): boolean {
     const failure = this.#failures.get(node);
-    // On a replay, another outcome would keep the server from starting.
+    // Spoil only a command that is applied for the first time. A changed outcome on replay could make the start fail.
     const isFirstApplication = this.#history.stateOf(node).length >= this.#history.words.length - 1;
     if (!failure || (failure.type === 'spoil' && !(isFirstApplication && this.#cluster().isLive(node)))) return false;
     this.#failures.delete(node);
@@ -286,7 +295,10 @@ export class Programs {
       this.#kept.set(node, { disk: this.#diskOf(node), words, height, index, isWrong, isTainted });
   }
 
-  /** A state is lost with its disk, or with any of its writes. Only an `apply` that skips takes it along to an empty one. */
+  /**
+   * The saved state that a new process of this node finds, if any. The state is lost when the disk is lost or loses
+   * writes. Only a program of the kind `skipping` takes its state to a new disk, and only if it was never wrong.
+   */
   #keptState(node: NodeId): Kept | undefined {
     const kept = this.#kept.get(node);
     const { cut, swapped, damaged } = this.#cluster().simulation.disk(node);
@@ -306,7 +318,7 @@ export function drawProgramOperations({ random, nodes, scaled, moment }: Operati
   const operations: Timed<ProgramOperation>[] = [];
   const halts = random() < 0.5 ? scaled(2) : 0;
   for (let left = halts; left > 0; left--) operations.push({ at: moment(), type: 'halt', node: anyNode() });
-  // Only the first one that is permitted takes place.
+  // Draw three attempts to spoil a state, because some will not be allowed. At most one of them takes effect.
   const spoils = random() < 1 / 3 ? 3 : 0;
   for (let left = spoils; left > 0; left--) {
     operations.push({ at: moment(), type: 'spoil', node: anyNode(), isSilent: random() < 0.3 });

@@ -18,10 +18,10 @@ const ignore = (): void => {};
 
 /** The share of commands at which a server halts. */
 const haltRate = 0.002;
-/** A deploy begins at a time up to this one. Each later start runs release 2. */
+/** The deploy begins at a random time up to this limit. Every server that starts after that time runs release 2. */
 const latestDeployMs = 60_000;
 
-/** Replicas under an operator who errs, with halts and a deploy. No server may take its state for diverged. */
+/** Simulates replicas under operator mistakes, halts and a rolling deploy. No server may report a divergence. */
 export const replicaLifecycle: System = lifecycleSystem<MultiProtocol>({
   name: replicaSystem.name,
   subjectOf: (message) => replicaSystem.subjectOf(message),
@@ -39,7 +39,7 @@ export const replicaLifecycle: System = lifecycleSystem<MultiProtocol>({
           fail(error) {
             const mustRestart = error instanceof HaltError || error.message.includes('by version 2');
             if (!mustRestart) return void simulation.violation(`${self} ended: ${error.message}`, error);
-            // The node is in the middle of a step.
+            // Restart in a later event, because the node is in the middle of a step.
             simulation.after(0, () => {
               if (drivers.get(self) === driver && simulation.isUp(self)) restartNow(simulation, self);
             });
@@ -62,14 +62,16 @@ export const replicaLifecycle: System = lifecycleSystem<MultiProtocol>({
             if (/^state-(diverged|disputed)$/.test(kind))
               simulation.violation(`${self} is healthy, but says: ${message}`);
           },
-          // A peer whose start was refused has no versions, and its earlier process may still count as linked.
+          // Check first that the peer is up. If its start was refused, it has no node to ask for versions, although the
+          // link to its earlier process may still count as open.
           peerVersions: (peer, version) =>
             simulation.isUp(peer) && drivers.get(peer)!.node.runnableVersions.includes(version),
         });
       },
       observer: (node) => drivers.get(node)!,
       write: (node, word, resolve) => {
-        // A word that `apply` refuses is in the list all the same.
+        // An error from `apply` counts as a successful write, because `apply` adds the word to the list before it
+        // throws.
         const reject = (error: unknown): void => (error instanceof SynodError ? undefined : resolve());
         drivers.get(node)!.node.submit(word, { sufficientVersion: 1 }, { resolve, reject });
       },
@@ -86,7 +88,9 @@ export const replicaLifecycle: System = lifecycleSystem<MultiProtocol>({
   },
 });
 
-/** As the server decides it: the disk has a generation, but no cluster id yet. */
+/**
+ * Whether the disk was just restored from a backup. As on a real server: it has a generation, but no cluster id yet.
+ */
 function isNewlyRestored(records: Records): boolean {
   return records.has(historyRecord.generationKey) && !records.has(historyRecord.key);
 }
@@ -100,7 +104,7 @@ function wordList({ simulation, holds }: World, node: NodeId, clock: Clock, rand
       try {
         add(word);
       } catch (error) {
-        simulation.violation((error as Error).message, error); // what `apply` throws is only an outcome
+        simulation.violation((error as Error).message, error); // a throw from `apply` would not end the run
       }
       if (word.endsWith('7')) throw new Error(`${word} is refused`);
     },
@@ -135,7 +139,9 @@ export function decode(records: Records, key: string): MultiRecord | undefined {
   return bytes && multiRecordCodec.decode(key, bytes);
 }
 
-/** As `synod restore` does: the log without its changes of membership and its sessions, and without an identity. */
+/**
+ * Simulates `synod restore`: copies the log and the snapshot, without changes of membership, sessions or disk identity.
+ */
 export function restore(records: Records, founders: readonly NodeId[]): Records | undefined {
   const log = stored(records, 'log');
   if (!log || stored(records, 'identity')?.since === undefined) return undefined;
@@ -178,12 +184,14 @@ export function wordsIn(records: Records): string[] {
 function serverAmong(disks: ReadonlyMap<NodeId, Records>): NodeId | undefined {
   const logs = [...disks.values()].flatMap((records) => stored(records, 'log') ?? []);
   const { height, config } = logs.sort((a, b) => b.head.height - a.head.height)[0]?.head ?? firstHead([]);
-  // Any server that lists a sole founder may stop it.
+  // A cluster that still consists of its only initial member need not serve, because a server of another cluster that
+  // lists this member may stop it.
   if (config.height === 0 && config.members.length === 1) return undefined;
   const isPresent = ({ id, disk, since }: Member): boolean => {
     const identity = disks.has(id) ? stored(disks.get(id)!, 'identity') : undefined;
     if (identity?.since !== since || disk !== '') return identity?.since === since && identity.disk === disk;
-    // A founder that has recorded another disk first refuses this one.
+    // An initial member counts only if no peer has recorded another disk for it, because that peer would refuse this
+    // one.
     const recorded = [...disks.values()].map((records) => decode(records, multiKeys.peer(id)));
     return recorded.every((record) => record?.type !== 'peer' || record.disk === identity.disk);
   };

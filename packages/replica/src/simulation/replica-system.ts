@@ -9,13 +9,15 @@ import { OperatedCluster } from './operated-cluster.js';
 import { drawProgramOperations, programOperations, Programs, type ProgramOperation } from './programs.js';
 import type { SimulatedCluster } from './simulated-cluster.js';
 
-/** What a client or the operator does. `pick`, from 0 to 1, selects one of the servers that are running. */
+/**
+ * An action of a simulated client or of the operator. `pick`, from 0 to 1, selects one of the servers that are running.
+ */
 export type ReplicaOperation =
-  /** With `once` it has an id, and is repeated until it is answered, and once more. */
+  /** With `once`, the command has an id, and is submitted repeatedly until it has been answered twice. */
   | { readonly type: 'submit'; readonly pick: number; readonly word: string; readonly once: boolean }
   | { readonly type: 'sync'; readonly pick: number }
   | { readonly type: 'join'; readonly server: NodeId; readonly learner: boolean; readonly addFirst: boolean }
-  /** `leader`: the leader instead of `server`, if there is one. */
+  /** If `leader` is true and there is a leader, the operation targets it instead of `server`. */
   | { readonly type: 'remove' | 'replace' | 'stop'; readonly server: NodeId; readonly leader: boolean }
   | ProgramOperation;
 
@@ -35,7 +37,7 @@ export const replicaSystem: System<ReplicaOperation> = {
     'stop',
     ...programOperations,
   ] satisfies ReplicaOperation['type'][],
-  survives: faultKinds.filter((kind) => kind !== 'lost-write'), // which nobody can notice
+  survives: faultKinds.filter((kind) => kind !== 'lost-write'), // no server can detect that fault
   messages: multiMessageTypes,
   subjectOf(message) {
     const { sender, ...body } = message as Message;
@@ -135,7 +137,7 @@ class Run implements RunningSystem<ReplicaOperation> {
     return this.#cluster.describe(node);
   }
 
-  /** Repeats a command on one server after another, until two have answered. */
+  /** Submits a command with the same id at varying servers, until it has been answered twice. */
   #repeat(word: string, pick: number): void {
     let answers = 0;
     const attempt = (at: number): void => {

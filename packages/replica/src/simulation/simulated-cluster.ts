@@ -28,17 +28,21 @@ export interface SimulatedClusterOptions<Command> extends Pick<
   SimulationOptions<MultiProtocol>,
   'seed' | 'nodes' | 'spares' | 'network' | 'disk' | 'probe' | 'topology'
 > {
-  /** Default: all nodes. A node's address is its id in the simulation. */
+  /** The initial members. Default: all nodes. A node's address is its id in the simulation. */
   readonly founders?: readonly NodeId[];
-  /** Called for each new process. An instance that joins afresh keeps its machine. */
+  /** Creates the state machine for each new process. An instance that rejoins within its process keeps the old one. */
   readonly machine: (node: NodeId, clock: Clock, random: Random) => StateMachine<Command>;
   /** Called when a node has replayed its disk. The replica's `ended` resolves when the node goes down. */
   readonly onStarted?: ((node: NodeId, replica: Replica<Command, unknown>) => void) | undefined;
-  /** Default: founders start as such, and the others join. */
+  /**
+   * Chooses how a node starts on a disk that is not admitted. Default: the `founders` bootstrap, and the others join.
+   */
   readonly startOf?: (node: NodeId) => Start;
-  /** Replaces `startOf`. The `topology` then decides how nodes reach each other. */
+  /**
+   * Gives a node's options for joining directly, in place of `startOf`. The `topology` then decides which nodes link.
+   */
   readonly placeOf?: (node: NodeId) => Pick<MultiOptions, 'founders' | 'join' | 'instance'>;
-  /** Called with the head of each step, before it counts for `head`. */
+  /** Called after each step with the head of that node's log, before `SimulatedCluster.head` is updated. */
   readonly onHead?: (head: Head, node: NodeId) => void;
   /** Nodes that belong to other clusters. Their blocks are not checked, and do not count for `head`. */
   readonly outsiders?: readonly NodeId[];
@@ -61,23 +65,28 @@ export interface SimulatedClusterOptions<Command> extends Pick<
 /** How long a stop waits for open calls, as on a real server, and then for its last messages to leave. */
 const stopMs = { calls: 3_000, messages: 50 };
 
-/** What the process of a replica keeps from one of its servers to the next. */
+/** The objects of a simulated process that survive when a removed instance rejoins with a new server. */
 interface ReplicaProcess<Command, Result> {
   readonly driver: ReplicaDriver<Command, Result>;
   readonly machine: StateMachine<Command>;
-  /** The simulator gives each server a clock of its own. */
+  /**
+   * Holds the clock of the current server. A rejoin replaces it, because the simulator gives each start its own clock.
+   */
   readonly server: { clock: Clock };
   /** The driver has asked for another server, which {@link SimulatedCluster.rejoin} starts. */
   wantsRejoin: boolean;
 }
 
-/** Replicas in the simulator. It checks that they commit the same blocks, that only former members end, and that no healthy one reports a divergence. */
+/**
+ * Replicas in the simulator. This class checks that they commit the same blocks, that only former members end, and that
+ * no healthy one reports a divergence.
+ */
 export class SimulatedCluster<Command, Result> {
   readonly simulation: Simulation<MultiProtocol>;
   readonly founders: readonly NodeId[];
   /** The highest head that any server has committed. */
   head: Head;
-  /** @internal When `head` last got other members. */
+  /** @internal The simulated time at which the last change of membership was committed. */
   membersChangedAt = 0;
   /** @internal How far the time of day is ahead on all servers. */
   wallClockErrorMs = 0;
@@ -127,7 +136,7 @@ export class SimulatedCluster<Command, Result> {
     return this.#soleVoterAt.get(node) ?? -Infinity;
   }
 
-  /** Starts the founders, and runs until each has a leader and has stored its admission. */
+  /** Starts the initial members, and runs until each has a leader and has stored its admission. */
   start(): void {
     this.simulation.start(this.founders);
     const isLed = (node: NodeId): boolean =>
@@ -135,7 +144,7 @@ export class SimulatedCluster<Command, Result> {
     this.simulation.runUntil(() => this.founders.every(isLed), { within: 30_000, goal: 'a first leader' });
   }
 
-  /** Undefined while the node is down. */
+  /** The `ReplicaNode` that runs on a simulated node. Undefined while that is down. */
   replica(node: NodeId): ReplicaNode<Command, Result> | undefined {
     return this.simulation.isUp(node) ? this.driver(node).node : undefined;
   }
@@ -155,13 +164,15 @@ export class SimulatedCluster<Command, Result> {
     return this.#processes.get(node)?.wantsRejoin === true;
   }
 
-  /** @internal Starts the next server of such a process, on the disk that the node has now. */
+  /** @internal Starts a new server within a process that waits to rejoin, on the disk that the node has now. */
   rejoin(node: NodeId): void {
     this.#rejoining = node;
     this.simulation.restart(node);
   }
 
-  /** @internal Stops a running node in order. `then` runs once it is down, unless something else has ended it first. */
+  /**
+   * @internal Stops a running node gracefully. `then` runs once it is down, unless something else has ended it first.
+   */
   stop(node: NodeId, then?: () => void): void {
     const { simulation } = this;
     const driver = this.driver(node);
@@ -183,7 +194,7 @@ export class SimulatedCluster<Command, Result> {
     return bytes && (multiRecordCodec.decode(multiKeys[type], bytes) as unknown as MultiRecord<T>);
   }
 
-  /** @internal The node on which a member belongs. */
+  /** @internal The simulated node that runs a member: named by its id with `placeOf`, and otherwise by its address. */
   nodeOf({ id, address }: Member): NodeId {
     return this.#options.placeOf ? id : address;
   }
@@ -253,7 +264,7 @@ export class SimulatedCluster<Command, Result> {
     return process;
   }
 
-  /** Whether the machine of a node may end it with this error. */
+  /** Whether this fatal error of the protocol is justified: the disk has really lost writes, or is not a member's. */
   #mayEndWith(node: NodeId, error: Error): boolean {
     const code = error instanceof SynodError ? error.code : 'internal';
     if (code === 'disk_cut') return this.simulation.disk(node).cut;
@@ -272,19 +283,24 @@ export class SimulatedCluster<Command, Result> {
     const replica = this.replica(node);
     const restarts = this.#options.restarts?.(node, error) ?? error instanceof HaltError;
     if (!restarts) return void simulation.violation(`${node} ended: ${error.message}`, error);
-    // The node is in the middle of a step.
+    // Restart in a later event, because the node is in the middle of a step.
     simulation.after(0, () => {
       if (replica && this.replica(node) === replica) restartNow(simulation, node);
     });
   }
 
-  /** Whether a running process of a server can run a version. A real link says that in its hello. */
+  /**
+   * Whether a running process of a server can run a version. Real servers learn that in the handshake of their link.
+   */
   #runs(server: NodeId, version: string | null): boolean {
     const nodes = [...this.#processes.keys()].filter((node) => (this.#options.spares?.get(node) ?? node) === server);
     return nodes.some((node) => this.replica(node)?.runnableVersions.includes(version));
   }
 
-  /** `node` looks for the name of `from` elsewhere. A real link dials a later disk back at the address in its hello. */
+  /**
+   * Called when `from` contacts `node`, which routes that server id to another node. If `from` is the member's newer
+   * disk, this routes the id to `from`, as a real server dials such a disk back at the address in its handshake.
+   */
   #meet(node: NodeId, from: NodeId): undefined {
     const { placeOf, spares } = this.#options;
     // With `placeOf`, the topology models the links.
@@ -304,7 +320,9 @@ export class SimulatedCluster<Command, Result> {
     return new Replica(driver, { id: driver.node.id, ended, stop: async () => this.stop(node) });
   }
 
-  /** A disk that was admitted restarts with the options that it first had. */
+  /**
+   * The options with which a node starts. An admitted disk restarts as an initial member if it was one, or with `join`.
+   */
   #placeOf(node: NodeId): Pick<MultiOptions, 'founders' | 'join' | 'replacement'> {
     const identity = this.simulation.disk(node).damaged ? undefined : this.stored(node, 'identity');
     const fresh = this.#options.startOf?.(node) ?? (this.founders.includes(node) ? 'founder' : 'join');

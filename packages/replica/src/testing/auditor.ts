@@ -7,7 +7,7 @@ import { differences, type Observation } from './contents.js';
 import { Instance, type Subject } from './instance.js';
 import { StateMachineError } from './state-machine-error.js';
 
-/** A snapshot that a server took. */
+/** Identifies a snapshot by the server that took it, and the index of its last command. */
 export interface Taken {
   readonly by: string;
   readonly index: number;
@@ -15,17 +15,22 @@ export interface Taken {
 
 interface Entry {
   readonly position: FullPosition;
-  /** Returns a new copy each time, because `apply` may change or keep its command. */
+  /** Returns a new copy of the command each time, because `apply` may change or keep its command. */
   readonly command: () => unknown;
-  /** What the first server to apply it showed, and whether that server had restored a snapshot. */
+  /**
+   * The outcome and state on the first server to apply the command. `restored` describes that server's last restore.
+   */
   readonly first: Observation;
   readonly restored: string | undefined;
 }
 
-/** More than a year, and not a whole number of any unit. */
+/**
+ * How far the clocks of S2 and S3 are off. It exceeds a year and is no whole number of any unit, so that an `apply`
+ * which reads only a part of the date is caught too.
+ */
 const skewMs = 400 * 86_400_000 + 3_661_001;
 const clockAheadMs: Readonly<Record<string, number>> = { S1: 0, S2: skewMs, S3: -skewMs };
-/** A difference that is rare needs many replays to show again. */
+/** The servers as which the log is replayed. There are many replays, so that a rare nondeterminism shows again. */
 const replays = ['S2', 'S3', 'S2', 'S3', 'S2', 'S3', 'S2', 'S3'];
 
 const advice = {
@@ -62,7 +67,7 @@ export class Auditor {
     return this.#log.size;
   }
 
-  /** The number of those that threw. */
+  /** The number of commands for which `apply` threw. */
   get thrown(): number {
     return this.#thrown.length;
   }
@@ -129,7 +134,8 @@ export class Auditor {
       const found = differences(expected, await instance.observeAtRest());
       if (found) await this.#explain(instance.index, found, instance.restored);
     }
-    // Without `state`, a difference that later commands overwrite has not been seen yet.
+    // Without the option `state`, states were not compared after each command, so later commands may have overwritten a
+    // difference. Replay once more, and compare at every step.
     if (!this.#subject.state) await this.#checkDeterminism(Infinity, ['S2']);
   }
 
@@ -142,7 +148,9 @@ export class Auditor {
   async #explain(index: number, found: string, restored: string | undefined): Promise<never> {
     const lines = [this.#differAfter(index), found];
     if (restored === undefined) {
-      // Without `state`, the servers were compared only by results, and the states may have parted earlier.
+      // If a new instance does not start with the initial state, the instances share state. Otherwise, without the
+      // option `state`, only results were compared so far, so look for an earlier command after which the states
+      // differ.
       const isShared = await this.#fresh('S2').then(
         () => false,
         () => true,

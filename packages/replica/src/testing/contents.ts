@@ -60,7 +60,10 @@ function split(value: unknown): [text: string, children?: (readonly [step: strin
 
 const wholeLine = { maxStringLength: null, maxArrayLength: null, depth: null, breakLength: Infinity, sorted: true };
 
-/** Keys that are equal but not identical objects are numbered. */
+/**
+ * Names each entry of a Map or Set by its key, as in `.get('a')`. Keys that print alike get the suffixes #2, #3 and so
+ * on.
+ */
 function byKey(method: string, entries: Iterable<readonly [unknown, unknown]>): [string, unknown][] {
   const seen = new Map<string, number>();
   return Array.from(entries, ([key, value]) => {
@@ -71,7 +74,7 @@ function byKey(method: string, entries: Iterable<readonly [unknown, unknown]>): 
   });
 }
 
-/** Contents, and where they were seen. */
+/** A copy of an outcome or a state. `on` names the instance that it was taken from. */
 export interface Observation {
   readonly on: string;
   readonly contents: Contents;

@@ -18,12 +18,12 @@ export type Outcome = { readonly result: unknown } | { readonly thrown: unknown 
 
 /** One instance of the user's state machine, with its own wall clock. */
 export class Instance {
-  /** What reports call it. */
+  /** The name of this instance in error messages, such as "S1 after a restart". */
   readonly name: string;
   readonly machine: StateMachine<unknown>;
-  /** The index of the last command that its state includes. */
+  /** The index of the last command that this instance's state includes. */
   index = 0;
-  /** Describes the last snapshot that it restored. */
+  /** A sentence for error messages about the last snapshot that this instance has restored, if any. */
   restored: string | undefined;
   readonly #seed: number;
   readonly #state: Subject['state'];
@@ -52,7 +52,7 @@ export class Instance {
     return { on: this.name, contents: contentsOf({ ...outcome, ...state }) };
   }
 
-  /** As `observe`, but a snapshot stands in for a state that cannot be read. Apply nothing until it resolves. */
+  /** Like `observe`, but without the option `state` it copies a snapshot instead. Apply nothing until it resolves. */
   async observeAtRest(outcome?: Outcome): Promise<Observation> {
     if (this.#state || !this.machine.snapshot) return this.observe(outcome);
     return { on: this.name, contents: contentsOf({ ...outcome, snapshot: await this.snapshot() }) };
@@ -74,7 +74,7 @@ export class Instance {
     this.index = index;
   }
 
-  /** The report of an error that the user's function threw. */
+  /** Wraps an error that the user's `snapshot` or `restore` threw in a `StateMachineError`. */
   failure(name: 'snapshot' | 'restore', index: number, cause: unknown): StateMachineError {
     const line = `\`${name}\` failed on ${this.name}, for the state after command ${index}: ${messageOf(cause)}`;
     return new StateMachineError('snapshot', this.#seed, [line], { cause });

@@ -3,7 +3,7 @@ import type { ReplicaOptions } from '../options.js';
 import { SimulatedRun } from './simulated-run.js';
 import { demand, isCount, type CommandOf, type StateMachine } from './state-machine.js';
 
-/** With fewer, a run is over before a server has fallen behind a snapshot. */
+/** The minimum of the option `commands`. A shorter run ends before any server lags far enough to need a snapshot. */
 const minCommands = 100;
 const warnOfUnknownOptions = unknownOptionCheck(process);
 const knownOptions: OptionNames<SimulationOptions<StateMachine>> = {
@@ -40,11 +40,11 @@ export interface SimulationOptions<M extends StateMachine> extends Pick<
   readonly commands?: number;
 }
 
-/** What happened in all runs together. */
+/** The totals over all runs of `simulateStateMachine`. */
 export interface SimulationSummary {
   /** Commands that were committed. Faults make some of the submitted ones fail. */
   commands: number;
-  /** Those of them for which `apply` threw. */
+  /** Committed commands for which `apply` threw. */
   thrown: number;
   restarts: number;
   snapshots: number;

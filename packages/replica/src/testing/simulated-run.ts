@@ -25,7 +25,7 @@ const nodes = nodesUpTo(3);
 const intervalMs = 50;
 /** The simulator is synchronous, so it runs this long at a time, and the user's promises are awaited in between. */
 const sliceMs = 3 * intervalMs;
-/** Commands are applied between the first chunks of an asynchronous snapshot. The others are read at once. */
+/** This many chunks of an asynchronous snapshot are read with commands applied in between. The rest is read at once. */
 const slowChunks = 3;
 const settleMs = 120_000;
 const ignore = (): void => {};
@@ -37,9 +37,9 @@ export class SimulatedRun {
   readonly #auditor: Auditor;
   readonly #cluster: SimulatedCluster<unknown, unknown>;
   readonly #instances = new Map<NodeId, Instance>();
-  /** The servers that took a snapshot, by its index. */
+  /** For each command index, the servers that took a snapshot there. */
   readonly #takers = new Map<number, Set<NodeId>>();
-  /** What waits for the end of the slice. The first that rejects ends the run. */
+  /** Asynchronous work that runs when the simulator next pauses. The first job that rejects ends the run. */
   readonly #jobs: (() => Promise<unknown>)[] = [];
 
   constructor(options: RunOptions, seed: number, counts: Counts) {
@@ -93,7 +93,7 @@ export class SimulatedRun {
     try {
       advance();
     } catch (error) {
-      this.#fail(error); // after the jobs, because one of them may explain it
+      this.#fail(error); // thrown after the queued jobs, because one of them may report the cause
     }
     const jobs = this.#jobs.splice(0);
     for (const job of jobs) await job();
@@ -131,7 +131,7 @@ export class SimulatedRun {
     };
   }
 
-  /** Returns nothing to the replica, which has no caller to pass it to. */
+  /** Applies a command through the auditor. The result is dropped, because no client of this simulation reads it. */
   #apply(instance: Instance, command: unknown, position: FullPosition): void {
     try {
       const explain = this.#auditor.apply(instance, command, position);
@@ -155,8 +155,9 @@ export class SimulatedRun {
         if (!isPromise(step)) return checked(step);
         const isLast = steps++ === slowChunks;
         const arrived = Promise.resolve(step).then(checked);
-        arrived.catch(ignore); // its job handles that
-        // Not a promise, so that the replica continues as an event of its process, and not at all after a crash.
+        arrived.catch(ignore); // the job that is queued below reports the rejection
+        // Return a thenable instead of a promise. The replica then resumes in an event of its simulated process, and
+        // does not resume at all if that process has crashed.
         return {
           then: (resume: (step: unknown) => void) =>
             this.#jobs.push(async () => {

@@ -3,7 +3,7 @@ export class StateMachineError extends Error {
   override readonly name = 'StateMachineError';
   /** `apply`: instances disagree although they applied the same commands. `snapshot`: a snapshot does not restore. */
   readonly kind: 'apply' | 'snapshot';
-  /** Pass it as `seeds: [seed]` to repeat the run. */
+  /** The seed of the failed run. Pass it as `seeds: [seed]` to repeat the run. */
   readonly seed: number;
 
   constructor(kind: 'apply' | 'snapshot', seed: number, lines: readonly string[], options?: ErrorOptions) {

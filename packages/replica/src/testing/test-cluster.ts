@@ -156,12 +156,12 @@ export class TestCluster<M extends StateMachine> {
     return [...this.#servers.values()].filter(({ run }) => run.isRunning).map(({ run }) => run.replica);
   }
 
-  /** The replica from the last start of a server. After a crash it refuses calls; a restart creates another. */
+  /** Returns the replica from the last start of a server. After a crash it refuses calls; a restart creates another. */
   replica(id: NodeId): Replica<CommandOf<M>, ResultOf<M>> {
     return this.#server(id).run.replica;
   }
 
-  /** What `machine` returned at the last start of a server. */
+  /** Returns the state machine that the option `machine` created at the last start of a server. */
   machine(id: NodeId): M {
     return this.#server(id).machine;
   }
@@ -187,7 +187,11 @@ export class TestCluster<M extends StateMachine> {
     throw new SynodError('no_quorum', `no leader was elected within ${this.#timeoutMs} ms`);
   }
 
-  /** Calls `sync` on every running replica, so that their machines include all acknowledged commands. */
+  /**
+   * Calls `sync` on every running replica, so that their machines include all acknowledged commands.
+   *
+   * @throws `SynodError` `no_quorum` if a running replica reaches no majority within `quorumTimeoutMs`.
+   */
   async sync(): Promise<void> {
     await Promise.all(this.replicas.map((replica) => replica.sync()));
   }
@@ -203,7 +207,7 @@ export class TestCluster<M extends StateMachine> {
   /**
    * Starts a server from its disk with a new state machine, after crashing it if it is running.
    *
-   * @throws What `startReplica` would, for example if `restore` throws.
+   * @throws The errors of `startReplica`, for example `config` if `restore` throws.
    */
   async restart(id: NodeId): Promise<Replica<CommandOf<M>, ResultOf<M>>> {
     this.crash(id);
@@ -261,6 +265,7 @@ export class TestCluster<M extends StateMachine> {
     for (const { run } of this.#servers.values()) run.end();
   }
 
+  /** Stops the cluster at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop();
   }
