@@ -8,7 +8,7 @@ import { SynodError } from '@synod/kernel';
 import { messageOf } from '../encoding/message-of.js';
 import type { Ports } from '../ports/ports.js';
 import type { Outcome } from '../ports/state-machine.js';
-import { Thrown } from './thrown.js';
+import { ThrowLogger } from './thrown.js';
 
 /** How many characters of an error's message are stored. */
 const storedMessageLength = 200;
@@ -50,7 +50,7 @@ export interface ReplayCheckOptions {
 export class ReplayCheck {
   readonly #ports: Ports;
   readonly #options: ReplayCheckOptions;
-  readonly #thrown: Thrown;
+  readonly #throwLogger: ThrowLogger;
   /** The height that `begin` was last called with, and the stored record of that block's throws at that time. */
   #height = 0;
   #note: string | undefined;
@@ -64,7 +64,7 @@ export class ReplayCheck {
   constructor(ports: Ports, options: ReplayCheckOptions) {
     this.#ports = ports;
     this.#options = options;
-    this.#thrown = new Thrown(ports);
+    this.#throwLogger = new ThrowLogger(ports);
   }
 
   /** Up to this height, outcomes are either on record or known to be missing, so `skip` has nothing to store. */
@@ -128,7 +128,7 @@ export class ReplayCheck {
 
   #takeThrow(place: number, first: FirstOutcome, error: unknown): void {
     const height = this.#height;
-    this.#thrown.log(height, error);
+    this.#throwLogger.log(height, error);
     switch (first.kind) {
       case 'isFirst':
         return this.#record(place, storedMessageOf(error));
@@ -137,12 +137,12 @@ export class ReplayCheck {
       case 'unknown':
         // A bug in the present `apply` may have caused this throw, so the first outcome stays unknown. If the throw
         // were recorded, a corrected `apply` would later seem to have changed the outcome.
-        this.#thrown.unverified(height, error);
+        this.#throwLogger.unverified(height, error);
         return this.#record(place, null);
       case 'returned': {
         const change = newThrowError(height, place, error);
         if (!this.#options.acceptsChanges) throw change;
-        this.#thrown.changed(height, change, true);
+        this.#throwLogger.changed(height, change, true);
         this.#hasAccepted = true;
         return this.#record(place, storedMessageOf(error));
       }
@@ -155,7 +155,7 @@ export class ReplayCheck {
    */
   #takeMissingThrow(place: number, firstMessage: string): void {
     const { acceptsChanges } = this.#options;
-    this.#thrown.changed(this.#height, missingThrowError(this.#height, place, firstMessage), acceptsChanges);
+    this.#throwLogger.changed(this.#height, missingThrowError(this.#height, place, firstMessage), acceptsChanges);
     if (acceptsChanges) this.#hasAccepted = true;
     // Keep the recorded throw: if the command was only skipped, a later replay from an empty state throws again.
     else this.#record(place, firstMessage);

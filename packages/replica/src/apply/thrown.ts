@@ -8,7 +8,7 @@ const quietMs = 1_000;
  * Logs the errors that `apply` throws. A throw can be a normal answer. But if `apply` throws on only one server, that
  * server diverges, and this log line gives the cause.
  */
-export class Thrown {
+export class ThrowLogger {
   readonly #ports: Ports;
   /** The kinds of warning that have been logged already. Each is logged only once per start. */
   readonly #warned = new Set<string>();

@@ -5,7 +5,7 @@
 //
 // - `Periods` says at which heights digests are taken.
 // - `Comparison` keeps the evidence and the reports, and lets `judge` decide by them.
-// - `Standing` turns the result into a state, such as `disputed` or `diverged`, and tells the operator.
+// - `DivergenceTracker` turns the result into a state, such as `disputed` or `diverged`, and tells the operator.
 //
 // A healthy server must never be judged to have diverged, so this file also decides which observations cannot be
 // trusted. Say that a command throws on S1, which then crashes before it has recorded that. After the restart, an
@@ -23,9 +23,9 @@ import type { Host } from '../ports/library-host.js';
 import type { Ports } from '../ports/ports.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { Divergence } from '../status.js';
-import { Comparison, comparisonFrom, type Self } from './comparison.js';
+import { Comparison, comparisonFrom, type LocalServer } from './comparison.js';
 import { hasCommandsIn, Periods } from './periods.js';
-import { Standing } from './standing.js';
+import { DivergenceTracker } from './standing.js';
 
 /** How long a server collects further evidence before it sends its next report. */
 const reportMs = 300;
@@ -45,10 +45,10 @@ export class Comparer {
   readonly #ports: Ports;
   readonly #machine: ComparedMachine;
   readonly #host: Host;
-  readonly #self: Self;
+  readonly #self: LocalServer;
   readonly #alarm: Alarm;
   readonly #periods: Periods;
-  readonly #standing: Standing;
+  readonly #tracker: DivergenceTracker;
   /**
    * The blocks that may have been applied before this start, but whose outcomes are not on record. If the application's
    * state already includes them, `apply` may skip their commands, so a missing throw proves nothing.
@@ -86,12 +86,12 @@ export class Comparer {
     const isOwn = saved?.disk === identity.disk;
     this.#comparison = new Comparison(this.#self, isOwn ? saved : comparisonFrom(Math.max(log.head.height, after)));
     this.#comparison.addGap(this.#startGap);
-    this.#standing = new Standing(ports, this.#comparison, isOwn && saved.isDisputed === true);
+    this.#tracker = new DivergenceTracker(ports, this.#comparison, isOwn && saved.isDisputed === true);
   }
 
   /** The divergence to show in the status: a final verdict against this server, or a dispute that has lasted. */
   get finding(): Divergence | undefined {
-    return this.#standing.finding;
+    return this.#tracker.finding;
   }
 
   get saved(): SavedComparer {
@@ -108,7 +108,7 @@ export class Comparer {
 
   /** Whether this server's state may be wrong: a majority has contradicted it, or a difference is still undecided. */
   get isInDoubt(): boolean {
-    return this.#standing.name !== 'agreeing';
+    return this.#tracker.name !== 'agreeing';
   }
 
   /** Whether this server knows of a difference that no majority has decided, however new it is. */
@@ -198,18 +198,18 @@ export class Comparer {
     // A verdict becomes final only once the server has caught up, because a later block may retract the evidence.
     if (comparison.verdict && this.#host.hasLatestLog) comparison.confirmVerdict();
     const wasInDoubt = this.isInDoubt;
-    this.#standing.follow(comparison);
+    this.#tracker.follow(comparison);
     // Save every change of doubt. If this instance is removed, its next start must know whether its state may be wrong,
     // so that it does not rejoin with that state.
     if (this.isInDoubt !== wasInDoubt) this.#host.save();
-    this.#announce();
-    if (this.#host.hasLatestLog) this.#standing.warnOfPeers(comparison);
+    this.#publishFinding();
+    if (this.#host.hasLatestLog) this.#tracker.warnOfPeers(comparison);
     this.#wake();
   }
 
   /** Called after the replay. Logs any divergence that is already known, and starts the timer that sends reports. */
   goLive(): void {
-    this.#standing.logFinding();
+    this.#tracker.logFinding();
     if (this.#awaitsRetractions) this.#host.catchUp();
     this.#wake();
   }
@@ -228,17 +228,17 @@ export class Comparer {
     if (!this.#host.isLive) return; // `goLive` will set the timer again
     if (!this.#host.isAtHead) return this.#wake();
     if (this.#periods.isIdle) this.#takeDigest();
-    const standing = this.#standing;
-    standing.follow(this.#comparison);
-    if (standing.name === 'suspected') this.#host.catchUp();
+    const tracker = this.#tracker;
+    tracker.follow(this.#comparison);
+    if (tracker.name === 'suspected') this.#host.catchUp();
     else this.#sendReport();
-    this.#announce();
-    if (this.#isDigestDue || standing.name === 'differing') this.#wake();
+    this.#publishFinding();
+    if (this.#isDigestDue || tracker.name === 'differing') this.#wake();
   }
 
   #sendReport(): void {
     if (this.#isSending) return;
-    const report = this.#comparison.reportDue(this.#standing.name === 'disputed');
+    const report = this.#comparison.reportDue(this.#tracker.name === 'disputed');
     if (!report) return;
     const stop = this.#host.announce({ type: 'report', report }, () => {
       this.#isSending = false;
@@ -274,8 +274,8 @@ export class Comparer {
   }
 
   /** Logs a change of the divergence status, and writes it to disk at once, so that a restart does not forget it. */
-  #announce(): void {
-    const hasChanged = this.#standing.announce(this.#comparison);
+  #publishFinding(): void {
+    const hasChanged = this.#tracker.announce(this.#comparison);
     if (!hasChanged) return;
     this.#host.save();
     this.#ports.invoke({ type: 'flush' });

@@ -7,7 +7,7 @@
 //   one does not.
 // - A *witness* is a server with its latest report in the log.
 // - A *difference* is the first place where a witness contradicts this server. While no majority has decided it, it is
-//   a *dispute*, which `Standing` shows only once it has lasted.
+//   a *dispute*, which `DivergenceTracker` shows only once it has lasted.
 // - A *verdict* is a difference in which a majority of the voters agrees against this server.
 // - A *retraction* voids all evidence up to a height, because an operator has accepted other outcomes there.
 import { createHash } from 'node:crypto';
@@ -33,7 +33,7 @@ export interface Dispute {
   readonly servers: readonly NodeId[];
 }
 
-export interface Self {
+export interface LocalServer {
   readonly id: NodeId;
   readonly disk: string;
   readonly version: VersionTag;
@@ -59,14 +59,14 @@ export class Comparison {
   isFinal: boolean;
   /** Evidence up to this height is void, because a server has changed outcomes with `acceptChangedOutcomes`. */
   retractedUpTo: number;
-  readonly #self: Self;
+  readonly #self: LocalServer;
   /** This server's evidence. The field `to` is not kept current here; the getter `#own` fills it in from `#height`. */
   #evidence: Evidence;
   #height: number;
   #witnesses: readonly Witness[];
   #matchedAt: number;
 
-  constructor(self: Self, { own, witnesses, matchedAt, retractedUpTo, verdict, isFinal = false }: SavedComparison) {
+  constructor(self: LocalServer, { own, witnesses, matchedAt, retractedUpTo, verdict, isFinal = false }: SavedComparison) {
     this.#self = self;
     this.#evidence = own;
     this.#height = own.to;

@@ -9,7 +9,7 @@ import type { VersionTag } from '../encoding/version-tag.js';
 import { agree, differ, digestAt, outcomesAt } from './evidence.js';
 import type { Observation } from './evidence.js';
 
-export interface Case {
+export interface JudgeInput {
   readonly self: NodeId;
   readonly version: VersionTag;
   readonly own: Evidence;
@@ -44,19 +44,19 @@ interface Answer {
 }
 
 /** Compares this server's evidence with the reports. Heights go in order, so a verdict names the first difference. */
-export function judge(given: Case): Judgement {
+export function judge(given: JudgeInput): Judgement {
   return new Trial(given).run();
 }
 
 class Trial {
-  readonly #case: Case;
+  readonly #case: JudgeInput;
   readonly #witnesses: Map<NodeId, Witness>;
   #settledUpTo: number;
   #matchedAt: number;
   /** The height of the first block whose outcomes no majority has agreed on. */
   #firstOpen = Infinity;
 
-  constructor(given: Case) {
+  constructor(given: JudgeInput) {
     this.#case = given;
     this.#witnesses = new Map(given.witnesses.map((witness) => [witness.server, witness]));
     this.#settledUpTo = given.own.from;
@@ -66,7 +66,7 @@ class Trial {
   run(): Judgement {
     let verdict: Difference | undefined;
     for (const question of this.#questions()) {
-      verdict = this.#hear(question);
+      verdict = this.#decide(question);
       if (verdict) break;
     }
     const witnesses = [...this.#witnesses.values()];
@@ -90,7 +90,7 @@ class Trial {
   }
 
   /** Compares all servers' answers to one question. Returns a verdict if a majority contradicts this server. */
-  #hear(question: Question): Difference | undefined {
+  #decide(question: Question): Difference | undefined {
     const { self, own } = this.#case;
     const answers = this.#answersTo(question);
     const quorum = Math.max(this.#case.quorum, ...answers.map(({ witness }) => witness.report.quorum));

@@ -21,7 +21,7 @@ const disputeMs = 3_000;
  *   blocks. A later one may retract that evidence, so it asks the leader, and does not show or report the verdict yet.
  * - `diverged`: the verdict is final. Unless `onDivergence` is `warn`, the server refuses calls, snapshots and backups.
  */
-export type StandingName = 'agreeing' | 'differing' | 'disputed' | 'suspected' | 'diverged';
+export type DivergenceState = 'agreeing' | 'differing' | 'disputed' | 'suspected' | 'diverged';
 
 /**
  * The states that may follow each one.
@@ -34,7 +34,7 @@ export type StandingName = 'agreeing' | 'differing' | 'disputed' | 'suspected' |
  * - From `suspected` or `diverged` to any other: `acceptChangedOutcomes` has retracted the evidence, or a snapshot has replaced
  *   the state together with its comparison.
  */
-const successors: Readonly<Record<StandingName, readonly StandingName[]>> = {
+const successors: Readonly<Record<DivergenceState, readonly DivergenceState[]>> = {
   agreeing: ['differing', 'suspected', 'diverged'],
   differing: ['agreeing', 'disputed', 'suspected', 'diverged'],
   disputed: ['agreeing', 'suspected', 'diverged'],
@@ -43,11 +43,11 @@ const successors: Readonly<Record<StandingName, readonly StandingName[]>> = {
 };
 
 /** Derives the server's state from a {@link Comparison}, and measures how long a difference has lasted. */
-export class Standing {
+export class DivergenceTracker {
   /** The value of `status().divergence`. It is set only while the server is `disputed` or `diverged`. */
   finding: Divergence | undefined;
   readonly #ports: Ports;
-  #name: StandingName;
+  #name: DivergenceState;
   /** When the server entered its present state. */
   #since: Time;
   #divergedPeers = new Set<NodeId>();
@@ -64,7 +64,7 @@ export class Standing {
     this.finding = this.#findingIn(comparison);
   }
 
-  get name(): StandingName {
+  get name(): DivergenceState {
     return this.#name;
   }
 
@@ -123,7 +123,7 @@ export class Standing {
 }
 
 /** The state that follows from the evidence alone. */
-function nameFor({ verdict, isFinal, dispute }: Comparison): Exclude<StandingName, 'disputed'> {
+function nameFor({ verdict, isFinal, dispute }: Comparison): Exclude<DivergenceState, 'disputed'> {
   if (verdict) return isFinal ? 'diverged' : 'suspected';
   return dispute ? 'differing' : 'agreeing';
 }

@@ -18,7 +18,7 @@ const defaultLeastLogBytes = 4 << 20;
  * Limits the wait for a turn to take a snapshot, so that a peer whose snapshot hangs cannot fill this disk. Once the
  * log is `logs` times its usual size, this server overtakes one peer in the queue for each `ms` that it has waited.
  */
-const patience = { ms: 60_000, logs: 4 };
+const turnWaitLimit = { ms: 60_000, logs: 4 };
 /** A warning is logged if a snapshot takes longer than this. */
 const slowMs = 60_000;
 /**
@@ -118,7 +118,7 @@ export class SnapshotTaker {
     if (this.#requests.length > 0) this.#answerRequests();
     if (this.#requests.length > 0) return true;
     const keepsLog = this.#comparer.hasOpenDifference && this.#logBytes < disputedLogBytes;
-    const isPossible = this.#function !== undefined && head.height >= this.#mayIncludeUpTo && !keepsLog;
+    const isPossible = this.#snapshotFunction !== undefined && head.height >= this.#mayIncludeUpTo && !keepsLog;
     const { snapshotEvery, leastLogBytes = defaultLeastLogBytes } = this.#machine;
     if (snapshotEvery !== undefined) return isPossible && head.index - this.#index >= snapshotEvery;
     const logs = this.#logBytes / Math.max(leastLogBytes, this.#ports.context.snapshots.current?.bytes ?? 0);
@@ -126,7 +126,7 @@ export class SnapshotTaker {
       this.turns.leave();
       return false;
     }
-    return this.turns.ask(head, logs >= patience.logs ? patience.ms : Infinity);
+    return this.turns.ask(head, logs >= turnWaitLimit.logs ? turnWaitLimit.ms : Infinity);
   }
 
   /** Begins a snapshot of the state at `head`. No block may be applied until the owner's `onRead` is called. */
@@ -136,7 +136,7 @@ export class SnapshotTaker {
     this.countFrom(head);
     this.#slowAlarm.set(this.#ports.clock.now() + slowMs);
     this.#writer = new SnapshotWriter(this.#ports, {
-      snapshot: this.#function!,
+      snapshot: this.#snapshotFunction!,
       head,
       prelude: this.#owner.prelude(this.#versions.common),
       chunkBytes: this.#machine.chunkBytes ?? 512 << 10,
@@ -172,7 +172,7 @@ export class SnapshotTaker {
    * The `snapshot` function to use. While an earlier version is active, it is that version's function, because older
    * servers must be able to restore every snapshot, and so must this server after a rollback.
    */
-  get #function(): SnapshotFunction | undefined {
+  get #snapshotFunction(): SnapshotFunction | undefined {
     if (!this.#versions.isWaiting) return this.#machine.snapshot;
     const { inForce } = this.#versions.history;
     return this.#machine.earlierVersions?.find(({ version }) => tagOf(version) === inForce)?.snapshot;
@@ -183,7 +183,7 @@ export class SnapshotTaker {
   }
 
   #answerRequests(): void {
-    if (this.#function) return this.#answer(this.#storedHeight, { threw: false, value: undefined });
+    if (this.#snapshotFunction) return this.#answer(this.#storedHeight, { threw: false, value: undefined });
     const problem = this.#versions.isWaiting
       ? `earlierVersions: the active version has no \`snapshot\`, and ${this.#versions.problem}`
       : 'snapshot: is missing, so this server takes no snapshots';
