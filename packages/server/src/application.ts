@@ -19,21 +19,31 @@ import type { ServedProtocol } from './served-protocol.js';
 
 /** Everything that `startServer` needs from an application. */
 export interface Application<P extends ServedProtocol> {
-  /** What all servers must agree on before they talk: a peer with another one is refused. */
+  /**
+   * A summary of the configuration that all servers must share. A peer with a different fingerprint is refused a link.
+   */
   readonly fingerprint: string;
-  /** @internal Other fingerprints that it accepts, until it sets them anew. */
+  /**
+   * @internal Further fingerprints that this server accepts from peers, until `Members.setFingerprint` replaces them.
+   */
   readonly alternativeFingerprints?: readonly string[] | undefined;
-  /** Words the refusal of a peer that has another fingerprint, in at most 200 characters. The peer logs it. */
+  /**
+   * Explains why a peer with the fingerprint `theirs` is refused, in at most 200 characters. The peer logs this text.
+   */
   explainFingerprint?(theirs: string, peer: NodeId): string;
   /** @internal Called each time that a peer is refused because it has another fingerprint. */
   onOtherFingerprint?(): void;
-  /** @internal Whether a peer shares no data with this server, and so may have bootstrapped separately. */
+  /**
+   * @internal Whether a peer may have another cluster id, because it shares no data with this server and bootstraps
+   * separately.
+   */
   mayHaveOtherId?(peer: NodeId): boolean;
-  /** Peers that speak only older link versions are refused. The answer may rise while the server runs. */
+  /** The oldest version of the peer protocol that this server accepts. The result may rise while the server runs. */
   oldestLinkVersion?(): number | undefined;
   /**
-   * Set if servers come and go: the links then follow `Members.setPeers`, and accept unknown servers as guests. `join` holds the
-   * addresses (`host:port`) at which a new server asks for the members; it is empty for a founder.
+   * Set if the membership can change. The links then follow `Members.setPeers`, and accept unknown servers as guests.
+   * `join` holds the addresses (`host:port`) at which a new server asks for the members; it is empty for an initial
+   * member.
    */
   readonly dynamic?: { readonly join: readonly string[]; readonly instances?: Instances | undefined };
   readonly store: StoreConfiguration;
@@ -41,117 +51,169 @@ export interface Application<P extends ServedProtocol> {
   beforeRecovery?(access: PeerAccess): Promise<void>;
   readonly definition: MachineDefinition<P>;
   readonly codec: MessageCodec<P['message']>;
-  /** Describes a message for people. It must return the same on the sender and the receiver. */
+  /**
+   * Returns a short description of a peer message for traces. The text must be the same on the sender and the receiver.
+   */
   subjectOf(message: P['message']): string;
   /** @internal Describes the contents of messages, and what this server does with them. */
   readonly narrator?: Narrator<P>;
   /**
-   * During a silence, returns the part of a peer message that is still sent, or undefined to drop it. By default the
-   * whole message is sent, unless the whole server is silent.
+   * Filters outgoing peer messages while the admin service has silenced the server or a register, to inject a fault.
+   * Returns the part that is still sent, or undefined to drop the message. By default, messages are dropped only if the
+   * whole server is silenced.
    */
   readonly audiblePart?: (message: P['message'], mutes: (topic: Topic) => boolean) => P['message'] | undefined;
   /**
-   * The register that a silence is about. Throws `SynodError` `unknown_key` or `unknown_token`. Without it, only the
-   * whole server can be silent.
+   * Maps a key or token that the admin service wants to silence to the key of its register. Throws `SynodError`
+   * `unknown_key` or `unknown_token`. Without this function, only the whole server can be silenced.
    */
   readonly silenceKey?: (subject: SilenceSubject) => string;
   /** Types of messages and commands that failpoints are named after. */
   readonly failpointTypes: readonly (P['message'] | P['command'])['type'][];
   /** The gate through which requests reach the machine. It opens when the server starts, and closes when it stops. */
   readonly door: RequestGate<P>;
-  /** What is served beside the links to peers and the admin service. */
+  /** The application's gRPC services. The server adds the peer, node and admin services itself. */
   readonly services: readonly GrpcService[];
-  /** Observes the outputs that the machine releases. Times and writes are measured without it. */
+  /**
+   * Gets each output of the state machine once its writes are durable. The server's timing metrics do not depend on
+   * this observer.
+   */
   readonly observer?: Pick<Observer<P>, 'released'>;
   /** Permanently assigns a new disk and address to another server. Without it, servers cannot be replaced. */
   replace?(replacement: Replacement): Promise<Replaced>;
-  /** Without it a server of this kind has no backups. */
+  /** How to take a consistent backup. If this is omitted, the server refuses requests for backups. */
   readonly backup?: {
-    /** A backup needs the stores of a majority of each of these. Empty if one store is enough after the `barrier`. */
+    /**
+     * The groups of servers that replicate the same data. A backup needs the stores of a majority of each group. Empty
+     * if one store is enough after `barrier`.
+     */
     readonly replicaSets: readonly (readonly NodeId[])[];
-    /** What the stores of one backup must have in common. Default: the fingerprint. */
+    /** A value that must be equal for all stores in one backup. Default: the application's fingerprint. */
     readonly fingerprint?: string;
     /** Resolves when the store holds all that was acknowledged before the call. */
     barrier?(): Promise<void>;
-    /** Whether the disk is not admitted and holds no data. It then takes the generation of a restored cluster. */
+    /**
+     * Whether the disk holds no data and its peers have not admitted it. Only such a disk may adopt a restored
+     * cluster's generation, which is the id of the backup that the cluster was restored from.
+     */
     isEmpty(): Promise<boolean>;
   };
-  /** @internal Once its disk is admitted, it logs by itself why it cannot serve, and when it can again. */
+  /**
+   * @internal Whether the application logs its own readiness problems once its disk is admitted, so that the server
+   * need not.
+   */
   readonly logsReadiness?: boolean;
-  /** @internal Whether what has ended the server is a removal on which nobody has to act. */
+  /**
+   * @internal Whether `cause` is an expected removal from the cluster. The server's end is then logged as information,
+   * and not as fatal.
+   */
   isRoutineEnd?(cause: Error): boolean;
   /** Whether the server is ready, for `GET /health`. A rejection counts as not ready. */
   ready(): Promise<boolean>;
   /**
-   * How far the server is, for `/readyz`, `/metrics` and `synod status`. Asked only while the gate is open, and must not
-   * write. `responds`: whether a member, this one included, can be counted towards a majority now.
+   * Reports the server's replication state for `/readyz`, `/metrics` and `synod status`. Called only while the request
+   * gate is open, and must not write. `responds` tells whether a member, this one included, can be counted towards a
+   * majority now.
    */
   progress?(responds: (member: NodeId) => boolean): Progress | Promise<Progress>;
-  /** @internal What it adds to `/metrics`. */
+  /** @internal Returns the application's own gauges for `/metrics`. */
   gauges?(): readonly Gauge[];
-  /** What was found in the store, for the event `server-started`. Asked once the gate is open. */
+  /**
+   * Describes the state that was recovered from the store, for the event `server-started`. Called once the request gate
+   * is open.
+   */
   recovered(): Promise<Recovered>;
-  /** Begins what runs beside the machine. Called once, when the gate is open. */
+  /** Starts the application's background work. Called once, when the server begins to accept requests. */
   started?(): void;
-  /** Ends what runs beside the machine, such as worker threads. Called once, however the server or its start ends. */
+  /**
+   * Ends the application's background work, such as worker threads. Called once when the server stops, fails or cannot
+   * start.
+   */
   close?(): void | Promise<void>;
 }
 
-/** Finds identical instances, in place of `join`. */
+/**
+ * The application's hooks for discovering its peers, if all servers have the same configuration. Used in place of
+ * `join`.
+ */
 export interface Instances {
-  /** The DNS name of their service, if they have one. */
+  /** The DNS name under which the instances are listed, if there is one. */
   readonly name?: string | undefined;
-  /** Each as `host:port`. It is called about every second while `isNeeded`, and otherwise every ten. It may reject. */
+  /**
+   * Looks up the instances' addresses, each as `host:port`. Called about every second while `isNeeded` is true, and
+   * otherwise every ten seconds. May reject.
+   */
   addresses(): Promise<readonly string[]>;
   isNeeded(): boolean;
-  /** Receives the servers at all of these addresses, or what is wrong. */
+  /**
+   * Receives the result of the discovery: the ids of the servers at all listed addresses, or a message that says what
+   * is wrong.
+   */
   found(result: readonly NodeId[] | string, findings?: Findings): void;
   /** @internal */
   log?(): LogState;
 }
 
-/** What an application needs to compare its store with its peers' outside the links. */
+/**
+ * The store and the certificates that `beforeRecovery` gets, so that it can compare the store with the peers' before
+ * links exist.
+ */
 interface PeerAccess {
   readonly storage: Pick<Storage, 'get'>;
   readonly tls: ServerTls | undefined;
 }
 
-/** How far a server is. An application leaves out what does not apply to it. Counts begin at the start of the process. */
+/**
+ * A server's replication state and health. An application omits the fields that do not apply. Counters start with the
+ * process.
+ */
 export interface Progress {
-  /** Default: a majority of all members responds. */
+  /** Whether the server can reach a quorum. By default, that is true if a majority of all members responds. */
   readonly hasMajority?: boolean;
-  /** Another reason why the server should get no requests, such as being far behind. */
+  /** A reason, other than a missing majority, why the server should get no requests, such as being far behind. */
   readonly problem?: string | undefined;
-  /** What it waits for while it does not take part, if that is more than its peers or a recovery. */
+  /**
+   * Why the server does not take part in the protocol yet. Replaces the default explanation, that it waits for its
+   * peers or their data.
+   */
   readonly whyNotAdmitted?: string | undefined;
-  /** @internal Why linked peers do not record its disk. */
+  /** @internal The reasons that linked peers have given for refusing to record this server's disk. */
   readonly refusals?: readonly string[];
-  /** What needs an operator's attention although the server may get requests. */
+  /** A problem that needs an operator's attention, but does not make the server unready. */
   readonly warning?: string | undefined;
-  /** Whether a majority contradicts its state (`diverged`), or servers differ without one (`disputed`). */
+  /**
+   * The result of comparing states: `diverged` if a majority contradicts this server, and `disputed` if servers differ
+   * but no state has a majority.
+   */
   readonly divergence?: { readonly verdict: 'none' | 'disputed' | 'diverged'; readonly message?: string };
   /** The versions of a replica's application. */
   readonly versions?: NodeStatus['versions'];
-  /** The number of its layout of registers, and whether the change to it is unfinished here. */
+  /**
+   * The number of the server's layout, which assigns registers to nodes, and whether the server is still changing to
+   * that layout.
+   */
   readonly layout?: { readonly number: number; readonly isChanging: boolean };
-  /** The last block that is committed here. */
+  /** The height of the last block that this server has committed. */
   readonly height?: number;
-  /** The time of that block, or 0 if it has none. With it, the server warns of clocks that differ. */
+  /**
+   * The timestamp of the last committed block, or 0 if it has none. If this is set, the server warns when clocks
+   * disagree.
+   */
   readonly chainTime?: number;
-  /** How many committed blocks it knows of and has not applied. */
+  /** How many committed blocks the server knows of but has not applied. */
   readonly lag?: number;
   /** The Paxos rounds (phase 1) that this server has started. */
   readonly rounds?: number;
   readonly leader?: { readonly id: NodeId | undefined; readonly changes: number };
-  /** Whether it is a member without a vote. */
+  /** Whether this server is a member without a vote. */
   readonly isLearner?: boolean;
   /** The number of members, by role. */
   readonly members?: Readonly<Record<string, number>>;
-  /** How many snapshots it has stored, and the height and size of the last one. */
+  /** How many snapshots the server has stored, and the height and size of the last one. */
   readonly snapshots?: { readonly count: number; readonly height: number; readonly bytes: number };
 }
 
-/** What a store held, as text and as fields of an event. */
+/** A summary of the state that a server has recovered from its store, as the text and the fields of a log event. */
 export interface Recovered {
   readonly text: string;
   readonly fields: Readonly<Record<string, string>>;

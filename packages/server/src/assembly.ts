@@ -34,10 +34,10 @@ import { checkJoin, type ServerOptions } from './options.js';
 import type { ServedProtocol } from './served-protocol.js';
 import { openTls } from './tls.js';
 
-/** How many decided requests are kept one by one, for `Performance`. */
+/** How many completed requests the metrics keep individual records of, for the `Performance` call. */
 const keepRequests = 100_000;
 
-/** The parts of a server that need neither the network nor the disk to be made. */
+/** The parts of a server that can be constructed before it binds a port or opens its store. */
 export interface Assembly<P extends ServedProtocol> extends Instruments {
   readonly application: Application<P>;
   readonly links: PeerLinks<P['message']>;
@@ -54,17 +54,20 @@ export interface Assembly<P extends ServedProtocol> extends Instruments {
   readonly security: Security;
 }
 
-/** What the listener and the links share. */
+/** The certificates and the log of refused connections, which the gRPC listener and the links to peers share. */
 interface Security {
   readonly tls: ServerTls | undefined;
   readonly refusals: RefusalLog;
 }
 
-/** The ways to end a server, apart from failures of its machine or storage. */
+/**
+ * The callbacks through which the assembled parts end the server. Failures of the state machine or the storage take
+ * another path.
+ */
 export interface Ends {
-  /** The admin service's shutdown. */
+  /** Stops the server gracefully. Called when the admin service is asked to shut it down. */
   readonly stop: () => void;
-  /** A peer says that another disk has taken its place. */
+  /** Fails the server. Called when a peer reports that another disk has taken this server's place in the cluster. */
   readonly replaced: (reason: string) => void;
 }
 
@@ -83,7 +86,8 @@ export function assemble<P extends ServedProtocol>(
   const members = new Members(options, events);
   const roleOf = rolesFor(options, (): readonly string[] => {
     if (!application.dynamic?.instances) return members.ids;
-    // Anybody may answer at a discovered address, so that gives no role.
+    // Leave out the servers that were only discovered: anybody may answer at such an address, so that must not grant
+    // the peer role.
     return members.addresses.map(({ id }) => id).concat(tls?.service ?? []);
   });
   const audit = new AuditLog(events);
@@ -175,7 +179,10 @@ function linksOf<P extends ServedProtocol>(
   return links;
 }
 
-/** The part of a message to a peer that no silence withholds; undefined if none. */
+/**
+ * Returns the part of a peer message that may be sent despite the silences that the admin service has injected, or
+ * undefined if none.
+ */
 function audibleOf<P extends ServedProtocol>(
   message: P['message'],
   { audiblePart = unlessSilent }: Application<P>,

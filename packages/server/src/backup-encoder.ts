@@ -1,4 +1,4 @@
-// The format is described in docs/internals/stored-formats.md.
+// Encodes backup files, whose format is described in docs/internals/stored-formats.md.
 import { createHash } from 'node:crypto';
 import { ByteWriter } from '@synod/kernel';
 
@@ -9,7 +9,10 @@ const frameTypes = { time: 0x54, store: 0x53, records: 0x52 } as const;
 
 export const backupFormat = { version, magic, frameHeadBytes, frameTypes };
 
-/** Returns the parts of a backup file. They must be written in the order of the calls. */
+/**
+ * Encodes a backup file part by part, and keeps a running checksum. The parts must be written in the order of the
+ * calls.
+ */
 export class BackupEncoder {
   readonly #hash = createHash('sha256');
   readonly #time = new ByteWriter().text(new Date().toISOString()).finish();
@@ -29,7 +32,10 @@ export class BackupEncoder {
     return this.#frame(frameTypes.records, writer.finish());
   }
 
-  /** Fills the last block. It repeats the time with zeros after it, which every release skips. */
+  /**
+   * Returns a frame that pads the file to a multiple of `blockBytes`. It is a second time frame with trailing zeros,
+   * which every release ignores.
+   */
   padding(blockBytes: number): Buffer {
     const zeros = blockBytes - ((this.#length + frameHeadBytes + this.#time.length) % blockBytes);
     return this.#frame(frameTypes.time, Buffer.concat([this.#time, Buffer.alloc(zeros)]));

@@ -7,7 +7,10 @@ import { pagesOf } from './internal/backup.js';
 import type { EventLog } from './observation/event-log.js';
 import type { ServedProtocol } from './served-protocol.js';
 
-/** A server's part in backups: it sends its store, and keeps to the generation that a restore gave its cluster. */
+/**
+ * Streams a server's store for a backup. Also loads the cluster's generation, the id of the backup that it was restored
+ * from, which keeps the restored servers from linking to those of the old cluster.
+ */
 export class Backups<P extends ServedProtocol> {
   readonly #application: Application<P>;
   readonly #links: PeerLinks<P['message']>;
@@ -22,12 +25,15 @@ export class Backups<P extends ServedProtocol> {
     this.#events = events;
   }
 
-  /** Must be called before the links start. */
+  /**
+   * Loads the id of the backup that the store was restored from, if any. Call it before the links start, whose
+   * handshakes carry that id.
+   */
   open(storage: LevelStorage): void {
     this.#storage = storage;
     const stored = storage.get(generationKey);
     if (stored) this.#generation.id = new TextDecoder().decode(stored);
-    // While the server starts or stops the question fails. The handshake is repeated.
+    // `#adopt` may fail while the server starts or stops. That is harmless, because the next handshake calls it again.
     else this.#generation.onOther = (generation) => void this.#adopt(generation, storage).catch(() => {});
   }
 
@@ -59,18 +65,23 @@ export class Backups<P extends ServedProtocol> {
       const message = `the store of ${server} is damaged: ${error.message}. ${this.#application.store.whenDamaged}`;
       throw new SynodError('corrupt', message, { cause: error });
     }
-    // The scan included writes in flight. If a crash lost them, the server could decide otherwise before its peers are read.
+    // Wait until all earlier writes are durable, because the scan included writes in flight. If a crash lost them, the
+    // server could contradict this part of the backup before the stores of its peers are read.
     await new Promise<void>((resolve, reject) => storage.write([], (error) => (error ? reject(error) : resolve())));
   }
 
-  /** An empty disk cannot know that its cluster was restored, so it takes the generation of peers of earlier releases. */
+  /**
+   * Lets an empty disk join a restored cluster whose servers run an earlier release. The disk cannot know which backup
+   * the cluster was restored from, so it copies that backup's id (`generation`) from a peer.
+   */
   async #adopt(generation: string, storage: LevelStorage): Promise<void> {
     if (!(await this.#application.backup?.isEmpty()) || this.#generation.id !== undefined) return;
-    // Writes are ordered, so this one is durable before anything that the new peers send. The next write reports a failure.
+    // There is no need to wait. Writes are ordered, so this one is durable before any data from the new peers. If it
+    // fails, the next write reports that.
     storage.write([{ key: generationKey, value: new TextEncoder().encode(generation) }], () => {});
     this.#generation.id = generation;
     this.#generation.onOther = undefined;
-    // Links to peers of the former generation end, and the others are dialled at once.
+    // Reconnect all links, so that they repeat their handshakes with the new generation at once.
     const { allowed } = this.#links;
     this.#links.switchLinks(allowed, false);
     this.#links.switchLinks(allowed, true);

@@ -5,8 +5,9 @@ import { alone, isAlone } from './internal/alone.js';
 import type { ServerOptions } from './options.js';
 
 /**
- * Opens a server's store. One that began alone takes the name of an instance's cluster before any peer can join it, and from
- * then on cannot be opened alone. Rejects with `DataDirectoryError`, which says how to open the store of another cluster.
+ * Opens a server's store. If a single-node store is opened with `discover` (`isInstance`), it is renamed to the new
+ * cluster before any peer can join, and can never be opened as a single-node store again. Rejects with
+ * `DataDirectoryError`; for the store of another cluster, the message says how to open it.
  */
 export async function claimStore(
   options: ServerOptions,

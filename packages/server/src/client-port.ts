@@ -6,7 +6,7 @@ import type { EventLog } from './observation/event-log.js';
 import type { ServerOptions } from './options.js';
 import { warnOfPlainText } from './tls.js';
 
-/** `id`, `tls` and `access` are those of the server. */
+/** The options of a port for clients. Pass the same `id`, `tls` and `access` as to the server itself. */
 export interface ClientPortOptions
   extends
     Pick<ServerOptions, 'id' | 'tls' | 'access'>,
@@ -14,7 +14,7 @@ export interface ClientPortOptions
       GrpcHostOptions,
       'address' | 'isSocket' | 'services' | 'limits' | 'backlog' | 'acceptsUrlAuthority' | 'etcdVersion' | 'probedState'
     > {
-  /** Overrides the setting of `tls` for this port. */
+  /** Whether clients of this port must present a certificate. Overrides `tls.clientCertificate`. */
   readonly clientCertificate?: ServerCertificates['clientCertificate'];
   /** Receives refused connections, failures, denials and admin calls. */
   readonly events: Pick<EventLog, 'add'>;
@@ -34,7 +34,7 @@ export async function openClientPort(options: ClientPortOptions): Promise<Client
     const { ca, cert, key } = current;
     return { ca, cert, key, clientCertificate: clientCertificate ?? current.clientCertificate };
   };
-  // The server's own port has checked whom the certificate names, and logs renewals and expiry.
+  // Skip the check for the server's id and all logging: the peer port uses the same certificate, and does both already.
   const tls = given && new ServerTls(certificates, id, () => {}, {});
   const audit = new AuditLog(events);
   const report: GrpcHostOptions['report'] = (...event) => events.add(...event);

@@ -7,24 +7,30 @@ import { LevelStorage, type DiskIo, type StoreIdentity } from '@synod/storage';
 import { storeErrors } from '@synod/storage/internal/error-fields';
 import { ensureWritable } from './writable.js';
 
-/** The store in a data directory. */
+/** Returns the path of the store's folder in a data directory. */
 export const storeIn = (directory: string): string => join(directory, 'store');
 /** Where a restore builds the store. It becomes the store by a rename, when it is complete. */
 export const unfinishedStoreIn = (directory: string): string => join(directory, 'store.restoring');
 export const logIn = (directory: string): string => join(directory, 'server.log');
 
-/** The configuration that the store was made with, outside the keys of the machine. */
+/**
+ * The key under which a store records the configuration that it was created with. It lies outside the state machine's
+ * keys.
+ */
 export const configurationKey = 'server/configuration';
-/** Names the backup that the cluster was restored from. Absent if it never was. */
+/**
+ * The key of the record with the id of the backup that the cluster was restored from. A cluster that was never restored
+ * has none.
+ */
 export const generationKey = historyRecord.generationKey;
 
 /**
  * The settings that a store was created with. They must not change, because servers that differ in them cannot agree.
  */
 export interface StoreConfiguration {
-  /** Names the records of the machine and their version. */
+  /** The name and version of the format of the state machine's records, such as `ledger-2`. */
   readonly format: string;
-  /** Saved in the store, and compared at every later start. */
+  /** The settings as text. This is saved when the store is created, and passed to `difference` at every later start. */
   readonly configuration: string;
   /**
    * Describes how the stored configuration conflicts with this one, as text that follows `was created with`; undefined
@@ -43,7 +49,7 @@ export interface StoreConfiguration {
 export interface StoreUpgrade {
   /** The older format. */
   readonly from: string;
-  /** Judges the stored configuration until the upgrade has finished, in place of `StoreConfiguration.difference`. */
+  /** Replaces `StoreConfiguration.difference` for checking the stored configuration until the upgrade has finished. */
   readonly difference?: StoreConfiguration['difference'];
   /**
    * Rewrites the records, and resolves when all its writes are durable. After a kill it runs again on whatever it had written,
@@ -154,7 +160,8 @@ function halfUpgraded({ from }: StoreUpgrade, format: string): string {
 
 async function upgradeStore(storage: LevelStorage, upgrade: StoreUpgrade, format: string): Promise<void> {
   await storage.setFormat(halfUpgraded(upgrade, format));
-  // The migration's writes get an epoch of their own. Otherwise they would make up for the writes that an old backup lacks.
+  // Record a new epoch, which identifies this process's writes, before migrating. Peers detect an outdated copy of a
+  // disk by its write numbers, and the migration's writes could otherwise pass for the writes that such a copy lacks.
   const detector = new RollbackDetector(storage.opening, storage.get(rollbackDetectorKey));
   await write(storage, rollbackDetectorKey, detector.record());
   await upgrade.run(storage);

@@ -12,7 +12,7 @@ interface ServerParts extends DiscoveryOptions {
   readonly links: Pick<PeerLinks<unknown>, 'connected' | 'missing' | 'addressOf' | 'refusalOf' | 'histories'>;
 }
 
-/** For an application that does not report its log. */
+/** The log state that discovery assumes if the application has no `Instances.log`. */
 const noLog: LogState = {
   height: 0,
   isSoleVoter: false,
@@ -22,9 +22,12 @@ const noLog: LogState = {
   pledgedDisks: [],
 };
 
-/** The discovery of one server. The server listens and links before its store has recovered, so this exists sooner. */
+/**
+ * Holds a server's `InstanceDiscovery`, which can start only after recovery. The listener and the links are built
+ * earlier, and so refer to this holder.
+ */
 export class ServerDiscovery {
-  /** Undefined until the store has recovered. */
+  /** The running discovery. Undefined until the store has recovered and `start` is called. */
   running: InstanceDiscovery | undefined;
   readonly #closed = new AbortController();
 
@@ -54,7 +57,8 @@ function portsOf(instances: Instances, parts: ServerParts, signal: AbortSignal):
     own() {
       const { founding = [], view } = links.histories.gate?.claim ?? {};
       const log = instances.log?.();
-      // Without the log, there is no telling which founding the instance has agreed to.
+      // An instance that counts as empty links only to a cluster that it has discovered or agreed to bootstrap. Only
+      // `log` tells what it has agreed to, so without `log` it never counts as empty.
       const isEmpty = log !== undefined && founding.length === 0 && view?.role === 'empty joiner';
       return { ...(log ?? noLog), cluster, server, disk: members.disk?.identity ?? '', founding, isEmpty };
     },
@@ -75,7 +79,8 @@ async function askForProfile(connection: NodeConnection, question: Question): Pr
   const { cluster, server, disk, servers, instance } = await describe(connection, question);
   if (instance) return { type: 'answer', profile: { cluster, server, disk, servers, ...instance } };
   if (disk === '') return { type: 'silence', reason: `${server} of cluster '${cluster}' has not opened a log` };
-  // A server with a fixed configuration, or of release 0.3.0, looks for no copies. Its status has the rest.
+  // A server with a fixed configuration, or of release 0.3.0, sends no `instance` description, so build one from its
+  // status. Such a server does not check for copies of its disk, and so counts as `serving`.
   const { founding, height = 0, hasMajority } = await connection.status(question);
   const fromStatus: InstanceDescription = {
     run: '',

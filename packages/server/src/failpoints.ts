@@ -5,20 +5,23 @@ import type { ServedProtocol } from './served-protocol.js';
 const points = ['before-write', 'after-write', 'after-release'] as const;
 type Point = (typeof points)[number];
 
-/** `<type>:after-write` and so on for every type of input, in natural order. */
+/** Lists the failpoint names for these input types, such as `<type>:after-write`, in natural sort order. */
 export function failpointNames(types: readonly string[]): readonly string[] {
   return types.flatMap((type) => points.map((point) => `${type}:${point}`)).sort(compareNatural);
 }
 
-/** How often a point was reached, and the hits left until it acts. */
+/**
+ * How often a failpoint was reached, and in `armed`, how many more hits it takes to kill the process (0: not armed).
+ */
 interface Counter {
   reached: number;
   armed: number;
 }
 
 /**
- * Points in the life of a group of steps at which the process can be killed. They are named after input types: a step
- * with an input of that type counts once at each of the three points.
+ * Kills the process at a chosen point, for crash tests: before a group of state machine steps is written, after that,
+ * or after its outputs are released. A failpoint is named `<input type>:<point>`, and each step with such an input hits
+ * it once.
  */
 export class Failpoints<P extends ServedProtocol> implements FailpointsPort<P> {
   readonly #counters: ReadonlyMap<string, Counter>;
@@ -39,7 +42,10 @@ export class Failpoints<P extends ServedProtocol> implements FailpointsPort<P> {
     }
   }
 
-  /** Throws `SynodError` `invalid_argument` if there is no such failpoint, or `hits` is not a number from 1. */
+  /**
+   * Arms or disarms a failpoint. Throws `SynodError` `invalid_argument` if it does not exist, or is armed with `hits`
+   * below 1.
+   */
   set({ name, action, hits }: Failpoint): void {
     const counter = this.#counters.get(name);
     if (!counter) throw new SynodError('invalid_argument', this.#unknown(name));
@@ -48,7 +54,7 @@ export class Failpoints<P extends ServedProtocol> implements FailpointsPort<P> {
     counter.armed = action === 'kill' ? hits : 0;
   }
 
-  /** Arms what `--failpoint` says: `name` or `name:hits`. Throws `SynodError` `config`. */
+  /** Arms a failpoint from a value of `--failpoint`, which is `name` or `name:hits`. Throws `SynodError` `config`. */
   arm(text: string): void {
     const [, name = text, hits = '1'] = /^(.*):(\d+)$/.exec(text) ?? [];
     if (!this.#counters.has(name)) throw new SynodError('config', `--failpoint: ${this.#unknown(name)}`);

@@ -13,7 +13,7 @@ export function warnOfHttp2Abort(
   versions: NodeJS.Dict<string> = process.versions,
 ): void {
   const { node, nghttp2 } = versions;
-  // Another runtime may only copy Node's list of libraries.
+  // Check only Node itself. Another runtime may imitate Node's `process.versions` without using that library.
   if (ownBuild(versions).runtime !== 'node' || nghttp2 === undefined) return;
   if (compareNatural(nghttp2, fixedNghttp2) >= 0 || host.isLoopback) return;
   const message =

@@ -1,10 +1,10 @@
 /**
- * What every server process is made of, whatever it serves: start, stop, handlers, log, events, failpoints, flags.
+ * The parts that all Synod servers share: startup, shutdown, handlers, logging, events, failpoints and flags.
  *
  * @packageDocumentation
  */
 
-// What applications use.
+// The API for applications.
 export { exitCodes } from './process/exit-codes.js';
 export { runServer } from './process/run-server.js';
 export {

@@ -9,13 +9,19 @@ import type { Instruments } from './observation/instruments.js';
 
 const retryMs = { first: 100, longest: 1_000 };
 const askTimeoutMs = 3_000;
-/** Servers that start together need a moment to answer, so a joiner warns only after this time. */
+/**
+ * A joining server waits this long before it warns that it is stuck, because servers that start together need a moment
+ * to answer.
+ */
 const quietMs = 5_000;
 
 /** The server that joins. */
 interface Joiner {
   readonly address: string;
-  /** Whether its operator sees its log. If not, a join that is stuck gives a process warning. */
+  /**
+   * Whether the server logs to the console or to a program's logger. If not, a stuck join is reported as a process
+   * warning.
+   */
   readonly showsLog: boolean;
 }
 
@@ -26,14 +32,15 @@ export interface DiscoveryOptions extends Pick<Instruments, 'server' | 'members'
 }
 
 /**
- * Finds the members of a cluster whose servers come and go. It asks the join addresses whenever this server is no member yet or has
- * no link. While a member is missing it asks the others, because two servers that have both moved cannot dial each other.
+ * Finds the members of a cluster whose membership can change. Queries the `join` addresses while this server is not a
+ * member yet, or has no link. While a member is unreachable, also asks the linked peers for its address, because two
+ * servers that have both moved cannot dial each other.
  */
 export class Discovery {
   readonly #options: DiscoveryOptions;
   readonly #closed = new AbortController();
   readonly #joiner: Joiner;
-  /** Why each address was of no use when it was last asked. */
+  /** For each `join` address whose last query did not help this server to join, the reason. */
   readonly #problems = new Map<string, string>();
 
   constructor(addresses: readonly string[], options: DiscoveryOptions, joiner: Joiner) {
@@ -48,7 +55,7 @@ export class Discovery {
     this.#closed.abort();
   }
 
-  /** Why join addresses were of no use when they were last asked. */
+  /** One message for each `join` address whose last query has run into a problem. */
   get problems(): string[] {
     return [...this.#problems].map(([address, reason]) => `cannot join through ${address}: ${reason}`);
   }
@@ -110,7 +117,10 @@ export class Discovery {
     }
   }
 
-  /** Returns why the address was of no use, if so. */
+  /**
+   * Asks the server at a `join` address for the members, and links to them. Returns the problem that prevents joining,
+   * if any.
+   */
   async #ask(address: string): Promise<string | undefined> {
     const { cluster, server: self, members } = this.#options;
     const description = await describeAt(address, this.#options.tls, this.#closed.signal);
@@ -118,11 +128,13 @@ export class Discovery {
     const { server, servers, disk } = description;
     if (description.cluster !== cluster)
       return `${server} belongs to cluster '${description.cluster}', not to '${cluster}'`;
-    // All servers may be given one list of addresses, which then holds their own.
+    // All servers may be given the same `join` list, so this server may have reached itself. That is no problem, unless
+    // the disk differs.
     if (server === self)
       return disk === (members.disk?.identity ?? '') ? undefined : `that server is also named ${self}`;
     const owner = servers.find((member) => member.address === this.#joiner.address && member.id !== self);
-    // Dialling that member would reach this server itself, which under TLS looks like a wrong certificate.
+    // Skip another member that is listed at this server's own address. Dialling it would reach this server, which under
+    // TLS looks like a wrong certificate.
     const found = servers.filter((member) => member !== owner);
     if (found.some(({ id }) => id === server)) found.push({ id: server, address });
     if (this.#isNeeded) members.discover(address, found);
@@ -131,7 +143,7 @@ export class Discovery {
   }
 }
 
-/** Returns the description, or why there is none. */
+/** Asks the server at an address to describe itself. Returns its description, or else the reason for the failure. */
 async function describeAt(
   address: string,
   tls: ServerTls | undefined,
@@ -141,7 +153,7 @@ async function describeAt(
   return 'reason' in outcome ? outcome.reason : outcome;
 }
 
-/** The limits of one question. */
+/** The timeout and the abort signal for one query to another server. */
 export interface Question {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
@@ -153,7 +165,10 @@ export async function describe(connection: NodeConnection, question: Question): 
   return { ...description, servers: description.servers.filter((member) => addressPattern.test(member.address)) };
 }
 
-/** Runs `ask` on a connection of its own. Returns its result, or why there is none. */
+/**
+ * Runs `ask` on a temporary connection to an address. Returns its result, or on failure a `refusal` or `silence` with
+ * the reason.
+ */
 export async function askAt<T>(
   address: string,
   tls: ServerTls | undefined,

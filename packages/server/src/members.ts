@@ -15,19 +15,22 @@ export type MemberLinks = Pick<PeerLinks<unknown>, 'setDisk' | 'setMember'> &
     partialBytesFrom?(peer: NodeId): number;
   };
 
-/** Where the servers of a cluster are: as configured, until the application replaces one or changes the membership. */
+/**
+ * Tracks the addresses of a cluster's servers, and keeps the links up to date with them. The configuration applies
+ * until the application replaces a server or changes the membership.
+ */
 export class Members {
   readonly #self: NodeId;
   readonly #bindsElsewhere: boolean;
   readonly #configured: ReadonlyMap<NodeId, string>;
   readonly #events: EventLog;
-  /** What the application passed to `setPeers` last. */
+  /** The address of each member, as last passed to `setPeers`. Undefined before the first call. */
   #membership: ReadonlyMap<NodeId, string> | undefined;
   /** Configured servers that were removed. If one is added again, its configured address is probably out of date. */
   readonly #removed = new Set<NodeId>();
-  /** The members that each join address named. */
+  /** The servers that discovery has found, by their source, such as the `join` address that has listed them. */
   readonly #discovered = new Map<string, readonly ServerAddress[]>();
-  /** Where a peer last said that a member is, which this server could not reach. */
+  /** The addresses that a peer has last reported for the members that this server cannot reach. */
   #suggested: ReadonlyMap<NodeId, string> = new Map();
   readonly #replaced = new Map<NodeId, LinkMember>();
   #links: MemberLinks | undefined;
@@ -46,7 +49,7 @@ export class Members {
     if (this.#membership) this.#updateLinks();
   }
 
-  /** The disk of this server; undefined where disks have no identity. */
+  /** The identity of this server's disk. Undefined if the application has not reported one with `setDisk`. */
   get disk(): DiskIdentity | undefined {
     return this.#disk;
   }
@@ -60,7 +63,9 @@ export class Members {
     });
   }
 
-  /** Before it has a membership, the servers that this one has met. Empty instances find each other through these. */
+  /**
+   * The linked servers, as long as this one knows no membership. Empty instances pass on this list to find each other.
+   */
   get acquaintances(): ServerAddress[] {
     const ids = this.#membership ? [] : (this.#links?.connected ?? []);
     return ids.map((id) => ({ id, address: this.#links!.addressOf!(id)! }));
@@ -72,14 +77,17 @@ export class Members {
     return [...(this.#membership ?? this.#configured).keys(), ...discovered];
   }
 
-  /** Where peers reach this server: at its configured address, unless it binds another one and replaced a server there. */
+  /**
+   * The address at which peers reach this server. That is the configured one, unless this server has the option
+   * `listen` and was accepted as a replacement at another address.
+   */
   get ownAddress(): string {
     const member = this.#replaced.get(this.#self);
     const hasMoved = this.#bindsElsewhere && member !== undefined && member.disk === this.#disk?.identity;
     return hasMoved ? member.address : this.#configured.get(this.#self)!;
   }
 
-  /** @internal Its configured address, unless it binds another one. */
+  /** @internal This server's configured address, or undefined if the option `listen` overrides the address to bind. */
   get boundAddress(): string | undefined {
     return this.#bindsElsewhere ? undefined : this.ownAddress;
   }
@@ -106,7 +114,7 @@ export class Members {
     this.#links?.setFingerprint?.(fingerprint, alternatives);
   }
 
-  /** The fingerprint and the alternatives of a linked peer. */
+  /** Returns the configuration fingerprint that a linked peer has announced, together with its alternative ones. */
   fingerprintsOf(peer: NodeId): readonly string[] {
     return this.#links?.fingerprintsOf?.(peer) ?? [];
   }
@@ -116,7 +124,7 @@ export class Members {
     return this.#links?.partialBytesFrom?.(peer) ?? 0;
   }
 
-  /** Sets the whole membership, with or without this server. */
+  /** Replaces the membership, and updates the links. The list need not include this server. */
   setPeers(servers: readonly ServerAddress[]): void {
     const membership = new Map(servers.map(({ id, address }) => [id, address]));
     for (const id of this.#membership?.keys() ?? []) {
@@ -138,13 +146,16 @@ export class Members {
     this.#updateLinks();
   }
 
-  /** Gives members that cannot be reached one more address to be dialled at. */
+  /**
+   * Adds a fallback address, as reported by a peer, for each of these unreachable members. Replaces earlier
+   * suggestions.
+   */
   suggest(servers: readonly ServerAddress[]): void {
     this.#suggested = new Map(servers.map(({ id, address }) => [id, address]));
     this.#updateLinks();
   }
 
-  /** Drops what was discovered after the membership came to list this server. */
+  /** Forgets the discovered addresses, if the membership lists this server and so makes them unnecessary. */
   endDiscovery(): void {
     if (this.#discovered.size === 0 || !this.#membership?.has(this.#self)) return;
     this.#discovered.clear();

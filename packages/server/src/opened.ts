@@ -1,4 +1,4 @@
-/** What a start has opened so far, to be closed again if the next step fails. */
+/** Collects the resources that a server's startup has opened, so that they can be closed if a later step fails. */
 export class Opened {
   readonly #opened: { close(): void | Promise<void> }[] = [];
 
@@ -7,7 +7,7 @@ export class Opened {
     return opened;
   }
 
-  /** Last opened first. */
+  /** Closes all resources, in the reverse order of their opening. */
   async close(): Promise<void> {
     for (const one of this.#opened.splice(0).reverse()) await one.close();
   }

@@ -10,7 +10,7 @@ import { isLogLevel, loggerMethods, logLevels, type Logger, type LogLevel } from
 
 /** The options that every kind of server has. */
 export interface RunOptions {
-  /** Holds the store and the log; made if it is absent. */
+  /** The directory for the store and the log file. It is created if it is missing. */
   readonly dataDirectory: string;
   /** `host:port` to bind. Default: the server's address in `cluster`. */
   readonly listen?: string;
@@ -21,13 +21,16 @@ export interface RunOptions {
    * section, and without one every caller may do everything.
    */
   readonly access?: AccessConfig | undefined;
-  /** Lets clients of the admin service lose messages and kill the process at a failpoint. Default false. */
+  /**
+   * Lets clients of the admin service inject faults, such as dropping messages or killing the process at a failpoint.
+   * Default false.
+   */
   readonly allowFaults?: boolean;
   /** Failpoints armed from the start, `name` or `name:hits`. Needs `allowFaults`. */
   readonly failpoints?: readonly string[];
   /** With `none`, the server has no links to peers until the admin service allows them. Default `all`. */
   readonly links?: 'all' | 'none';
-  /** What is logged. Default `info`. */
+  /** The lowest level of events that are logged. Default `info`. */
   readonly logLevel?: LogLevel;
   /** `server.log` is rotated before it grows beyond this size; 0: never. Default 16 MiB. */
   readonly logMaxBytes?: number;
@@ -53,11 +56,14 @@ export interface RunOptions {
 export interface ServerOptions extends RunOptions {
   /** The cluster that the server belongs to. */
   readonly cluster: Pick<Cluster, 'id' | 'servers' | 'tls' | 'access'>;
-  /** Which of its servers this one is. */
+  /** This server's id, which must be one of `cluster.servers`. */
   readonly id: NodeId;
 }
 
-/** What a function that starts a server accepts in place of its options `O`, of which `Added` came after the first release. */
+/**
+ * The type that a function which starts a server accepts for its options `O`. `Added` names the options that came after
+ * the first release, whose names an existing program may already use for settings of its own.
+ */
 export type GivenRunOptions<O extends RunOptions, Added extends keyof O = never> = GivenOptions<
   O,
   Added | 'access' | 'logMaxBytes' | 'logFiles' | 'logger' | 'diskIo' | 'tls'
@@ -66,8 +72,9 @@ export type GivenRunOptions<O extends RunOptions, Added extends keyof O = never>
 export const runOptionNames: OptionNames<RunOptions> = namesOfRunOptions;
 
 /**
- * Returns the options as a plain object. An unusable value of an option that the first release did not have may be a
- * setting of the program itself, so it is left out with a warning. That never turns off TLS or access control.
+ * Returns the options as a plain object, and drops invalid values of newer options with a warning. A program written
+ * for the first release may use such a name for a setting of its own, and must keep working. Dropping a value never
+ * turns off TLS or access control.
  */
 export function usableOptions(given: GivenRunOptions<ServerOptions>): ServerOptions {
   const options = { ...readOptions(given as ServerOptions, { ...runOptionNames, cluster: true, id: true }, 'tls') };
@@ -92,15 +99,18 @@ export function usableOptions(given: GivenRunOptions<ServerOptions>): ServerOpti
   return options;
 }
 
-/** An empty section counts, because it denies everything. */
+/**
+ * Whether a value seems to be meant as access rules. An empty object counts, because it is the rule that denies
+ * everything.
+ */
 function looksLikeAccess(access: unknown): boolean {
   if (typeof access !== 'object' || access === null || Array.isArray(access)) return false;
   return Object.keys(access).length === 0 || ['admins', 'peers', 'clients'].some((key) => key in access);
 }
 
 /**
- * Returns what the cluster says about the server. Throws `SynodError` `config`, one line naming the option and what
- * would be right.
+ * Validates the options, and returns this server's entry of the cluster's configuration. Throws `SynodError` `config`,
+ * with one line that names the wrong option and says how to correct it.
  */
 export function checkOptions(options: ServerOptions): ClusterServer {
   const { cluster, id, dataDirectory, listen, admin, failpoints = [], allowFaults } = options;
@@ -141,7 +151,7 @@ function checkListen(listen: string, servers: number): void {
     throw wrong('listen', 'port 0 picks a random port that the other servers cannot find: use a fixed port');
 }
 
-/** Returns its port. */
+/** Checks that an address has the form `host:port`, and returns the port. */
 function checkAddress(option: string, address: string): number {
   const port = Number(/^.+:(\d{1,5})$/.exec(address)?.[1]);
   if (port <= 65_535) return port;

@@ -24,7 +24,10 @@ export interface ServerParts extends Instruments {
   readonly storage: LevelStorage;
   readonly audit?: { flush(): void };
   readonly discovery?: { close(): void };
-  /** @internal What logs the server's troubles. A stop is none of them. */
+  /**
+   * @internal The monitors that log slowness and unreadiness. They are closed early, so that a shutdown is not logged
+   * as a problem.
+   */
   readonly troubleLogs?: readonly { close(): void }[];
   /** @internal */
   readonly backups?: { pages(fromKey: string): AsyncIterable<BackupPage> };
@@ -32,16 +35,19 @@ export interface ServerParts extends Instruments {
   readonly monitor?: { readonly diskProblem: string | undefined };
   /** @internal Adds advice to an error about damage. */
   readonly explain?: (error: Error) => Error;
-  /** @internal See `Application.isRoutineEnd`. */
+  /**
+   * @internal Whether an error is an expected removal from the cluster, and so is not logged as fatal. See
+   * `Application.isRoutineEnd`.
+   */
   readonly isRoutineEnd?: ((cause: Error) => boolean) | undefined;
 }
 
-/** A server that runs. It ends in one of two ways: `stop`, or `fail`. */
+/** A started server. It ends either gracefully through `stop`, or at once through `fail`. */
 export class RunningServer {
   readonly id: NodeId;
-  /** `host:port` of clients and peers. */
+  /** The `host:port` on which the server listens for clients and peers. */
   readonly address: string;
-  /** Resolves when the server serves no more: with what made it fail, or with undefined when it was stopped. */
+  /** Resolves when the server has ended: to the error if it has failed, or to undefined if it was stopped. */
   readonly ended: Promise<Error | undefined>;
   readonly #parts: ServerParts;
   #resolveEnded!: (error: Error | undefined) => void;
@@ -55,22 +61,22 @@ export class RunningServer {
     this.ended = new Promise((resolve) => (this.#resolveEnded = resolve));
   }
 
-  /** Whether it has ended because of a failure. */
+  /** Whether the server has ended because of a failure. */
   get failed(): boolean {
     return this.#failed;
   }
 
-  /** @internal Set while its writes do not become durable. */
+  /** @internal A message if the server's disk has stopped finishing writes, and otherwise undefined. */
   get diskProblem(): string | undefined {
     return this.#parts.monitor?.diskProblem;
   }
 
-  /** @internal The records of its store, for a backup from within its process. */
+  /** @internal Streams the records of the server's store, for a backup that is taken in the same process. */
   backupPages(): AsyncIterable<BackupPage> {
     return this.#parts.backups!.pages('');
   }
 
-  /** @internal Adds a warning of its process to its log. */
+  /** @internal Writes a warning to the server's log, for an event of the surrounding process such as a signal. */
   warn(kind: string, message: string): void {
     this.#parts.events.add('warn', kind, message);
   }
@@ -145,7 +151,7 @@ export class RunningServer {
     application.door.abandon(cause);
     metrics.close();
     silence.close();
-    // Either may be what failed.
+    // Ignore errors in closing, because the application or the storage may be the very part that has failed.
     await Promise.allSettled([(async () => application.close?.())(), storage.close()]);
   }
 }

@@ -3,7 +3,7 @@ import type { Protocol, SynodError } from '@synod/kernel';
 /** A protocol that a server can run. Commands, results and messages each have a `type`, for metrics and failpoints. */
 export interface ServedProtocol extends Protocol {
   command: { readonly type: string };
-  /** One of type `error` is a `Refusal`. */
+  /** The result of a command. A result with the type `error` must be a `Refusal`. */
   result: { readonly type: string };
   message: { readonly type: string };
 }

@@ -28,9 +28,14 @@ import { RunningServer, type Host } from './running-server.js';
 import type { ServedProtocol } from './served-protocol.js';
 import { warnOfPlainText } from './tls.js';
 
-/** How long a start waits for peers that do not answer. */
+/**
+ * How long a starting server waits for its peers to accept or refuse its disk, before it serves without their answer.
+ */
 const judgedWithinMs = 1_000;
-/** How long a server that another history has stopped waits at its next start, for that one's servers to dial it again. */
+/**
+ * An extra wait at startup if servers with another cluster id have stopped this one before. It gives them time to dial
+ * this server, and stop it again before it serves.
+ */
 const outvotedWaitMs = 3_000;
 /** How often a server checks whether it has become ready. */
 const readyStepMs = 250;
@@ -87,7 +92,8 @@ async function open<P extends ServedProtocol>(
   const page = own.admin === undefined ? undefined : opened.keep(await openPage(own.admin, dataDirectory, assembly));
   const isInstance = application.dynamic?.instances !== undefined;
   const storage = opened.keep(await claimStore(options, application.store, isInstance));
-  // This must come before the log is opened.
+  // This check must come before the log file is created, because it takes an existing log as evidence of an earlier
+  // store.
   if (storage.fresh && isSingleNode(options, assembly)) warnIfStoreWasDeleted(options, events);
   const rotation = { maxBytes: options.logMaxBytes, files: options.logFiles };
   const log = opened.keep(
@@ -110,7 +116,8 @@ async function open<P extends ServedProtocol>(
     opened.keep(instances ? assembly.instanceDiscovery.start(instances, parts) : new Discovery(join, parts, joiner));
   const troubleLogs: { close(): void }[] = [slowdowns];
   if (discovery instanceof Discovery) assembly.monitor.joinProblems = () => discovery.problems;
-  // A single node waits for nobody, and an instance logs its own wait.
+  // `ReadinessLog` is not needed if the application logs its readiness and no wait for admission is left to explain. A
+  // single-node store has no such wait, and an instance with `discover` logs it by itself.
   const logsAllItself = application.logsReadiness && (isAlone(options) || instances !== undefined);
   if (!logsAllItself) troubleLogs.push(opened.keep(new ReadinessLog(() => readinessToLog(assembly), report)));
   slowdowns.start();
@@ -143,15 +150,19 @@ async function open<P extends ServedProtocol>(
   return server;
 }
 
-/** Leaves out what the application logs by itself. */
+/**
+ * Returns the status for `ReadinessLog`. Reports no problem while the application logs its own, so that none is logged
+ * twice.
+ */
 async function readinessToLog<P extends ServedProtocol>({ application, monitor }: Assembly<P>): Promise<Readiness> {
   const isLogged = application.logsReadiness && (await application.ready().catch(() => false));
   return isLogged ? { peers: [] } : monitor.observe();
 }
 
 /**
- * A server that runs alone has no port and no peer to keep a second one from starting on a new store at the same path. So
- * it must end as soon as its store leaves that path, and not only at its next write.
+ * Fails a single-node store's server as soon as its store is moved or deleted, and not only at its next write. Such a
+ * server has no peer port and no peers, so nothing else would keep it from serving beside a second one on a new store
+ * at the same path.
  */
 async function failWhenDisplaced(server: RunningServer, dataDirectory: string, mayBlock: boolean): Promise<void> {
   const directory = storeIn(dataDirectory);
@@ -178,9 +189,10 @@ function isSingleNode<P extends ServedProtocol>(options: ServerOptions, { applic
 }
 
 /**
- * For a store that has just been created. The log is made only after the store, by the process that holds it, so a log that
- * is there already was written beside an earlier store. Other files prove nothing: workers that race for a new directory make
- * the folder `shared` first, and a program may keep its own files there.
+ * Warns if a store that has just been created replaces one that was deleted. The log file is created only after the
+ * store, by the process that holds it, so a log that is there already was written beside an earlier store. Other files
+ * prove nothing: workers that race for a new directory make the folder `shared` first, and a program may keep its own
+ * files there.
  */
 function warnIfStoreWasDeleted(options: ServerOptions, events: EventLog): void {
   const { dataDirectory } = options;
@@ -198,7 +210,10 @@ function showsLog({ logger, console }: ServerOptions): boolean {
   return Boolean(logger) || Boolean(console);
 }
 
-/** Warns once, because the server may have acted on the old values before they were mended. */
+/**
+ * Warns once if the storage has repaired records whose old values LevelDB had brought back. The server may have acted
+ * on those values before the repair.
+ */
 function warnOfMendedKeys(storage: LevelStorage, events: EventLog, runsAlone: boolean): void {
   const { mended } = storage;
   if (mended.isReported) return;

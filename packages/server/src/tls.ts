@@ -21,7 +21,7 @@ export function openTls(
 /** Returns a function that reads the files which the cluster names for a server; undefined without TLS. */
 export function certificatesOf(cluster: ServerOptions['cluster'], id: string): (() => ServerCertificates) | undefined {
   const files = tlsFilesOf(cluster, id);
-  // Reading by path every time also follows the symbolic links that Kubernetes swaps.
+  // Read the files by path each time, because Kubernetes renews mounted certificates by swapping symbolic links.
   return files && (() => ({ ...readCertificates(files), clientCertificate: cluster.tls?.clientCertificate }));
 }
 

@@ -8,7 +8,8 @@ import { SynodError } from '@synod/kernel';
 export async function ensureWritable(name: string, path: string): Promise<void> {
   try {
     await make(path);
-    // Permissions are not enough: the disk may be read-only, and /proc refuses every write.
+    // Try a real write, because permissions do not tell enough: the disk may be read-only, and /proc refuses every
+    // write.
     await rmdir(await mkdtemp(join(path, '.synod-')));
   } catch (error) {
     throw refused(`${name} ${path}`, error, 'a writable directory');
@@ -16,7 +17,8 @@ export async function ensureWritable(name: string, path: string): Promise<void> 
 }
 
 /**
- * Opens an output file early, without truncating it: `emptied` does that. Rejects with `SynodError` `invalid_argument`.
+ * Opens or creates an output file without truncating it, so that a wrong path is noticed early. Call `emptied` before
+ * writing. Rejects with `SynodError` `invalid_argument`.
  */
 export async function openWritable(name: string, path: string): Promise<FileHandle> {
   try {
@@ -32,7 +34,10 @@ export async function emptied(file: FileHandle): Promise<FileHandle> {
   return file;
 }
 
-/** Avoids `recursive`, with which Node retries for ever below a directory that refuses new entries, such as /proc. */
+/**
+ * Creates a directory and its parents. Avoids Node's `recursive` option, which retries for ever below a directory that
+ * refuses new entries, such as /proc.
+ */
 async function make(path: string, hasParent = false): Promise<void> {
   try {
     await mkdir(path);

@@ -64,7 +64,7 @@ export class EncodedTxn {
     try {
       visit(this.bytes, 1);
     } catch {
-      operations = this.bytes.length; // the decoder will judge it
+      operations = this.bytes.length; // malformed: assume the worst, and leave the error to the decoder
     }
     if (hasWrite && this.bytes.length > maxWriteBytes) throw new EtcdError('tooLarge');
     if (refusal) throw refusal;
@@ -140,7 +140,7 @@ function probe({ store, leases }: State, method: Method, request: object): numbe
       const index = Revisions.indexOf(store);
       const offset = store.scanned - index.visited;
       for (const change of selection.atOnce().changes) bytes += returnedSizeOf(change, each.keysOnly);
-      store.scanned = offset + index.visited; // only the keys that it has really read
+      store.scanned = offset + index.visited; // count only the keys that the index has really visited
     } else if (isRange || each.prevKv) addRange(each, !each.countOnly);
   };
   if (method === 'txn') addTxn(request as pb.TxnRequest);

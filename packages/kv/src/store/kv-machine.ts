@@ -206,8 +206,7 @@ export class KvMachine {
   }
 
   /**
-   * Returns a summary of the state, which servers compare to detect divergence. It uses a running checksum, so it is
-   * cheap at any size.
+   * Returns a summary of the state, which servers compare to detect divergence. It uses a running checksum, instead of reading all keys.
    */
   digest(): string {
     const { store, leases } = this.state;

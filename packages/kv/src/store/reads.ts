@@ -110,7 +110,7 @@ function rankValues(store: Revisions, ranges: readonly pb.RangeRequest[], scanLi
     store.forEach(spanOf(request), revisionOf(store, request), (change) => ranks.set(change, 0), scanLimit);
     valueRanks.set(request, ranks);
   }
-  store.scanned = scanned; // servers that do not rank must reach the limit at the same point
+  store.scanned = scanned; // ranking must not count towards the limit, on which all servers must agree
   const sorted = [...ranks.keys()].sort((a, b) => order(a.value, b.value));
   for (const [i, change] of sorted.entries()) {
     ranks.set(change, sorted[i - 1]?.value === change.value ? ranks.get(sorted[i - 1]!)! : i);

@@ -141,7 +141,7 @@ export class KeyQueue {
       this.#store.transact(this.key, write.request(lease), this.#beginRequest(calls));
     if (ttl === undefined) return transact();
     // Resolve with the transaction's result, without waiting for `ttls.with` to revoke an unused lease. That would
-    // deadlock: the revocation is queued behind the client's later writes, which wait for this update.
+    // stall: the revocation is queued behind the client's later writes, which wait for this update.
     return new Promise((resolve, reject) => {
       const withLease = (lease: bigint): Promise<WriteResult> => {
         const response = transact(lease);

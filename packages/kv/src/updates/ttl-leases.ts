@@ -105,7 +105,7 @@ export class TtlLeases {
     const failed = grants.find((grant) => grant.status === 'rejected');
     if (failed) {
       // Do not await the revocations. The client sends writes in order, and they are queued behind this write, so that
-      // would deadlock.
+      // would stall.
       void this.#revoke(leases);
       throw failed.reason;
     }

@@ -7,8 +7,8 @@ const admin: Role = { type: 'admin' };
 const peer: Role = { type: 'peer' };
 
 /**
- * Returns the role of each certificate, or undefined for a server without roles. `servers` is asked at every call,
- * because the membership may change. Throws `SynodError` `config`.
+ * Returns a function that maps a certificate to its role, or undefined if the server has no access rules. That function
+ * calls `servers` anew each time, because the membership may change. Throws `SynodError` `config`.
  */
 export function rolesFor(
   { cluster, tls, access = cluster.access }: Pick<ServerOptions, 'cluster' | 'tls' | 'access'>,
@@ -25,7 +25,7 @@ export function rolesFor(
     named.get(holder.name) ?? ([...servers(), ...peers].some((id) => namesServer(holder, id)) ? peer : undefined);
 }
 
-/** The right to change something includes the right to read it. */
+/** Builds a client's role from its access rules. The right to change something includes the right to read it. */
 function clientRole(access: ClientAccess): Role {
   const { open = [], debit = [], statement = [], balance = [], read = [], write = [], tokens = {} } = access;
   const { read: readTokens = [], write: writeTokens = [] } = tokens;
@@ -42,7 +42,10 @@ function clientRole(access: ClientAccess): Role {
   return { type: 'client', allows: (right, subject) => matchers[right](subject) };
 }
 
-/** Each pattern is a name, or a prefix followed by `*`. */
+/**
+ * Returns a test of whether a name matches any of the patterns. Each pattern is an exact name, or a prefix followed by
+ * `*`.
+ */
 function matcher(patterns: readonly string[]): (subject: string) => boolean {
   const exact = new Set(patterns);
   const prefixes = patterns.filter((pattern) => pattern.endsWith('*')).map((pattern) => pattern.slice(0, -1));

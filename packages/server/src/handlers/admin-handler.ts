@@ -19,7 +19,10 @@ import type { Members } from '../members.js';
 import type { Failpoints } from '../failpoints.js';
 import type { ServedProtocol } from '../served-protocol.js';
 
-/** What operators and tests can do to this server. */
+/**
+ * Implements the admin service, through which operators and tests control links, inject faults, replace servers and
+ * take backups.
+ */
 export class AdminHandler<P extends ServedProtocol> implements AdminBackend {
   readonly #links: PeerLinks<P['message']>;
   readonly #failpoints: Failpoints<P>;
@@ -96,8 +99,8 @@ export class AdminHandler<P extends ServedProtocol> implements AdminBackend {
   }
 
   /**
-   * Refuses to replace a running server, because it would stop and lose what it acknowledges until then. A server that
-   * has just died may count as running for a moment.
+   * Refuses to replace a running server, because the replacement stops it, and the writes that it acknowledges until
+   * then would be lost. A server that has just died may count as running for a moment.
    */
   #refuseRunning({ server, disk }: Replacement): void {
     const running = this.#links.diskOf(server);

@@ -6,7 +6,7 @@ import type { Instruments } from '../observation/instruments.js';
 import { Listeners } from '../observation/listeners.js';
 import type { Refusal, ServedProtocol } from '../served-protocol.js';
 
-/** Rates decay even when nothing happens, so watchers of the report are notified this often. */
+/** The rates in the status report decay even when nothing happens, so its watchers are notified at least this often. */
 const agingMs = 1_000;
 
 /** How often `drained` checks for requests in flight. */

@@ -1,7 +1,10 @@
-// A server that runs alone is the only founder of a cluster with a reserved name, and opens no port.
+// A single-node store is the only member of a cluster with a reserved name, and opens no peer port.
 import type { ServerOptions } from '../options.js';
 
-/** Both are stored. The address stands in the membership until the server reports a real one. */
+/**
+ * The cluster name and the placeholder address of a single-node store. Both are written to disk, so they must not
+ * change. The address stays in the membership until the server reports a real one.
+ */
 export const alone = { cluster: '(alone)', address: 'alone.invalid:1' };
 
 /** What to do about a damaged store that has no peer to be refilled from. */

@@ -1,4 +1,4 @@
-// What the command `synod` and a program's `backup` both check about a backup file.
+// Checks of backup files, shared by the command `synod` and by the `backup` method that programs call.
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
@@ -10,7 +10,7 @@ import { backupFormat } from '../backup-encoder.js';
 export { syncPath } from '@synod/storage';
 
 const checksumBytes = 32;
-/** What marks a bbolt database, and so a snapshot of etcd. */
+/** The magic number of a bbolt database and its offset in the file. etcd's snapshots have that format. */
 const bolt = { magic: '\xed\xda\x0c\xed', at: 16 };
 
 /** Whether a file that begins with these bytes is a snapshot of etcd. */
@@ -52,7 +52,7 @@ export function refusePlaceInStore(path: string): void {
   throw new SynodError('invalid_argument', `cannot write ${path}: that folder belongs to a store`);
 }
 
-/** Shorter than `length` only at the end of the file. */
+/** Reads `length` bytes from the offset `at`. The result is shorter only if the file ends first. */
 export async function readAt(file: FileHandle, at: number, length: number): Promise<Buffer> {
   const buffer = Buffer.alloc(length);
   let filled = 0;

@@ -9,11 +9,11 @@ export { BackupEncoder, backupFormat } from '../backup-encoder.js';
 export interface Image {
   readonly cluster: string;
   readonly server: NodeId;
-  /** Names the records and their version, such as `ledger-2`. */
+  /** The name and version of the records' format, such as `ledger-2`. */
   readonly format: string;
-  /** When the backup that holds it was begun, in ms since 1970. A data directory has none. */
+  /** When the backup was begun, in milliseconds since 1970. Undefined for the image of a data directory. */
   readonly time?: number;
-  /** In key order. */
+  /** Iterates over the records in a range of keys, in key order. */
   scan(range: KeyRange): AsyncIterable<readonly [key: string, value: Uint8Array]>;
 }
 
@@ -21,7 +21,10 @@ export interface Image {
 export interface NewStore<R> {
   get(key: string): R | undefined;
   put(key: string, record: R): void;
-  /** Must be awaited now and then: it writes what was put, once that is enough. */
+  /**
+   * Writes the buffered records if enough have accumulated. Await it regularly between calls of `put`, to limit the
+   * buffer.
+   */
   pace(): Promise<void>;
 }
 
@@ -29,41 +32,50 @@ export interface NewStore<R> {
 export interface NewCluster<R> {
   readonly id: string;
   readonly servers: readonly NodeId[];
-  /** What its stores record as their configuration. */
+  /** The configuration to save in each of the new cluster's stores (see `StoreConfiguration`). */
   readonly configuration: string;
-  /** Set if an earlier release makes other records from the same images. It becomes part of the generation. */
+  /**
+   * Set if an earlier release would restore different records from the same backup. It becomes part of the restored
+   * cluster's generation id, so that servers with differing restores refuse each other.
+   */
   readonly variant?: string | undefined;
-  /** Turns the images into the records of one of its servers. They include no disk identity and no peer. */
+  /**
+   * Writes the records of one server of the new cluster, derived from the backup. They identify no disk, of this server
+   * or of a peer.
+   */
   fill(server: NodeId, store: NewStore<R>): Promise<void>;
 }
 
 /** What a backup or a data directory holds. */
 export interface Contents {
-  /** In a few words, such as `12 blocks`. */
+  /** The contents in a few words, such as `12 blocks`. */
   readonly summary: string;
-  /** What a restore from it leaves out, one line each. */
+  /** The data that a restore would leave out, as one line of text for each item. */
   readonly omissions: readonly string[];
-  /** Why the state in them may be wrong. Absent if nothing suggests that. */
+  /** Reasons why the stored state may be wrong. Absent if there are none. */
   readonly doubts?: readonly string[];
   /** The sum of the counters of all registers. Every write raises it, so a copy with a lower sum lacks writes. */
   readonly counterSum?: number;
 }
 
-/** A fault in a data directory that its server mends by itself, or has mended. */
+/** A fault in a data directory that its server will repair by itself, or has already repaired (`isMended`). */
 export interface Finding {
   readonly kind: 'old-values' | 'statement-index' | 'diverged';
   readonly isMended: boolean;
   readonly message: string;
-  /** The keys or accounts that it concerns, if they are known. */
+  /** The keys or accounts that the fault affects, if they are known. */
   readonly names: readonly string[];
 }
 
-/** What backups need to know about the ledger, the registers or the replica. */
+/** How to verify and restore the backups of one kind of server: the ledger, the registers or the replica. */
 export interface System<R = unknown> {
   readonly name: 'ledger' | 'registers' | 'replica';
   readonly format: string;
   readonly codec: RecordCodec<R>;
-  /** What may be lost if fewer than a majority of the disks is recovered. */
+  /**
+   * A warning for the operator that says what may be lost if a cluster is recovered from fewer than a majority of its
+   * disks.
+   */
   readonly risk: string;
   /**
    * Checks that the records fit together. Rejects with `SynodError` `corrupt`.
@@ -71,7 +83,10 @@ export interface System<R = unknown> {
    * @param mayLackHistory - Accepts a store that is sound, but has yet to fetch old blocks from its peers.
    */
   check(images: readonly Image[], mayLackHistory: boolean): Promise<Contents>;
-  /** Checks what the server of a data directory derives from records that `check` has passed. */
+  /**
+   * Looks for faults in the data that a server derives from its records, such as an index. The records must have passed
+   * `check`.
+   */
   findFaults?(image: Image): Promise<Finding[]>;
   /** Reads the configuration file. Rejects with `SynodError` `config` if it is invalid or does not suit the images. */
   plan(images: readonly Image[], configFile: string): Promise<NewCluster<R>>;
@@ -87,7 +102,7 @@ export async function* pagesOf(entries: ReturnType<Image['scan']>): AsyncGenerat
   let records: BackupPage['records'] = [];
   let bytes = 0;
   for await (const [key, value] of entries) {
-    // A restore founds a new history, and earlier releases could not read the record.
+    // Leave out the cluster id. A restored cluster gets a new one, and earlier releases could not read this record.
     if (key === historyRecord.key) continue;
     records.push({ key, value });
     bytes += key.length + value.length;
@@ -107,9 +122,10 @@ export async function* recordsIn<R>(image: Image, prefix: string, codec: RecordC
 }
 
 /**
- * Whether a restore or a recovery has written this store, and it has yet to bootstrap the new cluster with its peers. They wait
- * for it, so it must ignore `join` and `replacement`, which are left over from the old cluster. A disk that joins a restored
- * cluster later differs from it, because it stores the generation together with the cluster id.
+ * Whether a restore or a recovery has written this store, and it has yet to bootstrap the new cluster with its peers.
+ * Those peers wait for this server, so it must ignore `join` and `replacement`, which are left over from the old
+ * cluster. A disk that joins a restored cluster later does not match, because it stores the generation together with
+ * the cluster id.
  */
 export function isNewlyRestored(storage: Pick<Storage, 'get'>): boolean {
   return storage.get(historyRecord.generationKey) !== undefined && storage.get(historyRecord.key) === undefined;

@@ -1,4 +1,5 @@
-// The data directory of a server that names itself, and that joins afresh after its removal.
+// Manages the data directory of an instance, a server that finds its peers through `discover`. An instance can choose
+// its own id. If it is removed from its cluster, it moves its store aside and joins again with an empty one.
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readdir, rename, rm } from 'node:fs/promises';
@@ -8,13 +9,22 @@ import { LevelStorage, syncPath, type StoreIdentity } from '@synod/storage';
 import { openStore, storeIn, write, type StoreConfiguration } from '../data-directory.js';
 
 const asidePrefix = 'store.removed-';
-/** So many stores stay aside. The cluster has all that they hold, so more would only fill the disk. */
+/**
+ * How many old stores are kept after removals. The cluster has all their data, so keeping more would only fill the
+ * disk.
+ */
 const keptStores = 2;
 
-/** The data directory in which the next store is prepared. That store is complete before the old one moves. */
+/**
+ * The directory in which the replacement for a store is prepared. The replacement is complete before the old store is
+ * moved aside.
+ */
 const nextIn = (directory: string): string => join(directory, 'rejoining');
 
-/** Puts a prepared store into place, if the old one has gone. A crash may have come between the two. */
+/**
+ * Moves the prepared store into place if the old one has been moved aside. This also completes a `setStoreAside` that
+ * crashed between those two renames.
+ */
 export async function finishSettingAside(directory: string): Promise<void> {
   const next = nextIn(directory);
   if (existsSync(storeIn(directory)) || !existsSync(storeIn(next))) return;
@@ -23,7 +33,10 @@ export async function finishSettingAside(directory: string): Promise<void> {
   await rm(next, { recursive: true });
 }
 
-/** The id in the store of a data directory, or else a new one. Opening the store reports why it cannot be read. */
+/**
+ * Returns the server id from a data directory's store, or else a new random id. Errors are ignored, because opening the
+ * store reports them later.
+ */
 export async function instanceIdIn(directory: string): Promise<string> {
   try {
     return (await LevelStorage.nodeIn(storeIn(directory))) ?? newInstanceId();
@@ -36,9 +49,9 @@ export function newInstanceId(): string {
   return `i-${randomBytes(6).toString('hex')}`;
 }
 
-/** What an application knows about the records of the two stores. */
+/** The application's part in `setStoreAside`: how to fill the new store, and how to judge the old one. */
 interface Contents {
-  /** Those of the new store. */
+  /** The records to write to the new store. */
   readonly records: readonly StorageWrite[];
   /** Whether the old store holds nothing that is worth keeping. */
   readonly isEmpty: (store: Storage) => boolean;
@@ -46,7 +59,11 @@ interface Contents {
   readonly check?: (store: Storage) => void;
 }
 
-/** Replaces a store with one that holds only `records` and its history, so that it can join no other. */
+/**
+ * Replaces a store with one that holds only `records` and the old cluster's identity, so that it cannot join another
+ * cluster. Resolves to the path to which the old store was moved, or to undefined if that store was empty and has been
+ * deleted.
+ */
 export async function setStoreAside(
   directory: string,
   owner: Pick<StoreIdentity, 'cluster' | 'node'>,

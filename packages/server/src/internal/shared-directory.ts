@@ -35,7 +35,10 @@ const socketName = 'socket';
 /** The longest path of a socket on macOS; Linux allows 107 bytes. Node 20 cuts a longer one without an error. */
 const maxSocketBytes = 103;
 const onlyOwner = 0o700;
-/** Between two owners nobody holds the lock for a moment. So `find` looks this long, at these intervals. */
+/**
+ * `find` polls for a server every `everyMs`, and for at least `leastMs`, because nobody holds the lock for a moment
+ * during a takeover.
+ */
 const search = { leastMs: 500, everyMs: 50 };
 
 /** A path to a folder that is short enough for a socket in it. It is valid in this process until it is closed. */
@@ -45,17 +48,21 @@ interface ShortPath {
 }
 
 /**
- * Holds the socket, and the lock that says who serves it. The store's own lock cannot say that: it is taken only after
- * the ports are bound, and an instance that joins afresh gives it up for a moment.
+ * The folder with a shared store's socket, and with the lock that decides which process serves it. The store's own lock
+ * cannot decide that: it is taken only after the ports are bound, and is released for a moment when a removed instance
+ * rejoins.
  */
 export class SharedDirectory {
-  /** Absolute and without links, because the working directory and the links of a release may change before a takeover. */
+  /**
+   * The data directory's real, absolute path. The working directory or a deployment's symbolic links may change before
+   * this process takes over the store.
+   */
   readonly dataDirectory: string;
   /** Where this process binds or dials the socket. */
   readonly socket: string;
   readonly #folder: string;
   readonly #short: ShortPath;
-  /** The data directory as the program has named it: absolute, but with its links. */
+  /** The data directory as the program has named it, made absolute but without resolving symbolic links. */
   readonly #givenPath: string;
 
   private constructor(givenPath: string, dataDirectory: string, short: ShortPath) {
@@ -66,7 +73,10 @@ export class SharedDirectory {
     this.socket = join(short.path, socketName);
   }
 
-  /** Rejects with `SynodError`. */
+  /**
+   * Opens the folder `shared` of a data directory, creates it if needed, and restricts it to this user. Rejects with
+   * `SynodError`.
+   */
   static async open(path: string): Promise<SharedDirectory> {
     if (process.platform === 'win32') throw refusal('Windows has no socket that only one user can reach');
     try {
@@ -100,7 +110,7 @@ export class SharedDirectory {
     return directory;
   }
 
-  /** Whether a process has taken on to serve the store to others, whether or not it answers. */
+  /** Whether a process listens on the shared store's socket, or at least holds the lock for serving it. */
   static async hasOwner(path: string): Promise<boolean> {
     if (!existsSync(join(path, folderName))) return false;
     const directory = await SharedDirectory.#existing(path);
@@ -163,13 +173,15 @@ export class SharedDirectory {
   }
 
   /**
-   * Keeps an idle connection to the socket, and calls `listener` when that cannot be made or has ended. The server may then
-   * have stopped, or only have closed the connection. Returns what cancels the wait, which does not keep the process alive.
+   * Keeps an idle connection to the socket, and calls `listener` when that cannot be made or has ended. The server may
+   * then have stopped, or only have closed the connection. The connection does not keep the process alive. Returns the
+   * function that cancels the wait.
    */
   onDisconnect(listener: () => void): () => void {
     const connection = connect({ path: this.socket }).unref();
-    // A server that stops can dismiss an HTTP/2 session, while it would wait for a silent connection. It also waits for the
-    // first call of a client that sends no settings.
+    // Speak HTTP/2 and send a setting, so that this connection does not delay the server's shutdown. A stopping server
+    // can dismiss such a session, but would wait for a silent connection, or for the first call of a client without
+    // settings.
     const options = { createConnection: () => connection, settings: { enablePush: false } };
     const session = connectHttp2('http://localhost', options);
     session.on('error', () => {}); // `close` follows
@@ -187,15 +199,15 @@ export class SharedDirectory {
 }
 
 /**
- * Has `listen` bind a temporary name, and moves that to `socket`, over the socket of a process that has died. The caller must
- * have the store open. Node removes the name that it has bound when it stops listening, and if the data directory was
- * replaced, `socket` belongs to another server by then.
+ * Calls `listen` with a temporary path, and renames that to `socket`, replacing any socket of a dead process. The
+ * caller must have the store open. Binding `socket` directly would be unsafe: Node deletes the bound path when it stops
+ * listening, and if the data directory was replaced, that path belongs to another server by then.
  */
 export async function listenOnSocket<Port extends { close(): Promise<void> }>(
   socket: string,
   listen: (path: string) => Promise<Port>,
 ): Promise<{ close(): Promise<void> }> {
-  // The name is as long as the final one, which is known to fit.
+  // The temporary name is as long as the final one, so it also fits the length limit for socket paths.
   const temporary = join(dirname(socket), randomBytes(socketName.length / 2).toString('hex'));
   const port = await listen(temporary);
   try {
@@ -239,16 +251,22 @@ async function whyNotServed(path: string): Promise<string> {
   return 'it is not the `dataDirectory` of a store';
 }
 
-/** A process that cannot start the store keeps trying, and holds no lock in between. Only these traces show why. */
+/**
+ * Looks in the log and at the free disk space for a reason why the store cannot start. The lock does not reveal a
+ * failing process, which releases it between its attempts.
+ */
 async function obstacleToStart(path: string): Promise<string | undefined> {
   const failure = await lastFailureIn(logIn(path));
   if (failure !== undefined) return `its server has failed, and server.log says ${JSON.stringify(failure)}`;
-  // A full disk may have had no room for that line.
+  // The log shows no failure, but a full disk may have kept the failure from being logged.
   const space = await statfs(path).catch(() => undefined);
   return space && space.blocks > 0 && space.bavail === 0 ? 'its disk is full' : undefined;
 }
 
-/** The socket checks no rights, so the folder must keep other users away from it. */
+/**
+ * Creates the folder and restricts it to the current user. The socket in it has no authentication, so this is its
+ * access control.
+ */
 async function makePrivate(folder: string): Promise<void> {
   await mkdir(folder, { recursive: true, mode: onlyOwner });
   const found = await lstat(folder);
@@ -256,7 +274,7 @@ async function makePrivate(folder: string): Promise<void> {
   if (found.uid !== process.geteuid!()) {
     throw refusal(`${folder} belongs to the user ${found.uid}, and only that user's processes can share the store`);
   }
-  // A copy, or a platform that hands volumes to a group, may have opened it up.
+  // Reset the permissions. Copying the folder, or a platform that assigns volumes to a group, may have widened them.
   await chmod(folder, onlyOwner);
   const { mode } = await lstat(folder);
   if ((mode & 0o777) !== onlyOwner) throw refusal(`the file system of ${folder} cannot keep other users out`);
@@ -264,7 +282,8 @@ async function makePrivate(folder: string): Promise<void> {
 
 async function shortPathTo(folder: string): Promise<ShortPath> {
   if (fitsSocket(folder)) return { path: folder, close: async () => {} };
-  // On Linux an open folder has a short name, which needs no other writable place and leaves nothing behind.
+  // On Linux, `/proc/self/fd/N` is a short path to an open folder. Unlike a symbolic link, it needs no temporary
+  // directory.
   if (existsSync('/proc/self/fd')) {
     const handle = await open(folder);
     return { path: `/proc/self/fd/${handle.fd}`, close: () => handle.close() };

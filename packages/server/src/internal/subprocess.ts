@@ -17,17 +17,17 @@ export interface Exit {
  * ends, however that happens. Elsewhere the caller must stop it.
  */
 export class Subprocess {
-  /** For its streams and messages. */
+  /** Node's handle of the process, for access to its streams and IPC messages. */
   readonly child: ChildProcess;
   /** Resolves when the process has ended and all its output is read, or when it could not be started. */
   readonly exit: Promise<Exit>;
   /** Resolves with the reason if the process ends without a call of `kill` or `stop`. */
   readonly ended: Promise<string>;
-  /** The end of what it wrote there, or why it could not be started. */
+  /** The last part of the process's standard error, or the reason why it could not be started. */
   #stderr = '';
   #isEnding = false;
 
-  /** By default, stdin and stdout are ignored. */
+  /** Starts the process. By default, its stdin and stdout are ignored. */
   constructor(command: string, args: readonly string[], options: SpawnOptions = {}) {
     const [program, ...rest] = [...dieWithParent(), command, ...args];
     this.child = spawn(program!, rest, { stdio: ['ignore', 'ignore', 'pipe'], ...options });
@@ -50,12 +50,12 @@ export class Subprocess {
     });
   }
 
-  /** Undefined while it runs, and if a signal ended it. */
+  /** The process's exit code. Undefined while it runs, and if a signal ended it. */
   get exitCode(): number | undefined {
     return this.child.exitCode ?? undefined;
   }
 
-  /** Undefined if it could not be started. */
+  /** The process id. Undefined if the process could not be started. */
   get pid(): number | undefined {
     return this.child.pid;
   }
@@ -89,7 +89,7 @@ export class Subprocess {
     if (process.platform !== 'win32') this.child.kill('SIGCONT');
   }
 
-  /** SIGTERM, and SIGKILL if that does not end it in time. */
+  /** Sends SIGTERM, and SIGKILL if the process has not ended after `gracefulStopMs`. Resolves once it has ended. */
   async stop(): Promise<void> {
     const exit = this.kill('SIGTERM');
     this.resume(); // a paused process cannot handle the signal
@@ -121,7 +121,10 @@ export function findProgram(name: string, path: string = process.env['PATH'] ?? 
   });
 }
 
-/** The line of stderr that says why: an error's first line where there is a stack trace, else the last line. */
+/**
+ * Picks the line of stderr that best explains why a process ended: the first line of a stack trace, or else the last
+ * line.
+ */
 export function reasonIn(stderr: string): string | undefined {
   const lines = stderr.split('\n').filter((line) => line.trim() !== '');
   return lines.find((line) => /^\w*Error\b/.test(line)) ?? lines.at(-1);

@@ -2,8 +2,9 @@
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * Outcomes stay in memory until the next checkpoint. By default, that makes V8 mark its whole small heap every few
- * seconds, and recompile the transfer path whenever its estimate of their lifetime changes.
+ * The V8 flags for a ledger server, which keeps the outcomes of transfers in memory until the next checkpoint. With the
+ * default flags, V8 then marks its whole small heap every few seconds, and recompiles the code for transfers whenever
+ * its estimate of those objects' lifetime changes.
  */
 export const ledgerFlags: readonly string[] = ['--heap-growing-percent=200', '--no-allocation-site-pretenuring'];
 

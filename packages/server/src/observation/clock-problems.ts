@@ -1,8 +1,12 @@
-// What is wrong with the time of a server whose blocks are dated by the clocks of a majority.
+// Detects wrong clocks on a ledger server. They matter because the timestamp of a block comes from the clocks of a
+// majority.
 import type { NodeId } from '@synod/kernel';
 import { clockToleranceMs, showSpan } from '@synod/kernel/internal/time-of-day';
 
-/** Each is a message for the operator. */
+/**
+ * Warnings for the operator: this server's clock differs from most peers', or the last block's timestamp is in the
+ * future.
+ */
 export interface ClockProblems {
   readonly clockWrong?: string | undefined;
   readonly timeAhead?: string | undefined;
@@ -19,11 +23,14 @@ interface Clocks {
 
 export function clockProblems(clocks: Clocks): ClockProblems {
   const wrong = clockWrong(clocks);
-  // A wrong clock cannot judge the ledger's time.
+  // Compare the last block's timestamp with this server's clock only if that clock seems right.
   return wrong === undefined ? { timeAhead: timeAhead(clocks) } : { clockWrong: wrong };
 }
 
-/** A server whose clock agrees with half of its peers leaves the warning to the others. */
+/**
+ * Returns a warning if this server's clock is far from those of more than half of its peers. Otherwise the peers that
+ * differ are left to warn.
+ */
 function clockWrong({ self, errors }: Clocks): string | undefined {
   const far = errors.filter(({ ms }) => Math.abs(ms) > clockToleranceMs);
   if (far.length * 2 <= errors.length) return undefined;

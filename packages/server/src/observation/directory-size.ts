@@ -3,19 +3,22 @@ import { join, resolve } from 'node:path';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { MetricFamily } from '@synod/metrics';
 
-/** How long a scrape waits for a measurement. */
+/** How long a request for `/metrics` waits for the directory's size to be measured. */
 const waitMs = 1_000;
 
-/** A compaction deletes files at any time, and the `lost+found` of a volume is closed to the server. */
+/**
+ * The errors for which an entry is skipped. A compaction may delete a file at any time, and a volume's `lost+found` is
+ * unreadable.
+ */
 const skippedErrors: ReadonlySet<unknown> = new Set(['ENOENT', 'ENOTDIR', 'EACCES', 'EPERM']);
 
-/** Measures a data directory when it is scraped. */
+/** Measures the size of a data directory whenever the metrics are requested. */
 export class DirectorySize {
   readonly #directory: string;
   readonly #measure: typeof bytesBelow;
   /** Scrapes share one measurement, so that they do not pile up behind a hung disk. */
   #measuring: Promise<void> | undefined;
-  /** Undefined before the first measurement has ended, and after one that failed. */
+  /** The last measured size. Undefined before the first measurement has ended, and after one that failed. */
   #bytes: number | undefined;
 
   constructor(directory: string, measure: typeof bytesBelow = bytesBelow) {
@@ -23,7 +26,10 @@ export class DirectorySize {
     this.#measure = measure;
   }
 
-  /** Never rejects. If the measurement takes too long, this has the result of the previous one. */
+  /**
+   * Returns the directory's size as a metric, or the previous size if measuring takes longer than `waitMs`. Never
+   * rejects.
+   */
   async metrics(): Promise<MetricFamily[]> {
     this.#measuring ??= this.#refresh();
     let timer: NodeJS.Timeout | undefined;
@@ -43,7 +49,10 @@ export class DirectorySize {
   }
 }
 
-/** Takes one file at a time, which leaves the rest of the thread pool to the store. Follows no symbolic link. */
+/**
+ * Sums the sizes of all files below a directory, without following symbolic links. Handles one file at a time, which
+ * leaves the rest of Node's thread pool to the store.
+ */
 async function bytesBelow(directory: string): Promise<number> {
   let bytes = 0;
   for await (const { name } of await opendir(directory)) {

@@ -5,7 +5,7 @@ import { Listeners } from './listeners.js';
 
 /** How many events are kept for watchers that connect later. */
 const capacity = 10_000;
-/** Facts about the whole server, which each of its ports reports. Only the first report counts. */
+/** The kinds of events that are logged only once. They concern the whole server, but each of its ports reports them. */
 const singleKinds: ReadonlySet<string> = new Set(['node-vulnerable']);
 
 /** A server's events. Each is written to the log, passed to the listeners, and kept in memory for a while. */
@@ -66,7 +66,7 @@ export class EventLog {
 
 function write(event: ServerEvent, { logger }: Log, other: Logger | undefined): void {
   const { server, level, kind, message, fields } = event;
-  // `Replica.log` passes on a program's own level.
+  // The level needs checking, because `Replica.log` passes on whatever a user's program has given it.
   if (!(textOf(level) in logger)) throw invalid('level', 'be debug, info, warn or error', level);
   logger[level]({ server, kind, ...fields }, message);
   if (other && logger.isLevelEnabled(level)) forward(event, other);

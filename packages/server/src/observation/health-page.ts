@@ -11,16 +11,16 @@ const most = { connections: 64, headersMs: 5_000 };
 
 type Probe = 'alive' | 'admitted' | 'ready' | 'voter' | 'intact';
 
-/** What the page shows. */
+/** The sources of the data that the health and metrics endpoints serve. */
 interface Shown {
-  /** Prometheus text. */
+  /** Returns all metrics in Prometheus's text format. */
   readonly metrics: () => Promise<string>;
   readonly status: () => Promise<Observation>;
   /** Whether the server is ready. A rejection counts as not ready. */
   readonly ready: () => Promise<boolean>;
   /** The peers whose links are down. */
   readonly missing?: () => readonly MissingPeer[];
-  /** Receives the failures in answering a request. */
+  /** Logs the errors that occur while an HTTP request is answered. */
   readonly report?: GrpcHostOptions['report'];
 }
 
@@ -85,7 +85,8 @@ async function serve(shown: Shown, request: IncomingMessage, response: ServerRes
     const { isLearner } = (await status()).progress;
     answer(response, isLearner ? 503 : 200, isLearner ? 'learner\n' : 'voter\n');
   } else if (probe === 'intact') {
-    // A server that finds its files damaged stops, so only a comparison of states can fail this probe.
+    // Only a state that has diverged from the majority's fails this probe. A server that finds its files damaged stops
+    // instead.
     const { verdict, message = '' } = (await status()).progress.divergence ?? {};
     if (verdict === 'diverged') answer(response, 503, `${escapeLine(message)}\n`);
     else answer(response, 200, 'alive\n');
@@ -97,7 +98,7 @@ async function serve(shown: Shown, request: IncomingMessage, response: ServerRes
   }
 }
 
-/** What a request asks about the server, if it is a probe. */
+/** Maps a URL's path and query to the health check that it asks for. Returns undefined for any other URL. */
 function probeFor(path: string | undefined, query: URLSearchParams): Probe | undefined {
   const excluded = query.getAll('exclude');
   switch (path) {

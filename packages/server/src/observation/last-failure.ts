@@ -1,6 +1,6 @@
 import { open, stat } from 'node:fs/promises';
 
-/** A server logs nothing after its failure, so the end of the file is enough. */
+/** How much of the log's end is searched. That is enough, because a server logs nothing after its failure. */
 const tailBytes = 64 * 1024;
 
 interface LogLine {
@@ -33,7 +33,8 @@ function parseLine(line: string): LogLine {
   try {
     return (JSON.parse(line) as LogLine | null) ?? {};
   } catch {
-    // The tail begins within a line, and a full disk may have cut off the last one.
+    // Ignore incomplete lines. The tail may begin in the middle of a line, and a full disk may have cut off the last
+    // one.
     return {};
   }
 }

@@ -21,7 +21,7 @@ export interface LogFileOptions {
  * the new one is open, so neither a kill nor a failed rotation loses a line. A link or a device is never rotated.
  */
 export class LogFile {
-  /** The current file first. */
+  /** Returns the path of a log file by its age: 0 is the current file, 1 is the last rotated one, and so on. */
   readonly #nameOf: (age: number) => string;
   readonly #sync: boolean;
   readonly #maxBytes: number;
@@ -59,7 +59,10 @@ export class LogFile {
     this.#destination.end();
   }
 
-  /** Renames only up to the first gap, so that a rotation that was interrupted costs no further file. */
+  /**
+   * Rotates the files synchronously. Renaming stops at the first missing number, so that repeating an interrupted
+   * rotation does not discard another old file.
+   */
   #rotateNow(): void {
     try {
       let age = 0;
@@ -67,11 +70,11 @@ export class LogFile {
       for (; age > 0; age--) renameSync(this.#nameOf(age - 1), this.#nameOf(age));
       this.#switchTo(openSync(this.#nameOf(0), 'a'));
     } catch {
-      // The old file stays in use.
+      // The rotation has failed, so logging continues in the file that is already open.
     }
   }
 
-  /** The same off the event loop. */
+  /** Like `#rotateNow`, but without blocking the event loop. */
   async #rotateLater(): Promise<void> {
     this.#isRotating = true;
     try {
@@ -80,7 +83,7 @@ export class LogFile {
       for (; age > 0 && !this.#isClosed; age--) await rename(this.#nameOf(age - 1), this.#nameOf(age));
       if (age === 0) this.#switchTo(await promisify(open)(this.#nameOf(0), 'a'));
     } catch {
-      // The old file stays in use.
+      // The rotation has failed, so logging continues in the file that is already open.
     }
     this.#isRotating = false;
   }

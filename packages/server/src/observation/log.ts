@@ -17,7 +17,7 @@ export interface Logger {
 }
 
 export interface LogOptions extends LogFileOptions {
-  /** Default `info`. */
+  /** The lowest level that is logged. Default `info`. */
   readonly level?: LogLevel;
   /** Whether standard output gets the same lines. Default false. */
   readonly console?: boolean;
@@ -55,7 +55,10 @@ export function openLog({ level = 'info', console = false, ...options }: LogOpti
   return { logger, close: () => destination.close() };
 }
 
-/** Whether `openLog` accepts a level. The library decides, because programs also pass it `INFO`, `trace` or `30`. */
+/**
+ * Whether `openLog` accepts a level. The check is left to pino, because programs also pass levels such as `INFO`,
+ * `trace` or `30`.
+ */
 export function isLogLevel(level: string): boolean {
   try {
     pino({ level }, { write: ignore });
@@ -65,13 +68,15 @@ export function isLogLevel(level: string): boolean {
   }
 }
 
-/** Passes an event to a program's logger, whose failure is no failure of the server. */
+/**
+ * Passes an event to a program's own logger. Errors of that logger are ignored, so that they cannot stop the server.
+ */
 export function forward({ server, level, kind, message, fields }: ServerEvent, logger: Logger): void {
   try {
     const result: unknown = logger[level](escapeControls(message), { server, kind, ...fields });
     if (result instanceof Promise) result.catch(ignore);
   } catch {
-    // The log file has the event.
+    // Ignore the logger's error. The event is not lost, because it also goes to the log file.
   }
 }
 

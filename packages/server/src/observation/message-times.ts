@@ -10,7 +10,7 @@ export class MessageTimes {
   readonly #metrics: Metrics;
   readonly #now: () => Time;
   readonly #methods = new Map<string, string>();
-  /** The times of the steps that are not released yet. Steps are released in order. */
+  /** When each step ran whose output still waits for its write. Outputs are released in the order of their steps. */
   readonly #taken = new Fifo<Time>();
 
   constructor(metrics: Metrics, now: () => Time) {
@@ -27,7 +27,7 @@ export class MessageTimes {
     if (input.kind === 'deliver') this.#metrics.called(this.#methodOf(input.message.type), this.#now() - at, true);
   }
 
-  /** `PeerService/Prepare` for a message of type `prepare`. */
+  /** Returns the method name under which a message type is reported, such as `PeerService/Prepare` for `prepare`. */
   #methodOf(type: string): string {
     let method = this.#methods.get(type);
     if (method === undefined) {

@@ -3,10 +3,13 @@ import type { Narrator } from '@synod/kernel/internal/narrator';
 import type { ServedProtocol } from '../served-protocol.js';
 import { Listeners } from './listeners.js';
 
-/** The longest line of a description, in UTF-16 units. Keys and names may be much longer. */
+/**
+ * The length, in UTF-16 units, at which a line of a message's description is cut off, because keys and names can be
+ * very long.
+ */
 const longestLine = 400;
 
-/** What an application says about its messages. */
+/** The application's functions for describing its peer messages in a trace. */
 interface Describer<P extends ServedProtocol> {
   subjectOf(message: P['message']): string;
   readonly narrator?: Narrator<P>;
@@ -18,17 +21,26 @@ export class MessageTrace<P extends ServedProtocol> {
   readonly #self: NodeId;
   readonly #describer: Describer<P>;
   readonly #audible: (message: P['message']) => P['message'] | undefined;
-  /** When each message arrived whose step is not released yet. Undefined while nobody listens. */
+  /**
+   * The arrival time of each message, kept until it is reported with the output of its step. Undefined while nobody
+   * listens.
+   */
   #arrivals: WeakMap<P['message'], number> | undefined;
 
-  /** `audible` returns the part of a message that no silence withholds. */
+  /**
+   * `audible` returns the part of a message that is really sent while the admin service has silenced the server or a
+   * register.
+   */
   constructor(self: NodeId, describer: Describer<P>, audible: (message: P['message']) => P['message'] | undefined) {
     this.#self = self;
     this.#describer = describer;
     this.#audible = audible;
   }
 
-  /** Notes the time. The message is reported with its step, so that what the server is said to have done is durable. */
+  /**
+   * Records when a message has arrived. It is reported only in `released`, so that the reaction in the report is
+   * already durable.
+   */
   received(message: P['message']): void {
     this.#followListeners();
     this.#arrivals?.set(message, nowUs());
@@ -78,7 +90,10 @@ export class MessageTrace<P extends ServedProtocol> {
   }
 }
 
-/** The monotonic clock on top of the moment the process began: finer than Date.now, and nearly the same. */
+/**
+ * Returns the Unix time in microseconds, from the process's start time and the monotonic clock. `Date.now` has only
+ * milliseconds.
+ */
 function nowUs(): number {
   return Math.round((performance.timeOrigin + performance.now()) * 1000);
 }

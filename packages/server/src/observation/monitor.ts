@@ -9,7 +9,10 @@ import type { ServedProtocol } from '../served-protocol.js';
 import { clockProblems, type ClockProblems } from './clock-problems.js';
 import { explainWait, type Wait } from './waiting.js';
 
-/** How long the disk may take to finish a write, and the application to answer. Some answers wait for earlier writes. */
+/**
+ * The server counts as stalled if a disk write, or the application's status report, takes this long. A report may
+ * itself wait for earlier writes.
+ */
 const answerMs = 2_000;
 
 type Monitored = Pick<Application<ServedProtocol>, 'ready' | 'progress' | 'mayHaveOtherId' | 'dynamic'> & {
@@ -19,21 +22,27 @@ type Monitored = Pick<Application<ServedProtocol>, 'ready' | 'progress' | 'mayHa
 /** A server's status, with all that its application reports. */
 export interface Observation extends NodeStatus, ClockProblems {
   readonly progress: Progress;
-  /** How many servers with other cluster ids it has met in the last seconds. */
+  /** How many servers with other cluster ids this server has met in the last few seconds. */
   readonly otherHistoryPeers?: number;
 }
 
 /** Judges whether a server is ready, from its application and its links. It sends and writes nothing. */
 export class Monitor {
-  /** Why the join addresses are of no use. It is set once they are asked. */
+  /** Returns the problems with the `join` addresses. `startServer` sets this function once it begins to query them. */
   joinProblems = (): readonly string[] => [];
-  /** How long the disk has not finished a write. It is set once the store is open. */
+  /**
+   * Returns how long writes have been pending without one finishing. `startServer` sets this function once the store is
+   * open.
+   */
   writeWaitMs = (): number => 0;
   readonly #self: NodeId;
   readonly #members: Members;
   readonly #application: Monitored;
   readonly #links: PeerLinks<unknown>['health'];
-  /** Callers share one question, so that they do not pile up behind a hung disk. */
+  /**
+   * The running request for the application's status. Concurrent callers share it, so that requests do not pile up
+   * behind a hung disk.
+   */
   #asking: Promise<Progress> | undefined;
 
   constructor(self: NodeId, application: Monitored, links: PeerLinks<unknown>['health'], members: Members) {
@@ -43,14 +52,20 @@ export class Monitor {
     this.#links = links;
   }
 
-  /** Set while writes do not become durable. Only probes, metrics and the status may depend on it, and never the protocol. */
+  /**
+   * A message if the disk has stopped finishing writes. Only probes, metrics and the status may depend on this, and
+   * never the protocol.
+   */
   get diskProblem(): string | undefined {
     const waitMs = this.writeWaitMs();
     if (waitMs < answerMs) return undefined;
     return `${this.#self} is stalled: its disk has not finished a write for ${Math.floor(waitMs / 1000)} s`;
   }
 
-  /** Never rejects, and resolves within two seconds. */
+  /**
+   * Collects the server's status. Never rejects, and reports a stall if the application has not answered within two
+   * seconds.
+   */
   async observe(): Promise<Observation> {
     this.#asking ??= this.#ask().finally(() => (this.#asking = undefined));
     let timer: NodeJS.Timeout | undefined;
@@ -76,7 +91,10 @@ export class Monitor {
     return clockProblems({ self: this.#self, now: Date.now(), chainTime, errors: this.#links.clockErrors });
   }
 
-  /** A discovered server with another cluster id is no peer, so nothing else in the status would show it. */
+  /**
+   * Warns of discovered servers with this cluster's name but another id. They are not peers, so nothing else in the
+   * status shows them.
+   */
   get #otherHistoryWarning(): string | undefined {
     if (!this.#application.dynamic?.instances) return undefined;
     const { others } = this.#links.history;
@@ -89,7 +107,8 @@ export class Monitor {
     const wait = explainWait({
       self: this.#self,
       claims: this.#links.claims(this.#self),
-      // Another group of register servers bootstraps by itself, so this server does not wait for it.
+      // Leave out the peers that share no data with this server. Such a group of register servers bootstraps
+      // separately, so this server does not wait for it.
       missing: unlinked.filter((peer) => !this.#application.mayHaveOtherId?.(peer)),
       entry: this.#entry,
       address: this.#members.boundAddress,
@@ -100,7 +119,8 @@ export class Monitor {
   get #entry(): Wait['entry'] {
     if (this.#members.disk?.waits) return 'replacement';
     const { join = [] } = this.#application.dynamic ?? {};
-    // A restored disk bootstraps in spite of `join`.
+    // A disk that has just been restored from a backup ignores `join`, and acts as an initial member of the new
+    // cluster.
     const isInitialMember = this.#links.claims(this.#self).get(this.#self)?.view?.role === 'empty founder';
     return join.length > 0 && !isInitialMember ? 'join' : 'configured';
   }

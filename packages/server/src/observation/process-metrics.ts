@@ -6,7 +6,10 @@ import type { MetricFamily } from '@synod/metrics';
 
 let isEnabled = false;
 
-/** For a program that runs nothing but its server. One that embeds a server has its own metrics of these names. */
+/**
+ * Adds the `process_*` metrics to `/metrics`. Call it only in a program that runs nothing but its server, because one
+ * that embeds a server may export these names itself.
+ */
 export function enableProcessMetrics(): void {
   isEnabled = true;
 }
@@ -37,7 +40,10 @@ export function processMetrics(): MetricFamily[] {
   ];
 }
 
-/** Leaves out what cannot be read, as on a system without `/proc`, or when no descriptor is free. */
+/**
+ * Builds one metric, or none if its value cannot be read, as on a system without `/proc`, or when no file descriptor is
+ * free.
+ */
 function metric(name: string, help: string, read: () => number): MetricFamily[] {
   try {
     const value = read();
@@ -48,13 +54,16 @@ function metric(name: string, help: string, read: () => number): MetricFamily[] 
   }
 }
 
-/** Reads synchronously: `/proc` is in memory, whereas the thread pool may be waiting for a hung disk. */
+/**
+ * Returns the number after `label` in a file of `/proc/self`. The read is synchronous, because `/proc` is in memory,
+ * whereas the thread pool may be waiting for a hung disk.
+ */
 function numberInProc(file: string, label: string): number {
   const text = readFileSync(`/proc/self/${file}`, 'utf8');
   return Number(new RegExp(`^${label}\\s+(\\d+)`, 'm').exec(text)?.[1]);
 }
 
 function countDescriptors(): number {
-  // The listing itself takes one.
+  // Subtract the descriptor that `readdirSync` itself has open.
   return readdirSync('/proc/self/fd').length - 1;
 }

@@ -3,12 +3,14 @@ import { backgroundClock } from '@synod/kernel/internal/system-clock';
 import type { Observation } from './monitor.js';
 
 const everyMs = 1_000;
-/** A problem is logged when so many checks in a row have found one. A start takes fewer. */
+/**
+ * The server is logged as not ready only after this many failed checks in a row, so that a normal startup logs nothing.
+ */
 const leastChecks = 3;
 
 export type Readiness = Pick<Observation, 'problem' | 'peers' | 'clockWrong' | 'timeAhead'>;
 
-/** Logs why `/readyz` fails, and what is wrong with the clocks, each once and with its end. */
+/** Checks readiness and the clocks every second. Logs each problem when it begins, and again when it is over. */
 export class ReadinessLog {
   readonly #observe: () => Promise<Readiness>;
   readonly #clock: EpisodeClock;

@@ -4,7 +4,10 @@ import type { ServedProtocol } from '../served-protocol.js';
 import type { MessageTrace } from './message-trace.js';
 import { MessageTimes } from './message-times.js';
 
-/** Measures the loop at work, and shows the application what it released. */
+/**
+ * Records metrics and message traces from the state machine's loop, and passes each released output to the
+ * application's observer.
+ */
 export class ServerObserver<P extends ServedProtocol> implements Observer<P> {
   readonly #metrics: Metrics;
   readonly #messageTimes: MessageTimes;

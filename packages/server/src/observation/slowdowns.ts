@@ -4,9 +4,15 @@ import { backgroundClock, nextBeat } from '@synod/kernel/internal/system-clock';
 import { diskTime } from '@synod/storage/internal/disk-time';
 
 const tickMs = 100;
-/** The shortest wait that counts as a stall. A turn of a busy event loop may take longer than a sound disk's write. */
+/**
+ * The shortest delay that counts as a stall. The event loop's bound is higher, because a busy turn may take longer than
+ * a healthy disk's write.
+ */
 const leastStallMs = { disk: 100, loop: 250 };
-/** Stalls are logged once they add up to this, unless a pause of `forgetMs` comes between two of them. */
+/**
+ * A warning is logged once a series of stalls adds up to this time. A gap of `forgetMs` without a stall starts a new
+ * series.
+ */
 const loggedFromMs = 500;
 const forgetMs = 5_000;
 
@@ -15,7 +21,9 @@ export interface SlowdownClocks {
   readonly disk: Pick<typeof diskTime, 'blocked' | 'waited'>;
 }
 
-/** Logs a slow disk and a blocked event loop, and blames neither for the other. */
+/**
+ * Logs a slow disk and a blocked event loop. The two are measured separately, so that one is not reported as the other.
+ */
 export class Slowdowns {
   readonly #clocks: SlowdownClocks;
   readonly #slowDisk: Episode;
@@ -23,7 +31,10 @@ export class Slowdowns {
   readonly #diskStalls = new Stalls(leastStallMs.disk);
   readonly #loopStalls = new Stalls(leastStallMs.loop);
   #writesInFlight = 0;
-  /** When the disk began with the oldest write in flight, on the clock `waited`. */
+  /**
+   * When the disk began the oldest pending write, by `diskTime.waited`, a clock that stands still while the thread runs
+   * other code.
+   */
   #writingSince = 0;
   #cancelTick = (): void => {};
 
@@ -56,7 +67,7 @@ export class Slowdowns {
     };
   }
 
-  /** Watches the event loop from now on, and writes that do not end. */
+  /** Starts a periodic check for a blocked event loop, and for a write that takes too long to finish. */
   start(): void {
     const { clock, disk } = this.#clocks;
     const dueAt = nextBeat(clock.now(), tickMs);
@@ -70,7 +81,10 @@ export class Slowdowns {
     });
   }
 
-  /** How long the disk has had writes without finishing one. Any write that ends resets it, so a long snapshot does not count. */
+  /**
+   * How long writes have been pending without one finishing. Each finished write resets this, so a long series of
+   * writes, such as a snapshot, does not look like a stall.
+   */
   get writeWaitMs(): number {
     return this.#writesInFlight === 0 ? 0 : this.#clocks.disk.waited() - this.#writingSince;
   }
@@ -123,7 +137,10 @@ class Stalls {
     this.#leastMs = leastMs;
   }
 
-  /** Takes a wait that has just ended. Returns whether it is a stall in a series that is worth a warning. */
+  /**
+   * Records a delay of `ms` that has just ended. Returns whether it is a stall, and brings its series to `loggedFromMs`
+   * or more.
+   */
   add(ms: number, now: Time): boolean {
     if (ms < this.#leastMs) return false;
     const pauseMs = now - ms - this.#endedAt;

@@ -1,16 +1,20 @@
-// Says what a server that takes no part yet is waiting for, and which step ends the wait. It is the same for all systems,
-// because it reads only what the servers have claimed about their disks when they linked.
+// Explains to the operator why a server has not been admitted to its cluster yet, and what to do about it. The
+// explanation suits every kind of server, because it uses only what the servers have said about their disks in the
+// handshakes of their links.
 import type { HistoryClaim, NodeId } from '@synod/kernel';
 
 export interface Wait {
   readonly self: NodeId;
-  /** The claims of this server and of the peers that it has met. */
+  /** What this server, and each peer that it has met, has announced about its disk, its cluster id and its role. */
   readonly claims: ReadonlyMap<NodeId, HistoryClaim>;
-  /** The peers to which it has no link. */
+  /** The peers to which this server has no link. */
   readonly missing: readonly NodeId[];
-  /** How it asks for its place: as one of the configured servers, with `join`, or with `replacement`. */
+  /**
+   * How this server enters the cluster: as one of the configured servers, with the option `join`, or with
+   * `replacement`.
+   */
   readonly entry: 'configured' | 'join' | 'replacement';
-  /** Its peer address, if it knows that. */
+  /** This server's peer address, if it is known. It appears in the command that the explanation suggests. */
   readonly address: string | undefined;
 }
 
@@ -31,7 +35,8 @@ export function explainWait({ self, claims, missing, entry, address = 'HOST:PORT
   }
   if (missing.length === 0) return `${self} is waiting for its peers to record its disk, or is copying their data`;
   const names = missing.join(', ');
-  // Restored register servers take a cluster id as soon as a majority has met, but still wait for the rest.
+  // A cluster id does not prove that the first start is over. Restored register servers get one, and become voters, as
+  // soon as a majority has met, but still wait for the rest.
   const isFirstStart = !hasServed || claims.get(self)?.view?.role === 'voter';
   const subject = isFirstStart ? 'the first start of a cluster' : 'a new disk';
   const start = `start ${names} with the same configuration, or if that is done, check the address and the network`;
@@ -40,7 +45,10 @@ export function explainWait({ self, claims, missing, entry, address = 'HOST:PORT
   return `${self} is waiting for ${names}, because ${subject} needs more than a majority: ${step}`;
 }
 
-/** The servers that ask the cluster to accept them, while the others need them to bootstrap it. */
+/**
+ * Returns the initial members that were started with `join` or `replacement`. They wait for a running cluster, while
+ * the others wait for them to bootstrap it.
+ */
 function initialMembersThatJoin(claims: Wait['claims']): NodeId[] {
   const isJoiner = (claim: HistoryClaim | undefined): boolean => claim?.view?.role === 'empty joiner';
   const bootstrapping = [...claims.values()].filter((claim) => !isJoiner(claim));

@@ -8,9 +8,12 @@ export const exitCodes = {
   other: 1,
   /** A wrong flag or `cluster.yaml`, or an address that cannot be bound. */
   configuration: 2,
-  /** The data directory is in use, someone else's, damaged, or its disk fails. */
+  /** The data directory is in use, belongs to another server or cluster, is damaged, or is on a failing disk. */
   dataDirectory: 3,
-  /** The data directory is empty, another one, or holds less than it did, and peers remember; or the server was removed. */
+  /**
+   * The peers have found that this server's data directory was emptied, swapped or rolled back, or the server was
+   * replaced or removed.
+   */
   diskLost: 4,
 } as const;
 

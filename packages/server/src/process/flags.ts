@@ -21,7 +21,7 @@ export interface ServerFlags {
   readonly diskIo?: DiskIo;
 }
 
-/** The command of one application. */
+/** Describes the command-line program of one application, for `parseFlags`. */
 export interface ServerCommand {
   readonly name: string;
   readonly description: string;
@@ -29,7 +29,7 @@ export interface ServerCommand {
   readonly configuration: string;
   /** The command also runs without `--config`. */
   readonly isConfigOptional?: boolean;
-  /** Its package.json, for the version. */
+  /** The location of the command's package.json, from which `--version` is read. */
   readonly manifest: URL;
   /** The flags that only this command has. */
   readonly own: readonly Option[];
@@ -40,8 +40,8 @@ export interface ServerCommand {
 }
 
 /**
- * Reads the flags of all servers and those of this command, which are `Own`. Returns undefined if help or the version
- * was asked for, and printed. Throws `SynodError` `config`.
+ * Parses the common server flags and the command's own, whose type is `Own`. Returns undefined after printing the help
+ * or the version. Throws `SynodError` `config`.
  */
 export function parseFlags<Own>(argv: readonly string[], command: ServerCommand): (ServerFlags & Own) | undefined {
   try {
@@ -51,12 +51,12 @@ export function parseFlags<Own>(argv: readonly string[], command: ServerCommand)
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     if (error.exitCode === 0) return undefined;
-    // Commander has no form of its message without this prefix.
+    // Commander always starts its message with "error: ", so that prefix has to be removed here.
     throw new SynodError('config', error.message.replace(/^error: /, ''), { cause: error });
   }
 }
 
-/** The options that the flags of all servers stand for. */
+/** Converts the common command-line flags to the options of `startServer`. */
 export function runOptions(flags: ServerFlags): RunOptions {
   const { data, listen, admin, allowFaults, failpoint, links, logLevel, quiet, diskIo } = flags;
   return {

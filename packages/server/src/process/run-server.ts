@@ -11,15 +11,18 @@ interface ServerProcess extends Pick<RunningServer, 'ended' | 'stop' | 'fail'> {
 }
 
 const hangUpMessage = 'SIGHUP stops this server. It needs no signal to reload its certificates or to rotate its log';
-/** One process may run several servers, each with a listener. */
+/**
+ * The SIGHUP listeners that this module has added, one for each server in the process, to tell them from the program's
+ * own.
+ */
 const ownHangUpListeners = new WeakSet<object>();
 
 /** How long a failed server may take to finish its writes and close, in milliseconds. */
 const lastWordsMs = 1000;
 
 /**
- * Runs the process of one server until it ends, and takes its signals and uncaught errors. `start` returns undefined if
- * there is nothing to run, as for `--help`. Returns the exit code; a failure is printed in one line on stderr, after
+ * Runs the process of one server until it ends, and handles its signals and uncaught errors. `start` returns undefined
+ * if there is nothing to run, as for `--help`. Returns the exit code; a failure is printed in one line on stderr, after
  * the name of the program. SIGHUP is left to the program if that has a handler for it.
  */
 export async function runServer(program: string, start: () => Promise<ServerProcess | undefined>): Promise<number> {
@@ -31,7 +34,8 @@ export async function runServer(program: string, start: () => Promise<ServerProc
     const server = await started;
     const failure = await server?.ended;
     if (failure) {
-      // A record of the failure, such as that the disk lost writes, may not be durable yet.
+      // Give the server a moment to close. It may still be storing a record of the failure, such as that its disk has
+      // lost writes.
       await Promise.race([server?.stop(), sleep(lastWordsMs)]);
       throw failure;
     }
@@ -42,7 +46,10 @@ export async function runServer(program: string, start: () => Promise<ServerProc
   }
 }
 
-/** A first signal stops the server, a second one ends the process at once; an error nobody caught makes it fail. */
+/**
+ * Installs the process's handlers. A first SIGINT or SIGTERM stops the server gracefully, and a second one exits at
+ * once. An uncaught error makes the server fail.
+ */
 function endWithProcess(program: string, started: Promise<ServerProcess | undefined>): void {
   let running: ServerProcess | undefined;
   let isStopping = false;
@@ -57,13 +64,15 @@ function endWithProcess(program: string, started: Promise<ServerProcess | undefi
       void whenStarted.then((server) => server?.stop());
     });
   }
-  // This listener runs first, so that it still sees one that the program has added with `once`.
+  // Prepend the listener, so that it can still see a handler that the program has added with `once`, which is removed
+  // when it runs.
   process.prependListener('SIGHUP', onHangUp);
   ownHangUpListeners.add(onHangUp);
   function onHangUp(): void {
     // A program with a handler of its own uses the signal for something else, such as reopening its log.
     if (process.listeners('SIGHUP').some((listener) => !ownHangUpListeners.has(listener))) return;
-    // Both the shell and the system send it when a terminal closes, so a repeat does not cut the stop short.
+    // Ignore a repeated SIGHUP instead of exiting at once, because both the shell and the system send one when a
+    // terminal closes.
     if (isStopping) return;
     isStopping = true;
     void whenStarted.then((server) => {

@@ -56,7 +56,7 @@ class CounterMachine implements Machine<CounterProtocol> {
   }
 }
 
-/** The smallest application: it shows all that a server asks for, and is what the server's own tests start. */
+/** A minimal application, which the tests of this package run. It also shows what every `Application` must provide. */
 export class Counter implements Application<CounterProtocol> {
   readonly fingerprint = 'counter';
   readonly store: StoreConfiguration;
@@ -72,7 +72,7 @@ export class Counter implements Application<CounterProtocol> {
   silenceKey?: NonNullable<Application<CounterProtocol>['silenceKey']>;
   close?: NonNullable<Application<CounterProtocol>['close']>;
 
-  /** `members`: of the whole cluster. A store that was made with others is refused. */
+  /** `members` lists all servers of the cluster. A store that was created with different members is refused. */
   constructor(instruments: Instruments, members: readonly NodeId[]) {
     this.instruments = instruments;
     const configuration = members.join(' ');

@@ -41,7 +41,7 @@ export class Counters {
     return this.cluster.servers.find((server) => server.id === id)!.address;
   }
 
-  /** `prepare`: changes the counter before it is started. */
+  /** Starts the server `id`. `prepare` can modify its application before it starts. */
   async start(
     id: string,
     options: Partial<ServerOptions> = {},

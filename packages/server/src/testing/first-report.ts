@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError } from '@synod/kernel';
 
-/** How long anything may take before a test gives it up. */
+/** How long `firstReport` waits in total before it fails. */
 const timeoutMs = 60_000;
 
-/** How long to wait before asking a server again that is not there yet. */
+/** The pause before a retry while the server is still starting. */
 const againMs = 50;
 
 /** Waits for the first report that satisfies `wanted`. Calls `watch` again while the server is not reachable yet. */

@@ -1,7 +1,7 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** Flips the first bit of the first non-empty file whose name matches: a store that nobody has open is damaged by it. */
+/** Damages a closed store by flipping one bit in the first byte of the first non-empty file whose name matches. */
 export async function flipBitIn(directory: string, name: RegExp): Promise<void> {
   for (const file of (await readdir(directory)).filter((candidate) => name.test(candidate))) {
     const bytes = await readFile(join(directory, file));

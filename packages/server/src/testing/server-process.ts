@@ -10,18 +10,23 @@ export interface LogLine {
   readonly [field: string]: string;
 }
 
-/** A server's command that runs, or has run. It does not outlive this process where the system can see to that. */
+/**
+ * A server in a child process, with its captured output. On Linux with `setpriv`, it is killed when this process ends.
+ */
 export class ServerProcess {
   readonly log: LogLine[] = [];
   readonly exit: Promise<Exit>;
-  /** What standard output held besides the log. */
+  /** The lines of standard output that are not JSON log lines. */
   stdout = '';
   stderr = '';
   readonly #process: Subprocess;
   readonly #changed = new EventEmitter().setMaxListeners(0);
   #ended: Exit | undefined;
 
-  /** `bin`: the command's file. `within`: a command that runs the server, before the server's own. */
+  /**
+   * Runs the script `bin` with Node. `within` is an optional wrapper command, such as a shell, that is put before
+   * Node's command line.
+   */
   constructor(bin: string, args: readonly string[], within: readonly string[] = []) {
     const [command, ...rest] = [...within, process.execPath, bin, ...args];
     this.#process = new Subprocess(command!, rest, { stdio: ['ignore', 'pipe', 'pipe'] });
@@ -38,14 +43,14 @@ export class ServerProcess {
     });
   }
 
-  /** Memory that it holds now, and the most it ever held, bytes, as Linux tells it. */
+  /** Returns the current and the peak resident memory of the process, in bytes. Works only on Linux. */
   async memory(): Promise<{ readonly now: number; readonly most: number }> {
     const text = await readFile(`/proc/${this.#process.pid}/status`, 'utf8');
     const of = (field: string): number => Number(new RegExp(`^${field}:\\s*(\\d+) kB`, 'm').exec(text)?.[1]) * 1024;
     return { now: of('VmRSS'), most: of('VmHWM') };
   }
 
-  /** The first line of the log of this kind, when it comes. Rejects if the process ends before. */
+  /** Waits for the first log line of this kind. Rejects if the process ends without logging one. */
   async logged(kind: string): Promise<LogLine> {
     for (;;) {
       const line = this.log.find((candidate) => candidate.kind === kind);

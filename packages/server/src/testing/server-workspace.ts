@@ -26,7 +26,10 @@ export async function newPlace(
   return { cluster, directory };
 }
 
-/** A cluster in a temporary directory, and all that a test opened there. */
+/**
+ * A test's cluster in a temporary directory. Tracks the processes and connections that the test opens, and closes them
+ * at the end.
+ */
 export class ServerWorkspace {
   readonly cluster: Cluster;
   readonly directory: string;
@@ -52,7 +55,7 @@ export class ServerWorkspace {
     return this.cluster.servers.find((server) => server.id === id)!.address;
   }
 
-  /** A server in a process of its own. */
+  /** Starts the server `id` in a child process, with its usual flags followed by `args`. */
   spawn(id: string, ...args: string[]): ServerProcess {
     return this.run(...this.#flags(id), ...args);
   }
@@ -63,12 +66,15 @@ export class ServerWorkspace {
     return this.keep(new ServerProcess(this.#bin, [...this.#flags(id), ...args], within));
   }
 
-  /** The command with any arguments. */
+  /** Runs the server's command with exactly these arguments, without the usual flags. */
   run(...args: string[]): ServerProcess {
     return this.keep(new ServerProcess(this.#bin, args));
   }
 
-  /** The server that is to take the place of `id`. `args`: more flags for it. */
+  /**
+   * Prepares a replacement for the server `id`, with a new data directory and address, but does not start it. `args`
+   * are extra flags.
+   */
   async successor(id: string, ...args: string[]): Promise<Successor> {
     const [address] = await freeAddresses(1);
     const place = ['--data', this.dataOf(`${id}-new`), '--listen', address!, '--replacement'];
@@ -83,7 +89,7 @@ export class ServerWorkspace {
     return this.keep(new NodeConnection(this.addressOf(id), { cluster: this.cluster.id }));
   }
 
-  /** Closes it when the workspace is closed. */
+  /** Registers a resource to be closed with the workspace, and returns it. */
   keep<T extends { close(): unknown }>(opened: T): T {
     this.#opened.push(opened);
     return opened;

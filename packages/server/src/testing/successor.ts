@@ -9,7 +9,7 @@ export class Successor {
   readonly calls: ServerConnection;
   readonly #spawn: () => ServerProcess;
 
-  /** `spawn`: starts it, at `address`. */
+  /** `spawn` must start the replacement's process, listening at `address`. */
   constructor(server: string, address: string, spawn: () => ServerProcess) {
     this.server = server;
     this.address = address;
@@ -17,7 +17,10 @@ export class Successor {
     this.#spawn = spawn;
   }
 
-  /** Starts it with the cluster's unchanged configuration, on an empty disk the first time. */
+  /**
+   * Starts the replacement with the cluster's unchanged configuration, and waits until it is up. Its disk is empty the
+   * first time.
+   */
   async start(): Promise<ServerProcess> {
     const process = this.#spawn();
     await process.logged('server-started');

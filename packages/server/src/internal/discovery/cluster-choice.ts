@@ -2,24 +2,37 @@ import { historyRecord, type NodeId, type Time } from '@synod/kernel';
 import type { DiscoveryPorts, OwnState, Sighting } from './model.js';
 import type { Survey } from './survey.js';
 
-/** A member that was turned away counts as present for this long. It dials again every second. */
+/**
+ * After a member's link was refused, that member blocks a bootstrap for this long. A live one dials again every second.
+ */
 const callerMs = 5_000;
 
 /**
- * Decides which cluster an empty instance may join, and what keeps it from founding one. Addresses are reused, so a
- * member that dials this instance may belong to another deployment. Only the instance's own `discover` is trusted.
+ * Decides which cluster an instance with an empty disk may join, and when it must not bootstrap a new one.
+ *
+ * Platforms reuse addresses. Say that S1 of staging still dials an address that now belongs to the empty S2 of
+ * production, and both clusters have the same name. S2 must not join S1, so it trusts only the members that its own
+ * `discover` lists.
  */
 export class ClusterChoice {
-  /** Whether a member has ever answered at a listed address, even if it then refused the link. */
+  /**
+   * Whether a member of a cluster has ever answered at an address from `discover`, even if it then refused the link.
+   */
   hasMetMember = false;
   readonly #ports: DiscoveryPorts;
   readonly #survey: Survey;
-  /** The founding of the cluster that `discover` leads to. Empty while it leads to none, or to several. */
+  /**
+   * The id of the cluster whose members `discover` has listed. Empty until there is one, and while it lists several
+   * clusters.
+   */
   #chosen: readonly string[] = [];
   #ambiguity: string | undefined;
-  /** The last member that asked for a link and was turned away. */
+  /** A member whose link this instance has refused, and the time of the latest such refusal. */
   #caller: { readonly id: NodeId; readonly at: Time } | undefined;
-  /** Why each address refused its last question. A member may be behind it, so this outlasts the address's listing. */
+  /**
+   * The addresses that have refused to describe themselves, with the reasons. Such a server may be a member, so its
+   * entry stays until it answers, even if `discover` stops listing it.
+   */
   readonly #refusals = new Map<string, string>();
 
   constructor(ports: DiscoveryPorts, survey: Survey) {
@@ -27,7 +40,10 @@ export class ClusterChoice {
     this.#survey = survey;
   }
 
-  /** Why the instance must not found a cluster although every listed address may be empty. */
+  /**
+   * Why this instance must not bootstrap a cluster even if all listed servers are empty. Undefined if nothing speaks
+   * against it.
+   */
   get problem(): string | undefined {
     if (this.#ambiguity !== undefined) return this.#ambiguity;
     if (this.#chosen.length > 0) return undefined;
@@ -53,7 +69,8 @@ export class ClusterChoice {
     );
     const [first] = members;
     if (first) this.hasMetMember = true;
-    // The quickest answer may come from a stale address, so all are awaited.
+    // Choose only when every address has replied or timed out. The first answer may come from a stale address in
+    // another deployment.
     if (!survey.isComplete) return;
     this.#ambiguity = undefined;
     if (!first) return;
@@ -67,15 +84,22 @@ export class ClusterChoice {
     this.#ambiguity = `discover leads to two clusters of this name: ${both} do not share a history`;
   }
 
-  /** Whether the instance may join the cluster of this founding: `discover` leads to it, or it has agreed to the founding. */
+  /**
+   * Whether this instance may join the cluster with the id `founding`: `discover` leads to it, or the instance has
+   * agreed to bootstrap it.
+   */
   allows(founding: readonly string[], own: OwnState): boolean {
     return founding.some((disk) => this.#chosen.includes(disk) || own.pledgedDisks.includes(disk));
   }
 
-  /** A member was turned away. It may yet be of the right cluster, which a partial `discover` has missed. */
+  /**
+   * Records that a member's link was refused. That delays a bootstrap, because the member may belong to the right
+   * cluster, which an incomplete answer of `discover` has missed.
+   */
   turnedAway(id: NodeId): void {
     const now = this.#ports.clock.now();
-    // The name stays the same while several members dial, because a problem is logged only if it does.
+    // Keep the first member's id while several are dialling. The id appears in `problem`, which is logged only if its
+    // text stays the same.
     const isStillDialled = this.#caller !== undefined && now - this.#caller.at <= callerMs;
     this.#caller = { id: isStillDialled ? this.#caller!.id : id, at: now };
   }

@@ -2,25 +2,32 @@ import type { Time } from '@synod/kernel';
 import type { DiscoveryPorts, InstanceDescription, OwnState, Sighting } from './model.js';
 import type { Survey } from './survey.js';
 
-/** How long a sole voter waits for a `discover` that fails. An outage of DNS must not keep the store down. */
+/**
+ * How long a cluster's only voter waits for a failing `discover` before it serves anyway. An outage of DNS must not
+ * keep it down.
+ */
 const patienceMs = 10_000;
 
 const advice =
   'Start this instance on an empty data directory. Keep this one if it may hold writes of its own: `synod recover` reads it';
 
 /**
- * Lets at most one copy of a disk serve. Peers refuse a second process, but a sole voter needs no peer.
+ * Keeps two processes from serving on copies of one data directory, as far as they can reach each other. Normally peers
+ * refuse the second process, but a cluster's only voter needs no peer, so each of its copies would commit different
+ * writes.
  *
- * An instance first shows that it is `checking`, and then asks the others. It serves only if no copy was checking or
- * serving. Of two copies that reach each other, the one that asks later sees the other, so they cannot both go ahead.
- * If each sees the other, the one of lower rank is `deferring` until the other serves or is gone.
+ * An instance first publishes the phase `checking`, and then asks the others for theirs. It serves only if no copy was
+ * checking or serving. Say that S1 and S2 are copies, and S1 asks before S2 has started. Then S2 asks later and sees
+ * S1, so they cannot both go ahead. If each sees the other, the one with the shorter log, or else the later start, is
+ * `deferring` until the other serves or is gone.
  *
- * A sole voter contends in the same way with another history, such as a second restore of its backup. It only waits for
- * that one, because a stale address may have led to another deployment.
+ * A cluster's only voter competes in the same way with a cluster of the same name but another id, such as a second
+ * restore of its backup. In that case it only waits, and never gives up permanently, because a stale address may have
+ * led to another deployment.
  */
 export class CopyCheck {
   phase: InstanceDescription['phase'] = 'checking';
-  /** Why it does not serve. */
+  /** Why this instance must not serve, as a message for the operator. Undefined once it serves. */
   problem: string | undefined;
   readonly #ports: DiscoveryPorts;
   readonly #survey: Survey;
@@ -38,7 +45,8 @@ export class CopyCheck {
     const serving = copies.filter(({ phase }) => phase === 'serving');
     if (this.phase === 'serving') return this.#reviewWhileServing(own, serving);
     if (serving[0]) return this.#yieldTo(serving[0], own);
-    // No block is committed without a sole voter. If one was, the cluster has gone on with another copy of this disk.
+    // This disk may say that it is the only voter, so that no block can be committed without it. If a member then has a
+    // later block, the cluster has continued with another copy of the disk, and this one is outdated.
     const ahead = sightings.find(({ relation, height }) => relation === 'member' && height > own.height);
     if (ahead && own.isSoleVoter && own.founding.length > 0) {
       const evidence = `it ends at block ${own.height}, but ${ahead.server} at ${ahead.address} has block ${ahead.height}`;
@@ -54,10 +62,11 @@ export class CopyCheck {
       this.phase = 'deferring';
     } else if (this.phase === 'deferring') {
       this.phase = 'checking';
-      // Another copy may have seen this one defer, and gone ahead since its last answer.
+      // The earlier answers are outdated: another copy may have seen this one in the phase `deferring`, and begun to
+      // serve since.
       this.#survey.askAgain();
     }
-    // A copy of lower rank that is still checking may have missed this one.
+    // Also wait for a lower-ranked copy that is still `checking`. It may not have seen this one, and be about to serve.
     const rival = superior ?? rivals.find(({ phase }) => phase === 'checking');
     this.problem = rival ? whyWaitingFor(rival) : this.#whyIncomplete(own);
     if (this.problem !== undefined) return;
@@ -74,22 +83,30 @@ export class CopyCheck {
     if (lookup.type === 'listed') return undefined;
     if (this.#ports.clock.now() - this.#startedAt >= patienceMs) return undefined;
     if (lookup.type !== 'failed') return 'discover has not answered yet';
-    // Any other instance serves only with peers, which refuse a second process.
+    // Only a cluster's only voter must wait. Any other instance needs peers to serve, and they refuse a second copy of
+    // its disk.
     return own.isSoleVoter ? `discover has failed: ${lookup.reason}` : undefined;
   }
 
-  /** The longer log wins, so that no write is lost, and then the earlier start. */
+  /**
+   * Whether `copy` should serve instead of this instance. The longer log wins, so that no write is lost. On a tie, the
+   * earlier start wins.
+   */
   #isOutrankedBy(copy: Sighting, own: OwnState): boolean {
     if (copy.height !== own.height) return copy.height > own.height;
     return copy.run < this.#ports.run;
   }
 
-  /** These copies could not reach this one when the later of them started. */
+  /**
+   * Handles other copies of this disk that serve at the same time. That happens if they could not reach each other at
+   * startup.
+   */
   #reviewWhileServing(own: OwnState, copies: readonly Sighting[]): void {
     for (const { server, address } of copies) {
       this.#ports.otherHistory(server, `a copy of the data directory of ${server} serves at ${address}`);
     }
-    // With other voters, its cluster would go on without it, so stopping would not help.
+    // The copy that started later stops, but only if it is the only voter. Otherwise its other voters would continue
+    // without it, so stopping would not help.
     const older = copies.find(({ run }) => run < this.#ports.run);
     if (older && own.isSoleVoter) this.#yieldTo(older, own);
   }
@@ -99,14 +116,20 @@ export class CopyCheck {
     this.#supersede(`${server} was already serving at ${address}, on a copy of this data directory: ${heights}`);
   }
 
-  /** This is final. At a later start, the other copy might be down, and this one would serve without its writes. */
+  /**
+   * Bars this disk from serving, permanently. At a later start the other copy might be down, and this one would then
+   * serve without that copy's writes.
+   */
   #supersede(reason: string): void {
     this.phase = 'superseded';
     this.problem = `${reason}. ${advice}`;
   }
 }
 
-/** The survivors of a cluster that has lost its majority must not hold up the one that was recovered from them. */
+/**
+ * Whether a server belongs to a cluster with another id that can commit writes. A cluster that has lost its majority
+ * does not count, so that its survivors cannot block the cluster that was recovered from their disks.
+ */
 function isOtherWorkingCluster({ relation, isSoleVoter, hasMajority }: Sighting): boolean {
   return relation === 'other history' && (isSoleVoter || hasMajority);
 }

@@ -5,15 +5,18 @@ import { CopyCheck } from './copy-check.js';
 import type { DiscoveryPorts, InstanceDescription, OwnState, Sighting } from './model.js';
 import { Survey } from './survey.js';
 
-/** The pause between two ticks grows by `step`, up to `longest`. */
+/**
+ * The pause between two rounds of discovery starts at `step` milliseconds, and grows by `step` each time, up to
+ * `longest`.
+ */
 const pauseMs = { step: 100, longest: 1_000 };
 /** How often an instance of a healthy cluster looks for servers with another cluster id. */
 const healthyPauseMs = 10_000;
 
 /**
  * Finds the other instances, and decides what follows from their answers: whom this instance links to, which cluster it
- * may join, and whether it may found one or serve (docs/internals/replica.md). It takes time and IO only from its ports,
- * so that servers and the simulator run the same code.
+ * may join, and whether it may bootstrap one or serve (docs/internals/replica.md). It takes time and IO only from
+ * `DiscoveryPorts`, so that servers and the simulator run the same code.
  */
 export class InstanceDiscovery {
   readonly #ports: DiscoveryPorts;
@@ -35,21 +38,28 @@ export class InstanceDiscovery {
     this.#cancelTick = ports.clock.at(ports.clock.now(), () => this.#tick());
   }
 
-  /** What this instance answers to those that discover it. */
+  /** The state that this instance reports to other instances that discover it. */
   get description(): InstanceDescription {
     const { founding, height, isSoleVoter, mostVoters, hasMajority } = this.#ports.own();
     return { run: this.#ports.run, phase: this.#copies.phase, founding, height, isSoleVoter, mostVoters, hasMajority };
   }
 
-  /** Whether its answer also names the servers that it is linked to. Instances need that only to found a cluster. */
+  /**
+   * Whether this instance's description also lists the non-members that it is linked to. Instances need those only to
+   * bootstrap.
+   */
   get namesAcquaintances(): boolean {
     return !this.#ports.own().knowsCluster;
   }
 
-  /** Whether a peer of this founding may have a link. Ask when it greets, and whenever its founding changes. */
+  /**
+   * Whether to accept a link from a peer with the cluster id `founding`. Call it at the handshake, and whenever the
+   * peer's id changes.
+   */
   accepts(peer: NodeId, founding: readonly string[]): boolean {
     const own = this.#ports.own();
-    // Two disks with histories are compared by the links, and a peer without one has no cluster to draw this one into.
+    // The only risk here is an empty instance being drawn into a wrong cluster. If this instance has a cluster id, the
+    // links compare the ids themselves. If the peer has none, it has no cluster to draw this instance into.
     if (!own.isEmpty || founding.length === 0) return true;
     if (this.#choice.allows(founding, own)) return true;
     this.#choice.turnedAway(peer);
@@ -68,7 +78,8 @@ export class InstanceDiscovery {
     const now = ports.clock.now();
     this.#pauseMs = Math.min(this.#pauseMs + pauseMs.step, pauseMs.longest);
     this.#cancelTick = ports.clock.at(now + this.#pauseMs, () => this.#tick());
-    // Any other server is watched closely, so that a report about it or a dial to it ends soon after it has gone.
+    // Keep polling often while any discovered server is not a member, so that warnings about it and attempts to dial it
+    // stop soon after it has gone.
     const seesOnlyMembers = this.#survey.sightings.every(
       ({ relation }) => relation === 'itself' || relation === 'member',
     );
@@ -95,14 +106,16 @@ export class InstanceDiscovery {
     const { phase, problem } = this.#copies;
     const mayServe = phase === 'serving';
     this.#noteRefusal(members);
-    // Even a healthy cluster dials empty instances, which keeps those with a partial view from founding another.
+    // Even a healthy member dials empty instances. That keeps them from bootstrapping a second cluster if their
+    // `discover` lists no member.
     const wanted = ports.isNeeded() ? [...empty, ...members] : empty;
     ports.linkTo(mayServe ? serversToLink(wanted, own) : []);
     ports.found(problem ?? this.#result(own, sightings), {
       mayServe,
       whySuperseded: phase === 'superseded' ? problem : undefined,
       hasMetMember: this.#choice.hasMetMember,
-      // An empty instance may still end up in another cluster than the one that it has chosen.
+      // An empty instance ignores the members' counts of voters, because it may yet end up in a different cluster from
+      // theirs.
       mostVoters: own.isEmpty ? 0 : Math.max(0, ...members.map(({ mostVoters }) => mostVoters)),
       notListening: ports.notListening(),
     });
@@ -126,7 +139,7 @@ export class InstanceDiscovery {
     if (members.length > 0) this.#refusal = undefined;
   }
 
-  /** The servers at all listed addresses, or the first thing that is wrong. */
+  /** Returns the ids of the servers at all addresses from `discover`, or else a message about the first problem. */
   #result(own: OwnState, sightings: readonly Sighting[]): NodeId[] | string {
     const { lookup, listed } = this.#survey;
     const obstacle = this.#refusal ?? (own.isEmpty ? this.#choice.problem : undefined);
@@ -155,13 +168,18 @@ export class InstanceDiscovery {
   }
 }
 
-/** The servers that have answered, and those that they name. Of two with one id, the later one counts. */
+/**
+ * Returns the servers to dial: those that have answered, and those that their answers list. If an id occurs twice, the
+ * later entry wins.
+ */
 function serversToLink(sightings: readonly Sighting[], own: OwnState): ServerAddress[] {
-  // A peer that has linked to one copy of a disk refuses the other, so it waits until the copies have decided.
+  // Skip the servers that are still checking for copies of their disk. After linking to the copy that loses, this
+  // instance would refuse the one that wins.
   const others = sightings.filter(({ server, phase }) => server !== own.server && phase === 'serving');
   const named = others.flatMap(({ servers }) => servers);
   const answering = others.map(({ server: id, address }) => ({ id, address }));
-  // Where a server has answered itself, what others say about it does not count.
+  // `answering` comes last, so that the address at which a server has answered overrides the one that others report for
+  // it.
   const unique = new Map([...named, ...answering].map((server) => [server.id, server]));
   return [...unique.values()];
 }

@@ -1,4 +1,5 @@
-// What the discovery of identical instances works with. Servers and the simulator each provide the ports.
+// The types for the discovery of instances: servers with identical configurations that find each other through the
+// option `discover`. Real servers and the simulator each implement `DiscoveryPorts`.
 import { historyRecord, type Clock, type NodeId } from '@synod/kernel';
 import type { InstanceDescription, NodeDescription, ServerAddress } from '@synod/rpc/server';
 
@@ -6,63 +7,96 @@ import type { InstanceDescription, NodeDescription, ServerAddress } from '@synod
 export type Profile = Pick<NodeDescription, 'cluster' | 'server' | 'disk' | 'servers'> & InstanceDescription;
 export type { InstanceDescription };
 
-/** The outcome of one question to an address. */
+/** The outcome of asking the server at an address to describe itself. */
 export type Reply =
   | { readonly type: 'answer'; readonly profile: Profile }
-  /** A server is there, but TLS or its access rules keep it from saying which. */
+  /**
+   * A server listens at the address, but TLS or its access rules have refused the request, so its identity is unknown.
+   */
   | { readonly type: 'refusal'; readonly reason: string }
   | { readonly type: 'silence'; readonly reason: string };
 
-/** What an instance's protocol contributes to its discovery. */
+/** The facts about an instance's replicated log that discovery needs. */
 export interface LogState extends Pick<InstanceDescription, 'height' | 'isSoleVoter' | 'mostVoters' | 'hasMajority'> {
-  /** Whether it is an empty instance that has ever met a member. */
+  /** Whether this instance has no data yet, but has met a member of an existing cluster at some time. */
   readonly knowsCluster: boolean;
-  /** The disks of the founders, if it has agreed to a founding. */
+  /**
+   * The disks of the initial members with which this instance has agreed to bootstrap a cluster. Empty if there is no
+   * such agreement.
+   */
   readonly pledgedDisks: readonly string[];
 }
 
 /** What an instance knows about itself. */
 export interface OwnState extends LogState, Pick<Profile, 'cluster' | 'server' | 'disk' | 'founding'> {
-  /** Whether its disk would take the history of any cluster that admits it. */
+  /** Whether the instance's disk has no cluster id yet, and would adopt that of any cluster that admits it. */
   readonly isEmpty: boolean;
 }
 
-/** What the protocol must know of the discovery so far, beside whether it may found a cluster. */
+/**
+ * The conclusions that discovery passes to the replication protocol, together with the list of servers (see `found`).
+ */
 export interface Findings {
-  /** False until it has looked for copies of its disk. Until then it neither leads nor becomes ready. */
+  /**
+   * Whether the instance has passed the check for running copies of its disk. Until then it neither leads nor becomes
+   * ready.
+   */
   readonly mayServe: boolean;
-  /** Why this disk must never serve again, if so. */
+  /**
+   * Set if another copy of this disk has taken its place, so that it must never serve again. The text is for the
+   * operator.
+   */
   readonly whySuperseded: string | undefined;
-  /** A member of a cluster of its name has answered, so it must never found one. */
+  /**
+   * Whether a member of a cluster with the same name has ever answered. If so, this instance must never bootstrap a
+   * cluster.
+   */
   readonly hasMetMember: boolean;
-  /** The most voters that a member of its cluster has reported. */
+  /** The largest number of voters that the cluster has had at once, according to the discovered members. */
   readonly mostVoters: number;
-  /** See `DiscoveryPorts.notListening`. */
+  /**
+   * The members whose hosts refuse connections, which shows that no process listens there. See
+   * `DiscoveryPorts.notListening`.
+   */
   readonly notListening?: readonly NodeId[];
 }
 
 export interface DiscoveryPorts {
   readonly clock: Clock;
-  /** See `InstanceDescription.run`. */
+  /** Identifies this start of the server. Later starts sort after earlier ones. See `InstanceDescription.run`. */
   readonly run: string;
   own(): OwnState;
-  /** Whether the instance is not ready, or misses a member. */
+  /** Whether discovery should poll often, because the instance is not ready or cannot reach a member. */
   isNeeded(): boolean;
-  /** Asks `discover`. `done` gets the addresses, or why there are none. It may never be called. */
+  /**
+   * Looks up the addresses of the option `discover`. `done` gets them or an error message, and is never called if the
+   * lookup hangs.
+   */
   lookUp(done: (result: readonly string[] | string) => void): void;
-  /** Asks the server at an address about itself. `done` is called once, later and within seconds. */
+  /**
+   * Asks the server at an address to describe itself. `done` is called exactly once, asynchronously and within seconds.
+   */
   ask(address: string, done: (reply: Reply) => void): void;
   /** The peers whose links are up. */
   linked(): readonly ServerAddress[];
-  /** The members whose host answers that no process listens at their address. A silent one is not among them. */
+  /**
+   * The members whose hosts refuse connections, which shows that no process listens there. Members that only time out
+   * are not included.
+   */
   notListening(): readonly NodeId[];
   /** Why a peer refuses the link, if it does. */
   refusalOf(peer: NodeId): string | undefined;
   /** Sets the servers to link to, beside the members. */
   linkTo(servers: readonly ServerAddress[]): void;
-  /** `result`: the servers at all addresses, or what is wrong. With the latter, the instance founds no cluster. */
+  /**
+   * Reports the state of the discovery. `result` has the ids of the servers at all listed addresses, or else describes
+   * a problem, in which case the instance must not bootstrap a cluster.
+   */
   found(result: readonly NodeId[] | string, findings: Findings): void;
-  /** A server takes writes under the cluster's name that this one will never see. Called for as long as that lasts. */
+  /**
+   * Reports a split brain: `peer` accepts writes under this cluster's name that this server will never see. Called
+   * repeatedly while that lasts.
+   */
   otherHistory(peer: NodeId, reason: string): void;
   warn(kind: string, message: string): void;
 }
@@ -74,8 +108,9 @@ export interface Sighting extends Profile {
 }
 
 /**
- * What a server is to the instance that has discovered it. A `copy` is another process on a copy of its disk. A `member`
- * has the instance's history, or any if the instance has none yet. An `empty` server has no history.
+ * How a discovered server relates to this instance. `other name` and `other history` mean another cluster name or
+ * cluster id. A `copy` is another process on a copy of this instance's disk. A `member` has this instance's cluster id,
+ * or any id if the instance has none yet. An `empty` server has no cluster id.
  */
 type Relation = 'itself' | 'other name' | 'other history' | 'copy' | 'member' | 'empty';
 
@@ -84,7 +119,8 @@ export function relationOf(other: Profile, own: OwnState, ownRun: string): Relat
   if (other.cluster !== own.cluster) return 'other name';
   if (historyRecord.differ(other.founding, own.founding)) return 'other history';
   if (other.server === own.server) {
-    // A restored store gets its identity at its first start, so copies that were made before have one each.
+    // Copies can have different disk ids, because a restored store gets its id only at its first start. So two servers
+    // with the same name also count as copies if each is its cluster's only voter.
     const areBothSoleVoters = other.isSoleVoter && own.isSoleVoter;
     if (other.disk === own.disk || areBothSoleVoters) return 'copy';
   }

@@ -1,18 +1,20 @@
 import type { Time } from '@synod/kernel';
 import { relationOf, type DiscoveryPorts, type Reply, type Sighting } from './model.js';
 
-/** A lookup that takes longer has failed. */
+/** The time limit for looking up the addresses of `discover`. */
 const lookupMs = 10_000;
-/** Each question needs a connection, so many instances that start together must not all ask each other at once. */
+/**
+ * The most addresses that are queried at once. Each query needs a connection, and many instances may start together.
+ */
 const askedAtOnce = 8;
-/** So many addresses that have led to no link are asked again after each lookup. */
+/** After each lookup, at most this many of the addresses to which there is no link are queried again. */
 const repeatedAtOnce = 4;
 
 /** The outcome of the last lookup. */
 type Lookup = { readonly type: 'none' | 'listed' } | { readonly type: 'failed'; readonly reason: string };
 
 interface Entry {
-  /** Questions are numbered in the order in which they are sent. */
+  /** The sequence number of the query that this reply answers. Queries are numbered as they are sent. */
   readonly question: number;
   readonly reply: Reply;
 }
@@ -29,7 +31,10 @@ export class Survey {
   readonly #asking = new Set<string>();
   #pendingLookup: { readonly at: Time } | undefined;
   #questions = 0;
-  /** The replies to the questions up to this one do not count as fresh. */
+  /**
+   * The number of the last query before `askAgain` was called. Replies to it and to earlier queries do not count for
+   * `isComplete`.
+   */
   #outdatedUpTo = 0;
   #isClosed = false;
 
@@ -38,12 +43,14 @@ export class Survey {
     this.#onChange = onChange;
   }
 
-  /** Whether every address has a fresh reply, be it silence. */
+  /**
+   * Whether every address has been queried since the last `askAgain`, and has answered, refused or failed to answer.
+   */
   get isComplete(): boolean {
     return [...this.listed, ...this.#entries.keys()].every((address) => this.#isFresh(address));
   }
 
-  /** The servers that have answered, at listed addresses and others. */
+  /** The servers that have answered their last query, including those at addresses that `discover` does not list. */
   get sightings(): Sighting[] {
     const own = this.#ports.own();
     const sightings: Sighting[] = [];
@@ -88,12 +95,14 @@ export class Survey {
       this.lookup = { type: 'failed', reason: result };
     } else {
       this.lookup = { type: 'listed' };
-      // DNS rotates its answers, and a problem is logged only if it stays the same.
+      // Sort, because DNS rotates its answers. Otherwise the first problem in the list would keep changing, and only a
+      // stable one is logged.
       this.listed = [...new Set(result)].sort();
     }
     const { sightings } = this;
     const linked = this.#ports.linked();
-    // A copy is watched for as long as it answers, also if one lookup misses it.
+    // Keep querying a server that runs on a copy of this disk for as long as it answers, even if a lookup omits its
+    // address.
     const copies = sightings.filter(({ relation }) => relation === 'copy');
     const watched = new Set([...this.listed, ...[...linked, ...copies].map(({ address }) => address)]);
     for (const address of this.#entries.keys()) {
@@ -106,7 +115,7 @@ export class Survey {
     const inTouch = new Set([...linked, ...sightings.filter(isInTouch)].map(({ address }) => address));
     const outOfTouch = [...watched].filter((address) => !inTouch.has(address));
     this.#askOldest(outOfTouch, repeatedAtOnce);
-    // A linked server may know where another one has moved.
+    // Also query one server that is already linked, because it may know the new address of a server that has moved.
     this.#askOldest(
       [...watched].filter((address) => inTouch.has(address)),
       1,
