@@ -4,7 +4,7 @@ import { systemClock } from '@synod/kernel';
 import type { NodeConnection } from '@synod/rpc/client';
 import type { PeerLinks } from '@synod/rpc/server';
 import type { Instances } from './application.js';
-import { askAt, describe, type DiscoveryOptions, type Question } from './join-discovery.js';
+import { askAt, describe, type DiscoveryOptions, type QueryLimits } from './join-discovery.js';
 import { InstanceDiscovery } from './internal/discovery/instance-discovery.js';
 import type { DiscoveryPorts, InstanceDescription, LogState, Reply } from './internal/discovery/model.js';
 
@@ -75,7 +75,7 @@ function portsOf(instances: Instances, parts: ServerParts, signal: AbortSignal):
   };
 }
 
-async function askForProfile(connection: NodeConnection, question: Question): Promise<Reply> {
+async function askForProfile(connection: NodeConnection, question: QueryLimits): Promise<Reply> {
   const { cluster, server, disk, servers, instance } = await describe(connection, question);
   if (instance) return { type: 'answer', profile: { cluster, server, disk, servers, ...instance } };
   if (disk === '') return { type: 'silence', reason: `${server} of cluster '${cluster}' has not opened a log` };

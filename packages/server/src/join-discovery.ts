@@ -154,13 +154,13 @@ async function describeAt(
 }
 
 /** The timeout and the abort signal for one query to another server. */
-export interface Question {
+export interface QueryLimits {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
 }
 
 /** A server's description, without the addresses that cannot be dialled. */
-export async function describe(connection: NodeConnection, question: Question): Promise<NodeDescription> {
+export async function describe(connection: NodeConnection, question: QueryLimits): Promise<NodeDescription> {
   const description = await connection.describe(question);
   return { ...description, servers: description.servers.filter((member) => addressPattern.test(member.address)) };
 }
@@ -173,7 +173,7 @@ export async function askAt<T>(
   address: string,
   tls: ServerTls | undefined,
   signal: AbortSignal,
-  ask: (connection: NodeConnection, question: Question) => Promise<T>,
+  ask: (connection: NodeConnection, question: QueryLimits) => Promise<T>,
 ): Promise<T | Exclude<Reply, { type: 'answer' }>> {
   const connection = new NodeConnection(address, { useProxy: false, tls, anyServer: true });
   try {

@@ -20,7 +20,7 @@ import type { WriteResult } from '../updates/key-queue.js';
 import { keyOfSharedWrite } from '../updates/shared-write.js';
 import { Updates } from '../updates/updates.js';
 
-const givingWay = {
+const conflictBackoff = {
   /**
    * A key is "calm" once it has had no conflict for the duration of `calmWrites` writes, or at most for `maxCalmMs`.
    */
@@ -87,7 +87,7 @@ export class Increments {
     if (key === undefined) return;
     const now = this.#clock.now();
     this.#calmAt.delete(key); // moves it to the end
-    this.#calmAt.set(key, now + Math.min(givingWay.calmWrites * this.#lastWriteMs, givingWay.maxCalmMs));
+    this.#calmAt.set(key, now + Math.min(conflictBackoff.calmWrites * this.#lastWriteMs, conflictBackoff.maxCalmMs));
     for (const [oldest, calmAt] of this.#calmAt) {
       if (calmAt > now) break;
       this.#calmAt.delete(oldest);
@@ -100,7 +100,7 @@ export class Increments {
   }
 
   async #readWhenCalm(key: string): Promise<KeyValue | undefined> {
-    for (let pauses = 0; pauses < givingWay.maxPauses && this.#msUntilCalm(key) > 0; pauses++) {
+    for (let pauses = 0; pauses < conflictBackoff.maxPauses && this.#msUntilCalm(key) > 0; pauses++) {
       await sleep(this.#clock, this.#msUntilCalm(key));
     }
     return this.#applied(key);

@@ -43,7 +43,7 @@ export interface LockCallRequest {
 }
 
 /** The result of winning a lock or an election, from which the responses of Lock and Campaign are built. */
-export type Victory = pb.LeaderKey & Pick<pb.PutResponse, 'header'>;
+export type Acquisition = pb.LeaderKey & Pick<pb.PutResponse, 'header'>;
 
 /** The contender's place in the lock's queue: the revisions of its key just after this call has put it. */
 interface Place {
@@ -56,7 +56,7 @@ interface Place {
 }
 
 /** Joins the queue of the lock or election `request.name`, and resolves once the caller's key is the oldest in it. */
-export async function contend(port: Port, call: ElectionCall, request: LockCallRequest): Promise<Victory> {
+export async function contend(port: Port, call: ElectionCall, request: LockCallRequest): Promise<Acquisition> {
   const { name, value = noBytes } = request;
   const { node } = port;
   // Check access rights and the majority before writing the key, so that a refusal leaves no key to clean up.
@@ -90,7 +90,7 @@ class LockCall {
     this.#key = Buffer.concat([name, Buffer.from(`/${lease.toString(16)}`)]);
   }
 
-  async run(value: Buffer): Promise<Victory> {
+  async run(value: Buffer): Promise<Acquisition> {
     const placed = this.#enqueue(value);
     try {
       return await this.#call.unlessEnded(placed.then((place) => this.#waitForTurn(place)));
@@ -129,7 +129,7 @@ class LockCall {
     }
   }
 
-  async #waitForTurn(place: Place): Promise<Victory> {
+  async #waitForTurn(place: Place): Promise<Acquisition> {
     const own = { key: this.#key, createRevision: place.createRevision };
     for (;;) {
       const { header, kvs } = await this.#readAhead(place);

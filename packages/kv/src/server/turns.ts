@@ -14,15 +14,15 @@ const limits = { inFlightBytes: 16 * MiB, unreadBytes: 64 * MiB, waitingBytes: 9
 /** Small responses, large responses and large requests each have their own queue, so one kind cannot delay another. */
 export type Lane = 'small' | 'large' | 'request';
 /** A number of bytes for each kind of message. */
-type Held = Record<Lane, number>;
+type BytesByLane = Record<Lane, number>;
 
 /** The memory limits of one connection. Its calls wait while it holds this many bytes of their kind of message. */
-const shares: Held = { small: 8 * MiB, large: 16 * MiB, request: 4 * MiB };
+const shares: BytesByLane = { small: 8 * MiB, large: 16 * MiB, request: 4 * MiB };
 /**
  * The most bytes that are counted for one message. A large one counts for at most half of the server's limit, so that
  * one connection cannot keep all others waiting.
  */
-const mostCounted: Held = { small: Infinity, large: limits.unreadBytes / 2, request: limits.inFlightBytes / 2 };
+const mostCounted: BytesByLane = { small: Infinity, large: limits.unreadBytes / 2, request: limits.inFlightBytes / 2 };
 
 /**
  * Tracks the memory that one call holds. If `lane` is omitted, the bytes count as a small or large response, by their
@@ -60,8 +60,8 @@ export class Turns {
    * The bytes that each connection holds. Streams are counted apart, so that an unread watch does not delay unary
    * calls.
    */
-  readonly #connections = { unary: new WeakMap<object, Held>(), stream: new WeakMap<object, Held>() };
-  readonly #queues: Record<Lane, Map<Held, Set<() => void>>> = {
+  readonly #connections = { unary: new WeakMap<object, BytesByLane>(), stream: new WeakMap<object, BytesByLane>() };
+  readonly #queues: Record<Lane, Map<BytesByLane, Set<() => void>>> = {
     small: new Map(),
     large: new Map(),
     request: new Map(),
@@ -69,7 +69,7 @@ export class Turns {
   /**
    * Set while `#wake` runs a `retry` of this lane, so that its call of `admits` succeeds instead of being queued again.
    */
-  #called: Lane | undefined;
+  #wakingLane: Lane | undefined;
   #isWaking = false;
 
   constructor(clock: Clock) {
@@ -81,7 +81,7 @@ export class Turns {
     const session = http2StreamOf(call)?.session ?? this;
     const connection = this.#connections[kind].get(session) ?? { small: 0, large: 0, request: 0 };
     this.#connections[kind].set(session, connection);
-    const own: Held = { small: 0, large: 0, request: 0 };
+    const own: BytesByLane = { small: 0, large: 0, request: 0 };
     let waiting: { readonly lane: Lane; readonly retry: () => void } | undefined;
     let isClosed = false;
     const add = (lane: Lane, bytes: number): void => {
@@ -100,8 +100,8 @@ export class Turns {
         const queue = this.#queues[lane];
         const isFree = lane === 'small' && !queue.has(connection) && this.#hasRoom(lane, connection);
         if (isClosed || isFree || (bytes <= tinyBytes && own.small === 0)) return true;
-        if (this.#called === lane) {
-          this.#called = undefined;
+        if (this.#wakingLane === lane) {
+          this.#wakingLane = undefined;
           return true;
         }
         waiting = { lane, retry };
@@ -126,14 +126,14 @@ export class Turns {
     };
   }
 
-  #hasRoom(lane: Lane, connection: Held): boolean {
+  #hasRoom(lane: Lane, connection: BytesByLane): boolean {
     if (connection[lane] >= shares[lane]) return false;
     if (lane === 'request') return this.backlog.inFlight < limits.inFlightBytes;
     return lane === 'large' ? !this.backlog.isUnread : connection.small === 0 || this.backlog.takes(smallBytes);
   }
 
   /** Removes `retry` from its connection's queue. Returns whether it was queued. */
-  #leave(lane: Lane, connection: Held, retry: () => void): boolean {
+  #leave(lane: Lane, connection: BytesByLane, retry: () => void): boolean {
     const retries = this.#queues[lane].get(connection);
     const wasWaiting = retries?.delete(retry) ?? false;
     if (retries?.size === 0) this.#queues[lane].delete(connection);
@@ -163,9 +163,9 @@ export class Turns {
       retries.delete(retry!);
       queue.delete(connection);
       if (retries.size > 0) queue.set(connection, retries);
-      this.#called = lane;
+      this.#wakingLane = lane;
       retry!();
-      this.#called = undefined;
+      this.#wakingLane = undefined;
     }
   }
 }

@@ -12,7 +12,7 @@ const most = { connections: 64, headersMs: 5_000 };
 type Probe = 'alive' | 'admitted' | 'ready' | 'voter' | 'intact';
 
 /** The sources of the data that the health and metrics endpoints serve. */
-interface Shown {
+interface PageSources {
   /** Returns all metrics in Prometheus's text format. */
   readonly metrics: () => Promise<string>;
   readonly status: () => Promise<Observation>;
@@ -38,7 +38,7 @@ export class HealthPage {
   /**
    * `address` is `host:port`, with an IPv6 host in brackets. Rejects with `SynodError` `config` if it cannot be bound.
    */
-  static async listen(address: string, shown: Shown): Promise<HealthPage> {
+  static async listen(address: string, shown: PageSources): Promise<HealthPage> {
     const limits = { headersTimeout: most.headersMs, connectionsCheckingInterval: most.headersMs };
     const barrier = new FaultBarrier(shown.report);
     const server = createServer(limits, (request, response) => {
@@ -67,7 +67,7 @@ export class HealthPage {
   }
 }
 
-async function serve(shown: Shown, request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function serve(shown: PageSources, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { metrics, status, ready, missing = () => [] } = shown;
   const isAsked = request.method === 'GET' || request.method === 'HEAD';
   const path = isAsked ? request.url?.split('?')[0] : undefined;

@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { pino } from 'pino';
 
 /** The most bytes that are buffered for a disk or a reader that is stuck. Further lines are dropped. */
-export const mostWaiting = 1 << 20;
+export const maxBufferedBytes = 1 << 20;
 
 export interface LogFileOptions {
   readonly file: string;
@@ -95,6 +95,6 @@ export class LogFile {
   }
 
   #destinationOf(fd: number): ReturnType<typeof pino.destination> {
-    return pino.destination({ dest: fd, sync: this.#sync, maxLength: mostWaiting }).on('error', () => {});
+    return pino.destination({ dest: fd, sync: this.#sync, maxLength: maxBufferedBytes }).on('error', () => {});
   }
 }

@@ -1,7 +1,7 @@
 import { pino, type DestinationStream, type Logger as PinoLogger } from 'pino';
 import { escapeControls, type ServerEvent } from '@synod/kernel';
 import { DataDirectoryError } from '../data-directory.js';
-import { LogFile, mostWaiting, type LogFileOptions } from './log-file.js';
+import { LogFile, maxBufferedBytes, type LogFileOptions } from './log-file.js';
 
 export const loggerMethods = ['debug', 'info', 'warn', 'error'] as const;
 export const logLevels = [...loggerMethods, 'silent'] as const;
@@ -96,7 +96,7 @@ function standardOutput(): DestinationStream {
   stdout.off('error', ignore).on('error', ignore);
   return {
     write: (line) => {
-      if (stdout.writableLength < mostWaiting) stdout.write(line);
+      if (stdout.writableLength < maxBufferedBytes) stdout.write(line);
     },
   };
 }

@@ -18,7 +18,7 @@ const hangUpMessage = 'SIGHUP stops this server. It needs no signal to reload it
 const ownHangUpListeners = new WeakSet<object>();
 
 /** How long a failed server may take to finish its writes and close, in milliseconds. */
-const lastWordsMs = 1000;
+const closeAfterFailureMs = 1000;
 
 /**
  * Runs the process of one server until it ends, and handles its signals and uncaught errors. `start` returns undefined
@@ -36,7 +36,7 @@ export async function runServer(program: string, start: () => Promise<ServerProc
     if (failure) {
       // Give the server a moment to close. It may still be storing a record of the failure, such as that its disk has
       // lost writes.
-      await Promise.race([server?.stop(), sleep(lastWordsMs)]);
+      await Promise.race([server?.stop(), sleep(closeAfterFailureMs)]);
       throw failure;
     }
     return exitCodes.stopped;

@@ -6,7 +6,7 @@ import type { Survey } from './survey.js';
  * How long a cluster's only voter waits for a failing `discover` before it serves anyway. An outage of DNS must not
  * keep it down.
  */
-const patienceMs = 10_000;
+const discoverWaitMs = 10_000;
 
 const advice =
   'Start this instance on an empty data directory. Keep this one if it may hold writes of its own: `synod recover` reads it';
@@ -81,7 +81,7 @@ export class CopyCheck {
     const { lookup, isComplete } = this.#survey;
     if (!isComplete) return 'it is asking the discovered instances whether a copy of it is running';
     if (lookup.type === 'listed') return undefined;
-    if (this.#ports.clock.now() - this.#startedAt >= patienceMs) return undefined;
+    if (this.#ports.clock.now() - this.#startedAt >= discoverWaitMs) return undefined;
     if (lookup.type !== 'failed') return 'discover has not answered yet';
     // Only a cluster's only voter must wait. Any other instance needs peers to serve, and they refuse a second copy of
     // its disk.
