@@ -5,7 +5,7 @@ import type { KeyCommand, ReplaceCommand } from './protocol.js';
 import type { MemberState } from './replica/records.js';
 import type { ReplicaSet } from './replica-set.js';
 
-/** In UTF-16 code units: keys name records on disk, three bytes a character at worst. */
+/** The longest key, in UTF-16 code units. Keys are limited because each becomes part of the name of a stored record. */
 const longestKey = 512;
 
 /** Returns an error if the key is invalid. */
@@ -69,7 +69,7 @@ function unauthorised(what: string, whoMay: readonly NodeId[]): SynodError {
 
 const diskForm = /^[0-9a-f]{16}$/;
 
-/** Why this node does not begin a replacement; undefined: it does. */
+/** Returns the error with which this node refuses a `replace` command, or undefined if the replacement may begin. */
 export function validateReplacement(
   self: NodeId,
   standing: { readonly others: readonly NodeId[]; isInGroup(node: NodeId): boolean },
@@ -88,7 +88,8 @@ export function validateReplacement(
   if (!diskForm.test(disk)) return new SynodError('invalid_argument', 'disk: must be 16 hexadecimal digits');
   if (address === '') return new SynodError('invalid_argument', 'address: host:port');
   const owner = [self, ...others].find((other) => diskOf(other) === disk);
-  // The address of a replacement can be corrected: by a wrong one the others never reach it, and it copies nothing.
+  // A replacement's own disk may be named again, so that the operator can correct its address. At a wrong address the
+  // peers never reach it, and it never finishes copying.
   const isItsOwn = owner === node && configuration.of(node)?.disk === disk;
   if (owner !== undefined && !isItsOwn)
     return new SynodError('invalid_argument', `disk: ${disk} already belongs to ${owner}`);
@@ -97,9 +98,11 @@ export function validateReplacement(
     if (other.node === node) continue;
     const hasAddress = other.address === address && !other.isClaim;
     if (hasAddress) return new SynodError('invalid_argument', `address: ${other.node} is at ${address}`);
-    // Replacing it again takes no further node out of service. Two unfinished nodes would otherwise block each other forever.
+    // A node that is still copying may always be replaced again, because that takes no further node out of service. Two
+    // unfinished replacements would otherwise block each other forever.
     if (isUnfinished) continue;
-    // A node that has lost its keys while it copied does not finish, and another group may never say that it has.
+    // Only an unfinished replacement in this node's group blocks the command. A node that a layout left without keys
+    // while it copied never finishes, and the news that a node of another group has finished may never arrive.
     if (!other.done && standing.isInGroup(other.node)) {
       const message = `${other.node} at ${other.address} has not finished copying its registers: wait for it, or replace it again`;
       return new SynodError('not_ready', `${message}; ${node} is not replaced`);

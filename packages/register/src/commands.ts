@@ -77,7 +77,8 @@ export class Commands {
         return reader.add(key, set, { id, arrived: now });
       case 'write': {
         const { value, alone = false } = command;
-        // The caller may change its bytes while the write waits. (`slice` of a Buffer would show the same ones.)
+        // The value is copied, because the caller may change it while the write waits. (`slice` of a Buffer would not
+        // copy.)
         return writer.add(key, set, { id, arrived: now, value: new Uint8Array(value), alone });
       }
       case 'delete':

@@ -1,6 +1,6 @@
 import type { Replication } from './replica-set.js';
 
-/** The registers of one key, or of all keys that begin alike. */
+/** The writer and replicas of one key, or of all keys with a common prefix. */
 export interface KeyPattern extends Replication {
   /** A key, or a prefix followed by `*`. */
   readonly key: string;

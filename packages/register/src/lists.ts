@@ -1,6 +1,6 @@
 import type { Limits } from './options.js';
 
-/** What several messages of one kind say to the same nodes, in lists that are as long as one message may be. */
+/** Splits items into lists that each fit into one message, within the limits `pageCells` and `pageBytes`. */
 export class Lists<I> {
   readonly all: I[][] = [];
   readonly #limits: Limits;

@@ -32,8 +32,8 @@ import { Writer } from './coordinator/writer.js';
 type Delivery = Extract<Input<RegisterProtocol>, { kind: 'deliver' }>;
 
 /**
- * Atomic registers as a machine: what a loop needs to run one node of them. Throws `SynodError` `config` for options
- * that no register can run with; `recover` does, naming the key, if the disk was written with other replica sets.
+ * Defines the state machine of one register node, for the kernel's loop to run. Throws `SynodError` `config` if the
+ * options are invalid. Recovery throws the same error, naming the key, if the disk was written with other replica sets.
  */
 export function registerMachine(options: RegisterOptions): MachineDefinition<RegisterProtocol> {
   checkOptions(options);
@@ -178,7 +178,8 @@ class RegisterMachine implements Machine<RegisterProtocol> {
         this.#link(input.peer, input.up, effects);
         break;
       case 'wake':
-        // No other input checks the time, because an answer that seems late may be further on in this turn.
+        // Timeouts are checked only on `wake`. During any other input, a reply that seems overdue may be queued in the
+        // same turn.
         if (this.#wakeAt !== undefined && now >= this.#wakeAt) this.#tick(effects, now);
         break;
       case 'turn':
@@ -194,13 +195,15 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     this.#keeper.link(peer, up, effects);
     this.#membership.link(peer, up, effects);
     if (up) {
-      // What was in flight when the link broke is lost.
+      // Requests and replies that were in flight when the link broke are lost, so the open requests are sent again.
       this.#reader.askAgain(peer);
       this.#writer.askAgain(peer);
     }
   }
 
-  /** Starts the rounds for all that this turn has brought, and sends their questions together. */
+  /**
+   * Starts the rounds for the operations that arrived in this turn of the loop, and sends their requests in batches.
+   */
   #endTurn(effects: Effects<RegisterProtocol>, now: Time): void {
     // If this node is a register's only replica, a round ends as it begins, and the next one may begin too.
     while (this.#reader.isReady || this.#writer.isReady) {
@@ -225,17 +228,20 @@ class RegisterMachine implements Machine<RegisterProtocol> {
   #deliver(delivery: Delivery, effects: Effects<RegisterProtocol>, now: Time): void {
     const { from, disk, message } = delivery;
     const { standing } = this.#membership;
-    // Any other message could give this disk a history before it can have a cluster id. All of them are sent again.
+    // While no cluster id is available, only introductions are handled, because any other message could tie this disk
+    // to a cluster. Dropping the others is safe, because they are retried.
     if (message.type !== 'introduce' && standing.awaitsGroup) return;
-    // A disk that may be superseded is part of no quorum.
+    // Reads, writes and their replies are ignored unless they come from the sender's recorded disk. Any other may be
+    // superseded.
     if (isOfQuorum(message) && !standing.counts(from, disk)) return;
     // Only an answer shows that the peer hears this node, too.
     if (message.type === 'value' || message.type === 'ack') this.#reach.heard(from);
-    // A layout comes first, because it may make its sender a peer.
+    // A layout is handled before the check for peers below, because it may make its sender a peer.
     if (message.type === 'configuration') {
       const hasNewLayout = this.#keeper.heard(from, message, effects);
       if (hasNewLayout) this.#relocate(effects, now);
-      // Replacements would tie the disk to the sender's cluster id, which may be that of another group.
+      // A disk without a cluster id or a layout takes replacements only from peers. Storing them would tie it to the
+      // sender's cluster id, and a node that is not a peer may belong to a group with another id.
       if (!standing.isPeer(from) && !standing.hasHistory && !this.#keeper.hasLayout) return;
     }
     if (standing.isPeer(from) || isOfLayoutChange(message)) this.#dispatch(delivery, effects, now);
@@ -300,12 +306,15 @@ class RegisterMachine implements Machine<RegisterProtocol> {
   }
 }
 
-/** Questions and answers that make up quorums. */
+/** Whether the message is a request or a reply of a read or write phase. */
 function isOfQuorum({ type }: RegisterMessage): boolean {
   return type === 'read' || type === 'value' || type === 'write' || type === 'ack';
 }
 
-/** Layouts and keys also pass between nodes that share no replica set, and both need the sender's replacements. */
+/**
+ * Whether the message is accepted even from a node that shares no replica set with this one. A change of layout needs
+ * that, to spread the layout with its replacements, and to copy keys from their old replicas.
+ */
 function isOfLayoutChange(message: RegisterMessage): boolean {
   if (message.type === 'configuration') return message.layout !== undefined;
   return message.type === 'page' || (message.type === 'copy' && message.onlySealed === true);

@@ -21,8 +21,8 @@ export type RegisterMessage =
   | ConfigurationMessage;
 
 /**
- * Names one phase of one round, or one question: a reply counts only while that very phase runs. The incarnation makes
- * it unique across restarts.
+ * Identifies the request of one phase, or a request for a page. A reply counts only while the request with its id is
+ * outstanding. The incarnation makes the id unique across restarts.
  */
 export interface RequestId {
   readonly incarnation: Incarnation;
@@ -36,7 +36,7 @@ interface List<I> {
   readonly items: readonly I[];
 }
 
-/** A question about one register, or the reply to it. */
+/** A request about one register, or the reply to it. */
 export interface Item {
   /** The number of the request. */
   readonly number: number;
@@ -44,7 +44,7 @@ export interface Item {
 }
 
 export interface ValueItem extends Item {
-  /** Undefined: this replica holds none. */
+  /** Undefined if the replica has never stored a cell for this key. */
   readonly cell: Cell | undefined;
 }
 
@@ -66,7 +66,7 @@ export interface ValueMessage extends List<ValueItem> {
   readonly type: 'value';
 }
 
-/** Write phase: imposes cells. */
+/** Write phase: asks a replica to store each of these cells, unless it holds a newer one. */
 export interface WriteMessage extends List<WriteItem> {
   readonly type: 'write';
   /** The id of the sender's configuration. Only nodes with the same one acknowledge. */
@@ -78,19 +78,24 @@ export interface AckMessage extends List<Item> {
   readonly type: 'ack';
 }
 
-/** Makes a disk known to a peer. */
+/** Tells a peer the identity of the sender's disk. The peer answers with `Acquainted`. */
 export interface Introduce {
   readonly type: 'introduce';
-  /** Given to the disk when it was first used. */
+  /** The random identity that the sender's disk got when it was first used. */
   readonly identity: Incarnation;
   /** Only releases up to 0.4.0 send this: the disk on record, in whose place the sender asks to be admitted. */
   readonly replaces: Incarnation | undefined;
 }
 
-/** The identity by which the answering node knows, durably, the disk of the one that introduced itself. */
+/**
+ * The answer to `Introduce`. It names the disk that the answering node has durably on record for the introducing node.
+ */
 export interface Acquainted {
   readonly type: 'acquainted';
-  /** All zeros if it knows none and records none, because the founding is over. */
+  /**
+   * The disk on record. All zeros if there is none and the bootstrap is over, so that the introduced disk was not
+   * recorded.
+   */
   readonly identity: Incarnation;
   /** The identity of the answering node's own disk. Releases up to 0.4.0 leave it out. */
   readonly sender?: Incarnation | undefined;
@@ -102,7 +107,7 @@ export interface Copy {
   readonly request: RequestId;
   /** The id of the sender's configuration. Only nodes with the same one reply. */
   readonly mark: ConfigId;
-  /** Position in the peer's own order, from 0. */
+  /** The position in the peer's list of keys at which the page begins, counted from 0. */
   readonly from: number;
   /** All nodes that share a register with the sender. */
   readonly members: readonly NodeId[];
@@ -116,12 +121,15 @@ export interface Peer {
   readonly identity: Incarnation;
 }
 
-/** One page of cells. Positions mean something within one incarnation of the sender only. */
+/**
+ * One page of cells, in answer to `Copy`. Positions are valid only until the sender restarts, which changes
+ * `incarnation`.
+ */
 export interface Page {
   readonly type: 'page';
   readonly request: RequestId;
   readonly incarnation: Incarnation;
-  /** The identity of the sender's disk, which the receiver lost together with its own. */
+  /** The identity of the sender's disk. A receiver that has lost its disk has also lost its record of this. */
   readonly identity: Incarnation;
   /**
    * The other nodes' disks as the sender knows them, so that an absent node's disk is remembered across replacements.

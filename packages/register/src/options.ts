@@ -14,7 +14,10 @@ export interface Timing {
   readonly resendMs: number;
   /** An operation that found no quorum for this long is answered `no_quorum`. */
   readonly noQuorumMs: number;
-  /** A replacement that takes longer is answered as of unknown outcome; it goes on. */
+  /**
+   * After this long, a `replace` command fails with `deadline` and an unknown outcome. The replacement itself
+   * continues.
+   */
   readonly replaceMs: number;
   /** How often waiting work is checked. The three timeouts above may fire this much late. */
   readonly tickMs: number;
@@ -22,7 +25,7 @@ export interface Timing {
 
 export const defaultTiming: Timing = { resendMs: 200, noQuorumMs: 2000, replaceMs: 10_000, tickMs: 50 };
 
-/** Bounds of what a node takes and sends. */
+/** Size limits for the values that a node accepts and the messages that it sends. */
 export interface Limits {
   /** The largest value, in bytes. */
   readonly valueBytes: number;
@@ -40,20 +43,26 @@ export interface RegisterOptions {
   readonly self: NodeId;
   /** Every node that shares a replica set with this one, itself included. */
   readonly members: readonly NodeId[];
-  /** Undefined: no register of that key is configured. Always the same for the same key, on every node. */
+  /**
+   * Returns the writer and replicas of a key, or undefined if no such register is configured. It must always give the
+   * same answer for the same key, on every node.
+   */
   readonly replicaSetOf: (key: string) => Replication | undefined;
   /**
-   * All replica sets that `replicaSetOf` can answer. With it a replacement copies from a majority of each only; without,
-   * from all members.
+   * All replica sets that `replicaSetOf` can return. If they are given, a replacement disk needs copies from only a
+   * majority of each of its sets. Otherwise it needs them from all other members.
    */
   readonly replicaSets?: readonly Replication[];
   /** Makes an empty disk wait until the operator admits it as this node's replacement. Default false. */
   readonly replacement?: boolean;
   /** Lets the layout change. A stored layout then takes the place of `members`, `replicaSetOf` and `replicaSets`. */
   readonly layouts?: {
-    /** The same as those options, as layout 0. */
+    /** Layout 0, which must describe the same placement as `members`, `replicaSetOf` and `replicaSets`. */
     readonly first: Layout;
-    /** A layout that a peer of this disk's history has reported before the start. */
+    /**
+     * A layout that was fetched from a peer of the same cluster before the start. It is used if it is later than the
+     * stored one.
+     */
     readonly fetched?: Layout | undefined;
     /** Makes an empty disk wait for a layout that lists this node. */
     readonly isNewNode?: boolean | undefined;
@@ -73,7 +82,7 @@ export interface RegisterOptions {
   readonly onReplacements?: (replacements: readonly Replacement[]) => void;
   /** Called with this node's disk: at the start, and when it is admitted. */
   readonly onDisk?: (disk: OwnDisk) => void;
-  /** @internal Is told which replies of peers count. */
+  /** @internal An observer that is told of each peer's reply that counts towards a quorum. */
   readonly witness?: ReplyWitness;
 }
 
@@ -82,7 +91,7 @@ export interface OwnDisk {
   readonly identity: Incarnation;
   /** The version of the replacement by which the operator gave the node this disk; 0 for any other disk. */
   readonly since: number;
-  /** It waits until the operator replaces the node by it. */
+  /** Whether the disk is still waiting for the operator to admit it, as a replacement or as a new node. */
   readonly waits: boolean;
 }
 

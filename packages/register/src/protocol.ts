@@ -9,7 +9,7 @@ import type { Peer, RegisterMessage } from './messages.js';
 import type { RegisterRecord, MemberState } from './replica/records.js';
 import type { Tag, Timestamp } from './timestamp.js';
 
-/** The vocabularies of the register machine. */
+/** The types of the register machine's commands, results, messages and stored records. */
 export interface RegisterProtocol {
   command: RegisterCommand;
   result: RegisterResult;
@@ -27,11 +27,11 @@ export type RegisterCommand =
   | LayoutCommand
   | { readonly type: 'status' };
 
-/** What concerns one register. */
+/** The commands that concern a single register. */
 export type KeyCommand =
   | { readonly type: 'read'; readonly key: string }
   | WriteCommand
-  /** Leaves a tombstone, written or not before. Never combined with another operation. */
+  /** Stores a tombstone, even if the key was never written. A deletion never shares a round with another operation. */
   | { readonly type: 'delete'; readonly key: string }
   /** The cell that this node itself holds, which may be old. */
   | { readonly type: 'inspect'; readonly key: string };
@@ -46,13 +46,13 @@ export interface ConsultCommand {
 }
 
 /**
- * The operator's decision: from now on the node has this disk, at this address, and never again its former one. Answered
- * when the new disk holds what it must; the same command again waits for the same.
+ * The operator's command to give a node a new disk at this address, and to shut out its former disk. It is answered
+ * when the new disk has finished copying. Repeating the command waits for the same replacement, and begins no new one.
  */
 export interface ReplaceCommand {
   readonly type: 'replace';
   readonly node: NodeId;
-  /** As the status of the new server says. */
+  /** The identity of the new disk, as shown in the status of the new server. */
   readonly disk: Incarnation;
   /** `host:port` */
   readonly address: string;
@@ -63,35 +63,46 @@ export interface LayoutCommand {
   readonly type: 'layout';
   /** A layout that was chosen. The node takes it if it is later than its own. */
   readonly learn?: Layout | undefined;
-  /** Asks for a promise in the instance after `learn`, or with `proposal` for a vote. */
+  /**
+   * A Paxos ballot for choosing the layout that follows `learn`. The node is asked to promise it, or to accept
+   * `proposal` if that is given.
+   */
   readonly ballot?: string | undefined;
   readonly proposal?: Layout | undefined;
 }
 
+/** A node's answer to a `LayoutCommand`: its layout, its vote on the next one, and how far it has copied. */
 export interface LayoutReport extends VoteState {
   readonly node: NodeId;
   readonly disk: Incarnation;
-  /** The disks of the nodes with which it shares registers. */
+  /** The disks that the node has on record for the nodes with which it shares registers. */
   readonly peers: readonly Peer[];
   readonly layout: Layout;
-  /** It has never been part of a cluster. */
+  /** Whether the node's disk has neither a cluster id nor any cells. */
   readonly isEmpty: boolean;
   readonly isReady: boolean;
   /** The layout is sealed, and this node holds all keys that move to it. */
   readonly hasCopied: boolean;
-  /** It has copied all that this layout gives it. Release 0.3.0 reports neither this nor what follows. */
+  /**
+   * Whether the node has copied all keys that the layout gives it. Release 0.3.0 omits this field and all those below.
+   */
   readonly isComplete?: boolean | undefined;
-  /** How many cells it holds. */
+  /** How many cells the node holds. */
   readonly cells?: number | undefined;
-  /** How far it has read through the keys of its peers, while it copies. */
+  /** How far the node has read through the keys of its peers, while it copies. */
   readonly copyPosition?: number | undefined;
-  /** The nodes with which it shares registers, and has no link. */
+  /** The peers that share registers with the node, but currently have no link to it. */
   readonly unlinked?: readonly NodeId[] | undefined;
   /** The latest replacement of each node that had one, removed nodes included. */
   readonly replaced?: readonly LayoutNode[] | undefined;
-  /** The nodes of the layout as they are stored, if a server has put the addresses that it dials into `layout`. */
+  /**
+   * The layout's nodes with their stored addresses. A server sets this when it replaces the addresses in `layout` with
+   * those that it dials.
+   */
   readonly storedNodes?: readonly LayoutNode[] | undefined;
-  /** @internal The cluster id of its disk, which its server adds. Empty while it has none. */
+  /**
+   * @internal The cluster id of the node's disk, which the server adds to the report. Empty while the disk has none.
+   */
   readonly founding?: readonly string[] | undefined;
 }
 
@@ -99,7 +110,10 @@ export interface WriteCommand {
   readonly type: 'write';
   readonly key: string;
   readonly value: Uint8Array;
-  /** Not to be combined with other writes, because what follows rests on this very write. Default false. */
+  /**
+   * Gives this write a round of its own. Otherwise concurrent writes of one key may share a round, in which only the
+   * last value is stored. Default false.
+   */
   readonly alone?: boolean;
 }
 
@@ -111,7 +125,7 @@ export type RegisterResult =
    * the earlier values already fill the answer.
    */
   | { readonly type: 'consulted'; readonly replies: readonly (ReplicaReply | undefined)[] }
-  /** A write or a delete: durable on a majority. */
+  /** The write or deletion is durable on a majority of the replicas. */
   | { readonly type: 'written'; readonly tag: Tag }
   /** Undefined: this node holds no cell of that key. */
   | { readonly type: 'cell'; readonly cell: Cell | undefined }
@@ -126,15 +140,15 @@ export interface ReadResult {
   readonly type: 'value';
   /** Undefined if the register was deleted or never written. */
   readonly value: Uint8Array | undefined;
-  /** Undefined if it was never written; a deleted one has the tag of its deletion. */
+  /** The tag of the write or deletion that was read. Undefined if the register was never written. */
   readonly tag: Tag | undefined;
 }
 
-/** What one replica says of one register. */
+/** One replica's reply about one register, to a client that reads from the replicas directly. */
 export interface ReplicaReply {
-  /** The timestamp of its durable cell; undefined if it holds none. */
+  /** The timestamp of the replica's durable cell; undefined if it holds none. */
   readonly timestamp: Timestamp | undefined;
-  /** Undefined if there is none, or it was not asked for. */
+  /** Undefined if the register was deleted or never written, or if only the timestamp was requested. */
   readonly value: Uint8Array | undefined;
   /** The number of replicas of this register. */
   readonly replicas: number;
@@ -147,11 +161,11 @@ export interface RegisterStatus {
   /** The identity of this node's disk. */
   readonly identity: Incarnation;
   readonly standing: MemberState;
-  /** Whether it is ready to serve all its registers. */
+  /** Whether this node is ready to serve all its registers. */
   readonly ready: boolean;
-  /** Set while its layout is sealed, so that the keys that move are paused. */
+  /** Set while a change of layout is in progress, during which the keys that move are not served. */
   readonly isSealed?: true;
-  /** Set while it lacks keys that a layout has given it. */
+  /** Set while this node has yet to copy keys that a layout has given it. */
   readonly isIncomplete?: true;
   /** The operator's replacements that this node knows, in natural order of the nodes. */
   readonly replacements: readonly Replacement[];
@@ -159,7 +173,7 @@ export interface RegisterStatus {
   readonly cells: number;
   /** How many keys have operations running or waiting here. */
   readonly active: number;
-  /** In natural order. */
+  /** The nodes that share registers with this one, in natural order of their names (S2 before S10). */
   readonly peers: readonly PeerStatus[];
 }
 
@@ -168,6 +182,6 @@ export interface PeerStatus {
   readonly linked: boolean;
   /** The identity of the peer's disk as this node knows it; undefined before they met. */
   readonly identity: Incarnation | undefined;
-  /** The peer knows this node's disk, durably. */
+  /** Whether the peer has confirmed that it has stored the identity of this node's disk. */
   readonly knowsThis: boolean;
 }

@@ -4,35 +4,39 @@ import { compareNatural, SynodError, type NodeId } from '@synod/kernel';
 export interface Replication {
   /** The only node that may write, or `any` if every replica may. */
   readonly writer: NodeId;
-  /** Distinct; with the writer, if it is one, they are the replica set. */
+  /**
+   * The nodes that hold the register, without duplicates. A single writer holds it too, even if it is not listed here.
+   */
   readonly replicas: readonly NodeId[];
 }
 
-/** The distinct nodes among writer and readers of a register. Quorums are majorities of all of them. */
+/** The nodes that hold a register, including its writer. A quorum is a majority of these nodes. */
 export interface ReplicaSet {
-  /** Names it in the records of this node, from 1. */
+  /** The number by which this node's stored cells refer to the set, counted from 1. */
   readonly number: number;
-  /** A node, or `any`. */
+  /** The only node that may write, or `any` if every replica may. */
   readonly writer: NodeId;
-  /** In natural order: the same array for all sets of the same nodes. */
+  /** The replicas in natural order. All sets of the same nodes share one array, so it can be compared by identity. */
   readonly replicas: readonly NodeId[];
   /** The replicas without this node. */
   readonly others: readonly NodeId[];
   /** This node is one of the replicas. */
   readonly isHere: boolean;
-  /** Its keys are moving to it, and nobody serves them. */
+  /** Whether a change of layout is moving the keys to this set. They are not served until the layout opens. */
   readonly isSealed?: boolean;
   /** See `LayoutPattern.isHandedOver`. */
   readonly isHandedOver?: boolean;
 }
 
-/** Knows each replica set once, whatever the number of its registers, by a number that records can hold. */
+/**
+ * Keeps one object for each distinct replica set, and numbers it, so that a stored cell needs to hold only that number.
+ */
 export class ReplicaSets {
   readonly #self: NodeId;
   readonly #members: ReadonlySet<NodeId>;
   readonly #byNumber = new Map<number, ReplicaSet>();
   readonly #byContent = new Map<string, ReplicaSet>();
-  /** Configurations return the same object for many keys. */
+  /** A cache by object identity, because `replicaSetOf` usually returns the same object for many keys. */
   readonly #byReplication = new WeakMap<Replication, ReplicaSet>();
   readonly #byReplicas = new Map<string, readonly NodeId[]>();
   #lastNumber = 0;
@@ -42,7 +46,7 @@ export class ReplicaSets {
     this.#members = new Set(members);
   }
 
-  /** A set as a record holds it. */
+  /** Loads a stored set under its stored number, at startup. */
   recover(number: number, replication: Replication): void {
     this.#add(number, replication);
   }

@@ -1,4 +1,4 @@
-// What a node makes of its stored records, other than the cells, when it starts.
+// Rebuilds a node's state at startup from its stored records, other than the cells.
 import type { LayoutKeeper } from './layout/layout-keeper.js';
 import type { Membership } from './membership/membership.js';
 import { nameInKey, type MemberState, type NodeRecord, type RegisterRecord } from './replica/records.js';
@@ -39,7 +39,10 @@ export function recordOfNode(records: readonly StoredRecord[]): NodeRecord | und
   return undefined;
 }
 
-/** The options decide the state of a disk that was never admitted. */
+/**
+ * The state in which a disk starts. Normally that is the stored one. A disk that was never admitted starts as `waiting`
+ * if the node is started as a replacement, and an empty disk otherwise starts as an unconfirmed `member`.
+ */
 export function stateAtStart(records: readonly StoredRecord[], hasCells: boolean, isReplacement = false): MemberState {
   const stored = recordOfNode(records)?.standing;
   // The operator restarts a disk as a replacement if a peer that its recovery needs is gone.

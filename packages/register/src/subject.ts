@@ -1,9 +1,12 @@
 import type { Item, RegisterMessage } from './messages.js';
 
-/** How many registers of a list are named. */
+/** A description names at most this many of a message's registers, and only counts the rest. */
 const named = 3;
 
-/** What a message between nodes is about, in words: a request is named where it is asked and where it is answered. */
+/**
+ * A short description of a message's subject. A request and its reply name the same request number, so a reader can
+ * match them.
+ */
 export function subjectOf(message: RegisterMessage): string {
   switch (message.type) {
     case 'read':

@@ -7,13 +7,13 @@ import type { Incarnation } from './membership/incarnation.js';
  * *Introduction to Reliable and Secure Distributed Programming*, section 4.4: the pair of timestamp and rank.)
  */
 export interface Timestamp {
-  /** From 1. */
+  /** Starts at 1, and rises with every write of the register. */
   readonly counter: number;
   readonly writer: NodeId;
   readonly incarnation: Incarnation;
 }
 
-/** What callers see of a timestamp. */
+/** The part of a timestamp that clients see. It leaves out the writer's incarnation. */
 export type Tag = readonly [counter: number, writer: NodeId];
 
 export function compareTimestamps(a: Timestamp, b: Timestamp): number {
@@ -38,7 +38,7 @@ export function tagOf({ counter, writer }: Timestamp): Tag {
   return [counter, writer];
 }
 
-/** The highest counter in use below `timestamp` and at it: 0 for a register that was never written. */
+/** The counter of a timestamp, or 0 for a register that was never written. */
 export function counterOf(timestamp: Timestamp | undefined): number {
   return timestamp?.counter ?? 0;
 }

@@ -8,7 +8,7 @@ import { GlibcBinary, hasAlpineMarker, isMusl, withoutGlibcBinaries } from './mu
 
 /** An addon is not in the deployment, or has no binary for this platform. */
 export class MissingAddon extends SynodError {
-  /** Why it cannot be loaded, in one line. */
+  /** Why the addon cannot be loaded, in one line. */
   readonly reason: string;
 
   constructor(name: string, cause: unknown, advice: string = howToDeploy(name)) {
@@ -37,7 +37,7 @@ function howToGetLevelForMusl(): string {
 
 let level: Promise<typeof ClassicLevel> | undefined;
 
-/** Rejects with `MissingAddon`. */
+/** Loads the LevelDB addon, once. Rejects with `MissingAddon` if that fails, and tries again at the next call. */
 export async function loadLevel(): Promise<typeof ClassicLevel> {
   try {
     level ??= importLevel();
@@ -50,7 +50,8 @@ export async function loadLevel(): Promise<typeof ClassicLevel> {
 
 async function importLevel(): Promise<typeof ClassicLevel> {
   const load = async (): Promise<typeof ClassicLevel> => (await import('classic-level')).ClassicLevel;
-  // Only on Alpine for x64 does its loader find the binary for musl. Elsewhere it falls back to the one for glibc.
+  // The loader of classic-level finds its musl binary only on Alpine for x64. On other musl systems it falls back to
+  // the glibc binary.
   const mayChooseWrongly = isMusl() && !(process.arch === 'x64' && hasAlpineMarker());
   return mayChooseWrongly ? withoutGlibcBinaries('classic-level', load) : load();
 }
@@ -60,7 +61,10 @@ export interface FileLocks {
   unlock(descriptor: number): void;
 }
 
-/** Rejects with `MissingAddon`. LevelDB has binaries for platforms that this addon lacks. Its 1.6.0 crashes Node 20. */
+/**
+ * Loads the addon for file locks. Rejects with `MissingAddon`, which can happen even where LevelDB works, because this
+ * addon has binaries for fewer platforms. Beware when upgrading: its version 1.6.0 crashes Node 20.
+ */
 export async function loadFileLocks(): Promise<FileLocks> {
   const name = 'fs-native-extensions';
   // Deno lacks functions of libuv that the addon calls, and such a call ends the process.

@@ -1,18 +1,21 @@
 import type { KeyRange, StorageWrite } from '@synod/kernel';
 import type { Page, StoredEntry } from './pages.js';
 
-/** What became of a key since a checkpoint: its new value, or `null` if it was removed. */
+/** The change of a key since the last checkpoint: its new value, or `null` if it was removed. */
 export type Change = Uint8Array | null;
 
-/** Keys with what became of them. */
+/** The latest change of each changed key. */
 export type Changes = Map<string, Change>;
 
-/** What is written belongs to the store: its memory, which the values of a group may share, lasts until the next checkpoint. */
+/**
+ * Adds writes to the changes. Values are not copied: the store keeps their memory until the next checkpoint, so callers
+ * must not modify it.
+ */
 export function apply(changes: Changes, writes: readonly StorageWrite[]): void {
   for (const { key, value } of writes) changes.set(key, value ?? null);
 }
 
-/** The changes in a range in key order. Of several layers the last one that has a key counts. */
+/** The changes within a range, in key order. If several layers have changed a key, the last layer wins. */
 export function changesIn(range: KeyRange, layers: readonly ReadonlyMap<string, Change>[]): [string, Change][] {
   const found: Changes = new Map();
   for (const layer of layers) {
@@ -21,7 +24,10 @@ export function changesIn(range: KeyRange, layers: readonly ReadonlyMap<string, 
   return [...found].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-/** Lays changes over what is stored, both in key order. */
+/**
+ * Merges changes into the pages of stored entries, so that a change replaces or removes the entry with its key. Both
+ * inputs must be in key order.
+ */
 export async function* overlay(
   changes: readonly [string, Change][],
   stored: AsyncIterable<Page>,
@@ -32,7 +38,8 @@ export async function* overlay(
     for (const entry of page) {
       let change = changes[next];
       for (; change && change[0] < entry[0]; change = changes[++next]) addPresent(entries, change);
-      // A change of this very key stands instead of what is stored: it comes with the next smaller ones.
+      // A stored entry whose key has changed is skipped. Its new value is added before the next entry, or after the
+      // last page.
       if (change?.[0] !== entry[0]) entries.push(entry);
     }
     yield entries;

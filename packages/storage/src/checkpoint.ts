@@ -12,7 +12,7 @@ export function sealCheckpoint({ number, checksum }: JournalPosition): Uint8Arra
   return seal(CHECKPOINT_KEY, new ByteWriter().number(number).number(checksum).finish());
 }
 
-/** Throws `SynodError` `corrupt` if it is damaged. */
+/** Decodes the journal position of a stored checkpoint. Throws `SynodError` `corrupt` if the record is damaged. */
 export function unsealCheckpoint(sealed: Uint8Array): JournalPosition {
   const reader = new ByteReader(unseal(CHECKPOINT_KEY, sealed));
   const position = { number: reader.number(), checksum: reader.number() };
@@ -21,12 +21,12 @@ export function unsealCheckpoint(sealed: Uint8Array): JournalPosition {
 }
 
 /**
- * Prepares the one batch that moves the table to `covers`: the changed keys themselves and the position they stand for.
- * All in one synced write, because LevelDB may drop an old log file without syncing it: a synced position alone could
- * survive the table writes it vouches for.
+ * Builds the LevelDB batch of a checkpoint, and returns the function that writes it. The batch holds the changed keys
+ * and `covers`, the last journal entry that they include. Both must be in one synced write: LevelDB may leave an old
+ * log file unsynced, so a separately synced position could survive a crash that loses the keys.
  *
- * It takes many turns, so that a large checkpoint does not hold up the node; `changes` must not change meanwhile.
- * `perTurn`: how many operations join the batch in the turn that begins. Returns the function that writes it.
+ * The batch is built over many turns of the event loop, so that a large checkpoint does not stall the node. `perTurn`
+ * returns how many operations to add in the next turn. `changes` must not be modified meanwhile.
  */
 export async function prepareCheckpoint(
   table: Table,

@@ -20,17 +20,17 @@ type Job =
   | { readonly kind: 'turn'; readonly done: (error: Error | undefined, position: JournalPosition) => void };
 
 /**
- * Makes things durable one after the other: never more than one write of the journal is in flight. Puts that wait become
- * one entry together (group commit: DeWitt et al., *Implementation Techniques for Main Memory Database Systems*, SIGMOD
- * 1984).
+ * Serializes the journal's writes, so that at most one is in flight. Recovery relies on this to know that only the last
+ * entry can be torn. Writes that wait meanwhile are merged into one entry (group commit: DeWitt et al., *Implementation
+ * Techniques for Main Memory Database Systems*, SIGMOD 1984).
  *
- * After the first failure nothing is written any more: what a disk has kept of a write that failed nobody knows (*Can
- * Applications Recover from fsync Failures?*, USENIX ATC 2020), and a LevelDB that met a full disk acknowledges writes
- * that are gone when it is opened again.
+ * After the first failure, every later write fails too. The contents of a file are unknown after a failed sync (*Can
+ * Applications Recover from fsync Failures?*, USENIX ATC 2020), and a LevelDB that has met a full disk acknowledges
+ * writes that are gone at its next open.
  */
 export class CommitQueue {
   readonly #journal: Pick<Journal, 'append' | 'turn' | 'last'>;
-  /** Where the store lies, for people. */
+  /** The store's directory, for error messages. */
   readonly #place: string;
   readonly #jobs: Job[] = [];
   #failure: SynodError | undefined;
@@ -41,14 +41,17 @@ export class CommitQueue {
     this.#place = place;
   }
 
-  /** Journals `puts`, about `bytes` in size, then calls `done`; never before this call has returned. */
+  /**
+   * Queues `puts`, of about `bytes` in size, for the journal. Calls `done` when they are durable or have failed, but
+   * never synchronously.
+   */
   append(puts: readonly StorageWrite[], bytes: number, done: Done): void {
     this.#add({ kind: 'puts', puts, bytes, done });
   }
 
   /**
-   * Lets the journal go on in its other file behind all that was asked before, and nothing after it. Resolves with where it
-   * stands then, once that is durable; rejects with the failure of the store.
+   * Switches the journal to its other file, after all writes queued so far and before all later ones. Resolves to the
+   * position of the last durable entry before the switch. Rejects if the store has failed.
    */
   turn(): Promise<JournalPosition> {
     return new Promise((resolve, reject) => {
@@ -56,12 +59,12 @@ export class CommitQueue {
     });
   }
 
-  /** Makes what is asked from now on wait until `until` has settled. */
+  /** Holds back all jobs that are queued after this call, until the promise `until` has settled. */
   pause(until: Promise<unknown>): void {
     this.#add({ kind: 'pause', until: until.catch(() => {}) });
   }
 
-  /** Waits until nothing is in flight, failed or not. */
+  /** Resolves when all writes queued so far have ended, with or without success. */
   settled(): Promise<void> {
     return new Promise((resolve) => this.append([], 0, () => resolve()));
   }
@@ -101,7 +104,9 @@ export class CommitQueue {
     this.#running = false;
   }
 
-  /** Takes the puts that wait behind these out of the queue, and makes one of all. */
+  /**
+   * Takes the writes that directly follow `first` out of the queue, up to about `GROUP_BYTES`, and merges them with it.
+   */
   #withThoseBehind(first: Puts): Puts {
     if (this.#jobs.length === 0) return first;
     const group = [first];

@@ -12,15 +12,18 @@ export type { Database };
 
 const DATABASE_ENCODING = { keyEncoding: 'utf8', valueEncoding: 'view' } as const;
 
-/** The fewest that LevelDB accepts. It maps every open table into memory, where all that was read counts as resident. */
+/**
+ * The lowest `maxOpenFiles` that LevelDB accepts. It maps every open table into memory, so fewer open tables mean less
+ * resident memory.
+ */
 const FEW_OPEN_FILES = 74;
 
 /**
- * Opens the LevelDB database of a directory; makes both if they are absent and `create` says so. It mends what
- * an earlier release has left in it (mending.ts).
+ * Checks, locks and opens the LevelDB database in a directory. With `create`, a missing directory and database are
+ * created. Keys that an earlier release left with a stale value are repaired (mending.ts).
  *
- * Throws `SynodError`: `config` if it is absent, locked by a running process or no directory, or LevelDB is missing, `corrupt` if LevelDB
- * finds it damaged, `storage_failed` otherwise.
+ * Throws `SynodError`: `config` if the store is absent or locked, the path is not a directory, or the LevelDB addon is
+ * missing; `corrupt` if the store is damaged; `storage_failed` otherwise.
  */
 export async function openDatabase(directory: string, create: boolean, sequential = false): Promise<Database> {
   const exists = await checkFiles(directory);
@@ -59,7 +62,10 @@ function unlockingOnClose(database: Database, unlock: Unlock): Database {
   return database;
 }
 
-/** Comes before LevelDB's lock: a second open in one process makes LevelDB drop the lock of the first. */
+/**
+ * Takes Synod's own lock on the directory. This must precede LevelDB's open, because a second open in the same process
+ * makes LevelDB drop the lock of the first.
+ */
 async function lock(directory: string): Promise<Unlock> {
   const unlock = await mkdir(directory, { recursive: true })
     .then(() => lockStore(directory))
@@ -70,7 +76,10 @@ async function lock(directory: string): Promise<Unlock> {
   return unlock;
 }
 
-/** Throws `SynodError` as `openDatabase` does if there is no sound store. Touches nothing, where LevelDB leaves a lock. */
+/**
+ * Throws `SynodError`, as `openDatabase` does, if the store is absent or LevelDB's files are damaged. Unlike an open,
+ * it changes no file.
+ */
 export async function requireStore(directory: string): Promise<void> {
   if (!(await checkFiles(directory))) throw absent(directory);
 }
@@ -79,7 +88,7 @@ function absent(directory: string): SynodError {
   return new SynodError('config', `there is no store in ${directory}`);
 }
 
-/** Runs what follows on an opened database; closes it if that throws. */
+/** Runs `use`, and closes the database if it throws. */
 export async function closingOnError<T>(database: Database, use: () => Promise<T>): Promise<T> {
   try {
     return await use();

@@ -2,7 +2,7 @@ import { performance } from 'node:perf_hooks';
 
 let blockedMs = 0;
 
-/** Tells the time that this thread waits for disks from the time that it works. All values are milliseconds. */
+/** Measures how long this thread waits for disks, as opposed to running code. All values are milliseconds. */
 export const diskTime = {
   /** A write or a sync has blocked the event loop. */
   addBlocked(ms: number): void {
@@ -10,6 +10,9 @@ export const diskTime = {
   },
   /** How long writes and syncs have blocked the event loop so far. */
   blocked: (): number => blockedMs,
-  /** A clock that stands still while the thread runs other code. What a write takes on it is the disk's doing. */
+  /**
+   * A clock that advances only while the thread is idle or blocked on a disk. Timing a write with it leaves out the
+   * thread's other work.
+   */
   waited: (): number => blockedMs + performance.nodeTiming.idleTime,
 };

@@ -3,7 +3,7 @@ import { errorFields, type FieldsOfErrors } from '@synod/kernel/internal/error-f
 export interface StoreErrorFields {
   /** The directory of the store, if the message names it. */
   readonly store?: string;
-  /** Whose store it is, if it was opened for another cluster. */
+  /** The cluster and node to which the store belongs. Set if the caller tried to open it for another cluster. */
   readonly storedIdentity?: { readonly cluster: string; readonly node: string };
 }
 

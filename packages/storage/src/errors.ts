@@ -2,7 +2,10 @@
 import { SynodError, type ErrorCode } from '@synod/kernel';
 import { corruptStore } from './files/damage.js';
 
-/** Errors of the operating system that say nothing of who asks, or for what. */
+/**
+ * The system errors that mean a failing, full or read-only disk. Others, such as a denied permission, count as
+ * configuration errors.
+ */
 const ofTheDisk = new Set<string | undefined>(['EIO', 'ENOSPC', 'EROFS', 'EDQUOT']);
 
 export function locked(directory: string, cause?: Error): SynodError {
@@ -20,7 +23,10 @@ export function openError(directory: string, error: unknown): SynodError {
   return new SynodError(code, `cannot open the store in ${directory}: ${cause.message}`, { cause });
 }
 
-/** What a failed read means: damage that LevelDB noticed itself, a closed store, or a disk that does not answer. */
+/**
+ * Converts a failed read into a `SynodError`: `corrupt` if LevelDB found damage, `unavailable` if the store is closed,
+ * and otherwise `storage_failed`.
+ */
 export function readError(what: string, error: unknown): SynodError {
   if (error instanceof SynodError) return error;
   const cause = rootOf(error);
@@ -31,7 +37,7 @@ export function readError(what: string, error: unknown): SynodError {
   return new SynodError(code, `cannot read ${what}: ${cause.message}`, { cause });
 }
 
-/** abstract-level wraps what LevelDB says in errors of its own. */
+/** The innermost cause of an error. abstract-level wraps LevelDB's errors in errors of its own. */
 export function rootOf(error: unknown): NodeJS.ErrnoException {
   let root = error as NodeJS.ErrnoException;
   while (root.cause) root = root.cause as NodeJS.ErrnoException;

@@ -7,11 +7,11 @@ import { seal, unseal } from './seal.js';
 export interface StoreIdentity {
   readonly cluster: string;
   readonly node: NodeId;
-  /** Names the records and their version, such as `paxos-1`: what the codec of the node's machine understands. */
+  /** The name and version of the format in which the node's machine encodes its records, such as `paxos-1`. */
   readonly format: string;
 }
 
-/** What a store says of itself. */
+/** The identity that is recorded in a store: its owner, and the random name of its disk. */
 export interface ClaimedIdentity extends StoreIdentity {
   /** 64 random bits in hexadecimal digits, which distinguish this store from any other of the same owner. */
   readonly disk: string;
@@ -24,7 +24,10 @@ export function sealIdentity({ cluster, node, format, disk }: ClaimedIdentity): 
   return seal(IDENTITY_KEY, writer.finish());
 }
 
-/** Throws `SynodError`: `corrupt` if it is damaged, `config` if a store of another layout wrote it. */
+/**
+ * Decodes a stored identity. Throws `SynodError`: `corrupt` if it is damaged, `config` if the store has another layout
+ * version.
+ */
 export function unsealIdentity(directory: string, sealed: Uint8Array): ClaimedIdentity {
   const reader = new ByteReader(unseal(IDENTITY_KEY, sealed));
   const layout = reader.number();

@@ -33,7 +33,8 @@ export class Inspection {
       } catch (error) {
         const seemsDamaged = error instanceof SynodError && error.code === 'corrupt';
         if (!seemsDamaged || attempt === mostAttempts) throw error;
-        // A writer that overtakes the reader of its journal leaves a gap in the copy.
+        // If the store was written during the copy, the copied journal may have a gap that the original lacks, so try
+        // again.
         const wasWritten = before !== (await stampOfStore(directory));
         if (!wasWritten) throw error;
       }

@@ -1,5 +1,5 @@
 /**
- * Where everything lies in LevelDB. Two families of keys, told apart by their first byte:
+ * The version of the store's layout in LevelDB. Keys with `m:` are the store's metadata, and those with `t:` its data:
  *
  * ```
  * m:identity             whose store this is            sealed (number layout, text cluster, text node, text format,

@@ -18,26 +18,32 @@ import { readIdentity, recover, type RecoveredStore } from './recovery.js';
 import { unseal } from './seal.js';
 import { Table } from './table.js';
 
-/** How many operations a checkpoint prepares in a turn at least: about a millisecond's worth. */
+/**
+ * The fewest operations that a checkpoint adds to its batch in one turn of the event loop, which take about a
+ * millisecond.
+ */
 const FEWEST_PER_TURN = 500;
 /**
- * … and this share of what has changed since it began. When thousands of changes arrive in every turn, a fixed number
- * would never be done with them, and memory would grow for as long as that lasts.
+ * In each turn, a checkpoint also prepares at least this share of the number of keys that have changed since it began.
+ * At a fixed rate it could fall ever further behind a heavy load, and the pending changes would fill the memory.
  */
 const SHARE_PER_TURN = 1 / 4;
 
 /** In a sequential store a checkpoint follows a removal within this time, so that an idle store frees its disk too. */
 const RECLAIM_MS = 1_000;
 /**
- * While a checkpoint runs and the next one is due, a sequential store takes so many bytes per millisecond. That slows large writes
- * and lets small ones pass. It takes none once `mostCheckpoints` are due.
+ * Backpressure for a sequential store. When a checkpoint is running and the next is already due, each large write is
+ * delayed according to `bytesPerMs`. Once the pending changes would fill `mostCheckpoints` checkpoints, all writes wait
+ * for the running one.
  */
 const BEHIND = { bytesPerMs: 10_000, mostCheckpoints: 4 };
 
 export interface CheckpointLimits {
-  /** A checkpoint starts when the journal behind the last one holds about this many bytes. Default 8 MiB. */
+  /**
+   * A checkpoint starts when about this many bytes have been written to the journal since the last one. Default 8 MiB.
+   */
   readonly checkpointBytes?: number;
-  /** … or when it would take this many LevelDB operations, one for each changed key. Default 20,000. */
+  /** A checkpoint also starts when this many keys have changed since the last one. Default 20,000. */
   readonly checkpointOperations?: number;
 }
 
@@ -73,9 +79,9 @@ export interface LevelStorageOptions extends CheckpointLimits {
 type Tuning = CheckpointLimits & Pick<LevelStorageOptions, 'sequential'>;
 
 /**
- * Durable storage in a LevelDB directory. A group of writes is one synced write of one journal entry; what arrives
- * while it is in flight is the next group. Values that changed since the last checkpoint are held in memory, the others
- * are read from the table that checkpoints write.
+ * Durable storage in a LevelDB directory. A write is durable once its journal entry is synced. Writes that arrive
+ * during a sync share the next entry. From time to time, a checkpoint moves the changes into LevelDB, called the
+ * *table*. Values that have changed since the last checkpoint are read from memory, and all others from the table.
  */
 export class LevelStorage implements Storage {
   /** The store held nothing when it was opened. */
@@ -96,21 +102,24 @@ export class LevelStorage implements Storage {
   readonly #reclaimer: Reclaimer | undefined;
 
   #identity: StoreIdentity;
-  /** What changed since the last checkpoint was begun, durable or not. */
+  /** The changes since the last checkpoint began, including those that are not durable yet. */
   #changes: Changes = new Map();
-  /** The size of those writes, counted in a sequential store. */
+  /** The bytes written since the last checkpoint began. Only a sequential store counts them. */
   #changedBytes = 0;
   /** The changes that the running checkpoint moves into the table. They are no longer modified. */
   #frozen: Changes | undefined;
-  /** With `diskIo: 'async'`: all that the table holds. */
+  /**
+   * A copy of the whole table in memory, so that `get` never reads the disk. It is kept only with `diskIo: 'async'`.
+   */
   #tableCopy: Map<string, Uint8Array> | undefined;
   #checkpointing: Promise<void> | undefined;
   #reclaimTimer: NodeJS.Timeout | undefined;
   #closed: Promise<void> | undefined;
 
   /**
-   * Opens the store of a directory. Rejects with `SynodError`: `config` if it is locked, absent (and not to be made)
-   * or someone else's, `corrupt` if it contradicts itself, `storage_failed` if the disk does not answer.
+   * Opens the store in a directory, and recovers it from its journal. Rejects with `SynodError`: `config` if the store
+   * is locked, has another owner, or is absent while `create` is false; `corrupt` if it is damaged; `storage_failed` if
+   * the disk fails.
    */
   static async open(options: LevelStorageOptions): Promise<LevelStorage> {
     const { directory, identity, create = true, diskIo = 'auto' } = options;
@@ -147,7 +156,7 @@ export class LevelStorage implements Storage {
   }
 
   /**
-   * Like `open`, over an open database that belongs to the storage from here on.
+   * Like `open`, for a database that is already open. The storage takes ownership of the database, and closes it.
    *
    * @internal
    */
@@ -169,7 +178,7 @@ export class LevelStorage implements Storage {
   }
 
   /**
-   * Over a database that was recovered already.
+   * Wraps an open database whose journal has already been replayed.
    *
    * @internal
    */
@@ -204,7 +213,7 @@ export class LevelStorage implements Storage {
     const bytes = sizeOf(batch);
     if (this.#reclaimer) this.#pace(batch, bytes);
     this.#commits.append(batch, bytes, done);
-    // Should it fail, this write and all later ones report it.
+    // A checkpoint's error can be ignored here, because it also fails the commit queue, so that later writes report it.
     if (this.#checkpointing === undefined && this.#checkpointIsDue()) this.#beginCheckpoint().catch(() => {});
   }
 
@@ -217,7 +226,8 @@ export class LevelStorage implements Storage {
 
   scan(range: KeyRange): AsyncIterable<readonly [key: string, value: Uint8Array]> {
     const layers = this.#frozen ? [this.#frozen, this.#changes] : [this.#changes];
-    // The table is read before or after the running checkpoint's write. Both look the same under the frozen changes.
+    // The scan may see the table before or after a running checkpoint writes to it. The result is the same, because
+    // that checkpoint's changes (`#frozen`) are laid over it.
     const stored = this.#table.scan(range);
     return new PagedEntries(overlay(changesIn(range, layers), stored), () => stored.close());
   }
@@ -268,12 +278,13 @@ export class LevelStorage implements Storage {
     this.#reclaimTimer = realTime
       .setTimeout(() => {
         this.#reclaimTimer = undefined;
-        this.checkpoint().catch(() => {}); // the next write reports it
+        // If this checkpoint fails, the next write reports the error.
+        this.checkpoint().catch(() => {});
       }, RECLAIM_MS)
       .unref();
   }
 
-  /** Closes the store if that fails. */
+  /** Loads the whole table into memory, for `diskIo: 'async'`. Closes the store if the table cannot be read. */
   async #copyTable(): Promise<void> {
     const copy = new Map<string, Uint8Array>();
     try {
@@ -333,7 +344,8 @@ export class LevelStorage implements Storage {
     } catch (error) {
       for (const [key, change] of this.#changes) frozen.set(key, change);
       this.#changes = frozen;
-      // The journal has turned already: the next turn would write over what no checkpoint covers.
+      // A failed checkpoint must fail the whole store. The journal has already switched files, and its next switch
+      // would overwrite entries that no checkpoint covers.
       throw this.#commits.fail(error);
     } finally {
       this.#frozen = undefined;

@@ -1,4 +1,4 @@
-// What the two ways to lock a directory have in common (lock.ts).
+// Definitions that are shared by the two ways to lock a directory, which lock.ts describes.
 import { firstLineOf } from './errors.js';
 
 /** An empty file beside LevelDB's `LOCK`. It stays when the lock is released. */
@@ -9,7 +9,7 @@ export type Unlock = () => Promise<void>;
 
 /** The file system of a directory cannot lock its file. */
 export class LocksUnavailable extends Error {
-  /** What the system has said, in one line. */
+  /** The first line of the underlying error's message. */
   readonly reason: string;
 
   constructor(cause: unknown) {

@@ -12,7 +12,7 @@ import { hasProcessLocks, isProcessLockHeld, takeProcessLock } from './process-l
 
 export { LOCK_FILE, LocksUnavailable, type Unlock };
 
-/** How some platforms report a lock that someone else holds. */
+/** The error codes by which some platforms report that a lock is already held. */
 const held = new Set<string | undefined>(['EBUSY', 'EACCES']);
 
 let hasWarnedOfProcessLock = false;

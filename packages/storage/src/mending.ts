@@ -20,15 +20,18 @@ const CHECKED_FILE = 'CHECKED.synod';
 
 /** The keys that LevelDB served with an old value, or although they were removed, until they were mended. */
 export interface Mended {
-  /** Those of all opens so far. */
+  /** The keys that were repaired, at this open or any earlier one. */
   readonly keys: readonly string[];
-  /** Whether the store's owner has opened it since the last one was mended, and so knows of them. */
+  /** Whether the store's owner has opened the store since the last repair, and so has been told of these keys. */
   readonly isReported: boolean;
 }
 
 export const nothingMended: Mended = { keys: [], isReported: true };
 
-/** Must run before LevelDB opens the directory, because its first compaction may drop the proof. */
+/**
+ * Finds the keys that need repair, unless the store was already checked at its last open. This must run before LevelDB
+ * opens the directory, because a compaction may then discard the hidden newest versions.
+ */
 export async function keysToMend(directory: string): Promise<MisplacedKey[]> {
   const checked = await readFile(join(directory, CHECKED_FILE), 'latin1').catch(() => undefined);
   if (checked === (await manifestNameOf(directory))) return [];
@@ -60,7 +63,7 @@ export function readMended(table: Table): Mended {
   return { keys, isReported };
 }
 
-/** Like `readMended`, for the store's owner. Later opens find the keys reported. */
+/** Like `readMended`, but also marks the keys as reported, so that the store's owner is told of them only once. */
 export async function reportMended(table: Table): Promise<Mended> {
   const mended = readMended(table);
   if (!mended.isReported) await table.write([recordOf({ ...mended, isReported: true })]);
@@ -78,7 +81,10 @@ function nameOf(key: string): string {
   return key.startsWith(tableKey('')) ? fromTableKey(key) : key;
 }
 
-/** It replaces the file instead of overwriting it, because a copy of the directory by hard links shares the old one. */
+/**
+ * Records the current manifest as checked. The file is replaced by a rename and not overwritten, because a copy of the
+ * directory that was made with hard links shares the old file.
+ */
 async function markChecked(directory: string): Promise<void> {
   const path = join(directory, CHECKED_FILE);
   await writeFile(`${path}.new`, await manifestNameOf(directory));

@@ -1,7 +1,7 @@
 // Keeps binaries that were built for glibc out of a process that runs on musl, where they may load and crash later.
 import { existsSync, readFileSync } from 'node:fs';
 
-/** The loaders of both addons take a system for musl only if it has this file. */
+/** Whether Alpine's release file exists. The loaders of both native addons detect musl only by this file. */
 export function hasAlpineMarker(): boolean {
   return existsSync('/etc/alpine-release');
 }
@@ -22,7 +22,10 @@ function hasMappedMusl(): boolean {
   }
 }
 
-/** A report is slow, and may look up the names of open connections, so it is the last resort. */
+/**
+ * Whether Node's diagnostic report names a glibc version. This is the last resort, because a report is slow and may do
+ * DNS lookups.
+ */
 function reportsGlibc(): boolean {
   const report = process.report?.getReport() as { readonly header?: { readonly glibcVersionRuntime?: string } };
   return report?.header?.glibcVersionRuntime !== undefined;

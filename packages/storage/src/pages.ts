@@ -1,10 +1,10 @@
-/** A key and its value. Values are the reader's own. */
+/** A key and its value. The value is a copy, which the reader may keep or modify. */
 export type StoredEntry = readonly [key: string, value: Uint8Array];
 
 /** Some entries in key order. */
 export type Page = readonly StoredEntry[];
 
-/** Hands out one by one what comes in pages. */
+/** Turns an asynchronous sequence of pages into an iterator over their single entries. */
 export class PagedEntries implements AsyncIterableIterator<StoredEntry, undefined> {
   readonly #pages: AsyncIterator<Page, unknown>;
   readonly #close: () => Promise<void>;
@@ -21,7 +21,7 @@ export class PagedEntries implements AsyncIterableIterator<StoredEntry, undefine
     return this;
   }
 
-  /** Within a page there is nothing to wait for. */
+  /** Returns the next entry. It waits for the source only when the current page is used up. */
   next(): Promise<IteratorResult<StoredEntry, undefined>> {
     const value = this.#page[this.#at++];
     return value ? Promise.resolve({ done: false, value }) : this.#nextPage();

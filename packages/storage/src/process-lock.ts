@@ -18,17 +18,17 @@ import { loadLevel } from './addons.js';
 import { rootOf } from './errors.js';
 import { LOCK_FILE, LocksUnavailable, type Unlock } from './lock-file.js';
 
-/** Has a link for each descriptor of this process. */
+/** The folder in which Linux lists each open descriptor of this process, as a link to its file. */
 const descriptorsFolder = '/proc/self/fd';
-/** How the name of an attempt's folder begins. */
+/** The prefix of the temporary folder that each attempt to take the lock creates. */
 const attemptPrefix = `${LOCK_FILE}-attempt-`;
 /** The folder of an attempt that is this old was left by a process that was killed. */
 const abandonedAfterMs = 60_000;
-/** The longest pause before an attempt asks again for its turn. */
+/** The longest random pause before an attempt retries, after it has met another attempt in this process. */
 const longestPauseMs = 10;
 /** How `fcntl` says that another process holds a lock. LevelDB passes on only the text of `EAGAIN` or `EACCES`. */
 const heldElsewhere = /(Resource temporarily unavailable|Permission denied)$/;
-/** How a file system says that it has no symbolic links. */
+/** The error codes by which a file system says that it has no symbolic links. */
 const noLinks = new Set<string | undefined>(['EPERM', 'ENOTSUP', 'ENOSYS']);
 
 /** Whether this platform has what the other functions of this module need. */
@@ -39,7 +39,8 @@ export function hasProcessLocks(): boolean {
 /** Resolves and rejects as `lockDirectory` does. */
 export async function takeProcessLock(directory: string): Promise<Unlock | undefined> {
   const unlock = await attempt(directory, { createIfMissing: true });
-  if (unlock) await removeAbandonedAttempts(directory).catch(() => {}); // they do no harm
+  // A failed cleanup is ignored, because leftover folders do no harm.
+  if (unlock) await removeAbandonedAttempts(directory).catch(() => {});
   return unlock;
 }
 
@@ -72,7 +73,8 @@ async function attempt(directory: string, options: AttemptOptions): Promise<Unlo
       endTurn();
     }
   } finally {
-    // An error here must not lose the lock's release. A later holder removes what is left.
+    // A failed removal is ignored, because the caller must still get the function that unlocks. A later holder removes
+    // the folder.
     await rm(folder, { recursive: true, force: true }).catch(() => {});
   }
 }
@@ -96,7 +98,10 @@ async function takeTurn(folder: string): Promise<() => void> {
   }
 }
 
-/** Compares inodes, because several paths may lead to the file. */
+/**
+ * Whether this process has the lock file open, not counting inherited descriptors. It compares inodes, because several
+ * paths may lead to the file.
+ */
 function isOpenInThisProcess(path: string): boolean {
   const identityOf = (file: string): string | undefined => {
     const stats = statSync(file, { bigint: true, throwIfNoEntry: false });
@@ -109,13 +114,18 @@ function isOpenInThisProcess(path: string): boolean {
   return sameFile.some(({ descriptor }) => !isInherited(descriptor));
 }
 
-/** Whether this is a descriptor of LevelDB, which opens the file for writing, through which this process holds no lock. */
+/**
+ * Whether a descriptor of the lock file looks inherited from a parent process: it is open for reading and writing, as
+ * LevelDB opens it, but this process holds no lock through it.
+ */
 function isInherited(descriptor: number): boolean {
   let details: string;
   try {
     details = readFileSync(`/proc/self/fdinfo/${descriptor}`, 'latin1');
   } catch {
-    return false; // in doubt, the file is left alone
+    // In doubt, the descriptor counts as this process's own, so that the attempt does not open the file and drop a
+    // lock.
+    return false;
   }
   const flags = Number.parseInt(/^flags:\s*(\d+)/m.exec(details)?.[1] ?? '0', 8);
   const isWritable = (flags & constants.O_RDWR) !== 0;
@@ -124,7 +134,7 @@ function isInherited(descriptor: number): boolean {
 
 interface OpenFile {
   readonly descriptor: number;
-  /** The last part of its path. */
+  /** The last segment of the file's path. */
   readonly name: string;
 }
 
@@ -142,8 +152,9 @@ function openFiles(): OpenFile[] {
 }
 
 /**
- * A holder's descriptor looks inherited if the process has dropped the lock by copying the file, or if a sandbox does not list
- * locks. So the holder also keeps the file open for reading. Node opens that descriptor, and no child inherits it.
+ * Takes the lock, and also keeps the lock file open for reading, as a mark for other attempts in this process.
+ * LevelDB's descriptor is not enough: it looks inherited if the process has dropped the lock by copying the file, or if
+ * a sandbox does not list locks. The mark is opened by Node, so no child inherits it.
  */
 async function lockAndMark(directory: string, folder: string, options: AttemptOptions): Promise<Unlock | undefined> {
   const unlock = await lockThroughLevel(folder, options);

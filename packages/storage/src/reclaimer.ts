@@ -15,18 +15,24 @@ let queue: Promise<void> = Promise.resolve();
 export class Reclaimer {
   readonly #table: Table;
   readonly #fail: (error: unknown) => void;
-  /** The highest removed key of each family. Ranges start with the family, so that they include what a crash left behind. */
+  /**
+   * The highest removed key of each family. A compaction runs from the start of the family up to this key, so it also
+   * frees keys that were removed before a crash.
+   */
   readonly #ends = new Map<string, string>();
   #running: Promise<void> | undefined;
   #hasNews = false;
 
-  /** `fail`: called if LevelDB cannot compact. */
+  /** `fail` is called with the error if a compaction fails. */
   constructor(table: Table, fail: (error: unknown) => void) {
     this.#table = table;
     this.#fail = fail;
   }
 
-  /** Takes the changes that a checkpoint has just written. */
+  /**
+   * Notes the removals that a checkpoint has just written, and starts to compact their ranges if those are large
+   * enough.
+   */
   written(changes: ReadonlyMap<string, Change>): void {
     for (const [key, change] of changes) {
       if (change !== null) continue;

@@ -1,3 +1,5 @@
+// Brings a store into a usable state when it is opened: checks its owner, and replays the journal into LevelDB, so that
+// no acknowledged write is lost in a crash. `journal/journal.ts` explains how a torn write is told from damage.
 import { randomBytes } from 'node:crypto';
 import { SynodError } from '@synod/kernel';
 import { apply, type Changes } from './changes.js';
@@ -12,18 +14,18 @@ import { CHECKPOINT_KEY, IDENTITY_KEY } from './layout.js';
 import type { Mended } from './mending.js';
 import type { Table } from './table.js';
 
-/** A store as its last process left it. */
+/** The result of recovering an existing store, or of creating a new one. */
 export interface RecoveredStore {
   readonly identity: ClaimedIdentity;
-  /** It held nothing: its identity was written just now. */
+  /** Whether the database was empty, so that the store was created by this open. */
   readonly fresh: boolean;
-  /** With nothing behind the checkpoint. */
+  /** The journal, ready for appending. The checkpoint covers all its entries so far. */
   readonly journal: Journal;
   /** @internal The keys whose old values were repaired. Default: none. */
   readonly mended?: Mended;
 }
 
-/** Reads whose store it is. Throws `SynodError` `config` if the database holds none. */
+/** Reads the identity of the store's owner. Throws `SynodError` `config` if the database has none. */
 export function readIdentity(table: Table, directory: string): ClaimedIdentity {
   const sealed = table.get(IDENTITY_KEY);
   if (sealed === undefined) throw new SynodError('config', `there is no store in ${directory}`);
@@ -31,8 +33,9 @@ export function readIdentity(table: Table, directory: string): ClaimedIdentity {
 }
 
 /**
- * Makes sure whose store it is; an empty database becomes `wanted`'s. Throws `SynodError`: `config` if it is someone
- * else's, `corrupt` if it contradicts itself, or has content but no identity.
+ * Checks that the store belongs to `wanted`, and replays its journal. An empty database becomes a new store of that
+ * owner. Throws `SynodError`: `config` if the store has another owner, `corrupt` if it is damaged, or has content but
+ * no identity.
  */
 export async function recover(
   table: Table,
@@ -56,7 +59,10 @@ export async function recover(
   return { identity, fresh: false, journal: await replay(table, directory, open) };
 }
 
-/** The identity comes last: what has none is made anew. */
+/**
+ * Creates a new store. The identity is written last, so a crash before that leaves an empty database, and the next open
+ * starts over.
+ */
 async function make(table: Table, wanted: StoreIdentity, open?: OpenFile): Promise<RecoveredStore> {
   return opening(table.directory, async () => {
     const journal = await Journal.create(table.directory, open);
@@ -70,9 +76,10 @@ async function make(table: Table, wanted: StoreIdentity, open?: OpenFile): Promi
 }
 
 /**
- * Moves the journal's entries after the checkpoint into the table, so that they are certainly durable: after a failed
- * sync, what a process reads may exist only in memory. Throws `SynodError` `corrupt` if the journal has a gap, or does
- * not continue the checkpoint.
+ * Writes the journal's entries since the last checkpoint into LevelDB as a new checkpoint, and returns the journal,
+ * ready for appending. A torn last entry is dropped. The others are written again because reading them does not prove
+ * them durable: after a failed sync, they may exist only in the page cache. Throws `SynodError` `corrupt` if the
+ * journal has a gap, or does not continue the checkpoint.
  */
 export async function replay(table: Table, directory: string, open?: OpenFile): Promise<Journal> {
   return opening(directory, async () => {

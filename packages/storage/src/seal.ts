@@ -4,9 +4,9 @@ import { SynodError } from '@synod/kernel';
 const CHECKSUM_BYTES = 4;
 
 /**
- * Puts a checksum in front of what is stored: a big-endian CRC-32 over the LevelDB key and the content. LevelDB 1.20
- * as classic-level carries it checks no block it reads, so damaged bytes come back as values; with the key inside,
- * a value that turns up under another key is damage too.
+ * Prefixes a value with a big-endian CRC-32 of its LevelDB key and its content. LevelDB 1.20, as classic-level uses it,
+ * does not verify the blocks that it reads, and would return damaged bytes as a value. Including the key also detects a
+ * value that turns up under the wrong key.
  */
 export function seal(key: string, content: Uint8Array): Uint8Array {
   const sealed = Buffer.allocUnsafe(CHECKSUM_BYTES + content.length);
@@ -15,7 +15,10 @@ export function seal(key: string, content: Uint8Array): Uint8Array {
   return sealed;
 }
 
-/** The content, a view into `sealed`. Throws `SynodError` `corrupt`, naming `key`, if the checksum is not its own. */
+/**
+ * Verifies a sealed value, and returns its content as a view. Throws `SynodError` `corrupt`, naming `key`, if the
+ * checksum does not match.
+ */
 export function unseal(key: string, sealed: Uint8Array): Uint8Array {
   const content = sealed.subarray(CHECKSUM_BYTES);
   if (sealed.length < CHECKSUM_BYTES || checksumOf(sealed) !== checksum(key, content)) {
@@ -24,12 +27,15 @@ export function unseal(key: string, sealed: Uint8Array): Uint8Array {
   return content;
 }
 
-/** The checksum that stands in front. */
+/** Reads the big-endian checksum in the first four bytes of a sealed value. */
 function checksumOf(sealed: Uint8Array): number {
   return ((sealed[0]! << 24) | (sealed[1]! << 16) | (sealed[2]! << 8) | sealed[3]!) >>> 0;
 }
 
-/** An empty view of no memory makes Node's `crc32` answer 0, whatever came before it. */
+/**
+ * The CRC-32 of key and content. Empty content is skipped, because Node's `crc32` ignores its initial value and returns
+ * 0 for a view without memory.
+ */
 function checksum(key: string, content: Uint8Array): number {
   const ofKey = crc32(key);
   return content.length === 0 ? ofKey : crc32(content, ofKey);

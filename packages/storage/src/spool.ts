@@ -4,10 +4,13 @@ import { TemporaryFile } from './temporary-file.js';
 /** Entries as LevelDB holds them. Their values keep their checksums on the way through a spool. */
 export type SealedPage = [key: string, sealed: Uint8Array][];
 
-/** Each page in the file follows its length. */
+/** The size of the length prefix that precedes each page in the file. */
 const LENGTH_BYTES = 4;
 
-/** Pages in a temporary file, which are read back in the order of their writing. It fails as that file does. */
+/**
+ * A queue of pages in a temporary file, which are read back in the order of their writing. It passes on the errors of
+ * `TemporaryFile`.
+ */
 export class Spool {
   readonly #file: TemporaryFile;
 

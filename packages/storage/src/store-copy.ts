@@ -8,26 +8,30 @@ import { journalNames } from './journal/journal.js';
 import { LOCK_FILE } from './lock.js';
 
 const mostPasses = 500;
-/** Reading LevelDB's lock file would drop its lock, if this process holds it. */
+/** The lock files are not copied, because opening and closing one can drop a lock that this process holds on it. */
 const lockFiles = ['LOCK', LOCK_FILE];
-/** These say which tables are in use and which checkpoint they hold. A table in use never changes. */
+/**
+ * The files that change whenever LevelDB takes a write or changes its set of tables. The tables in use never change.
+ */
 const controlFile = /^(CURRENT|MANIFEST-\d+|\d+\.log)$/;
 
 /** The size and the time of the last change of each file, by name. */
 type Stamps = Map<string, string>;
 
 /**
- * Copies in passes until LevelDB has stood still for a whole one. The journal may grow meanwhile: what follows a checkpoint
- * is overwritten only after LevelDB has taken the next one. So the copy holds every write that was durable at the call.
+ * Copies the store repeatedly, until LevelDB's files have not changed during a whole pass. The journal may grow
+ * meanwhile, because the entries after a checkpoint are overwritten only once LevelDB has stored the next checkpoint.
+ * So the copy holds every write that was durable at the call.
  *
- * Rejects with `SynodError` `unavailable` if LevelDB never stands still, or with what `node:fs` throws.
+ * Rejects with `SynodError` `unavailable` if LevelDB changes in every pass, or with the errors of `node:fs`.
  */
 export async function copyStore(directory: string, copy: string): Promise<void> {
   const copied: Stamps = new Map();
   for (let pass = 0; pass < mostPasses; pass++) {
     const before = await controlStampsIn(directory);
     await copyChanges(directory, copy, copied);
-    // The journal comes after the record of its sizes, which therefore claims no more than the copy has.
+    // The journal is copied after `SIZES.synod`. In the other order, that file could name a larger size than the copied
+    // journal has, which would look like truncation.
     for (const name of journalNames) await copyIfPresent(directory, copy, name);
     const after = await controlStampsIn(directory);
     if (before === after) return;
@@ -46,7 +50,10 @@ async function controlStampsIn(directory: string): Promise<string> {
   return [...(await stampsOf(directory, names))].join();
 }
 
-/** Brings all but the journal up to date. `copied` describes the originals of the files that the copy has. */
+/**
+ * Updates the copy of all files except the journal and the locks. `copied` has the stamp that each file had when it was
+ * last copied.
+ */
 async function copyChanges(directory: string, copy: string, copied: Stamps): Promise<void> {
   const skipped: readonly string[] = [...lockFiles, ...journalNames];
   const names = (await list(directory)).filter((name) => !skipped.includes(name));
@@ -63,7 +70,7 @@ async function copyChanges(directory: string, copy: string, copied: Stamps): Pro
   }
 }
 
-/** Leaves out folders, and files that have gone. */
+/** The size and modification time of each named file. Folders and missing files are left out. */
 async function stampsOf(directory: string, names: readonly string[]): Promise<Stamps> {
   const found = await Promise.all(names.map((name) => stat(join(directory, name)).catch(unlessAbsent)));
   const stamps: Stamps = new Map();
@@ -74,7 +81,8 @@ async function stampsOf(directory: string, names: readonly string[]): Promise<St
 }
 
 async function copyIfPresent(directory: string, copy: string, name: string): Promise<void> {
-  // Some file systems write a file to the disk at once if it is overwritten, which would slow the pass.
+  // The old copy is removed first, because some file systems flush an overwritten file at once, which would slow the
+  // pass.
   await rm(join(copy, name), { force: true });
   await copyFile(join(directory, name), join(copy, name), constants.COPYFILE_FICLONE).catch(unlessAbsent);
 }

@@ -6,21 +6,30 @@ import { pollInBackground } from '@synod/kernel/internal/system-clock';
 import { journalNames } from './journal/journal.js';
 import { LOCK_FILE } from './lock.js';
 
-/** How often the files are looked for. A new process needs longer than this to open a store. */
+/**
+ * The interval between checks that the store's files are still in place. A new process needs longer than this to open a
+ * store.
+ */
 const lookEveryMs = 100;
 
-/** What has become of a store. A renamed one counts as removed, until another one takes its place. */
+/** How a store has left its path. A renamed store counts as removed, until another store takes its place. */
 export type Displacement = 'removed' | 'replaced';
 
 export interface StoreWatchOptions {
   readonly directory: string;
   /** Another path to the directory, through a link. It may lead nowhere, but must not lead to another store. */
   readonly alias?: string | undefined;
-  /** The caller holds the store's lock. Without that file, another process could open the same store. */
+  /**
+   * Whether the caller holds the store's lock. The lock file is then watched too, because without it another process
+   * could open the store.
+   */
   readonly holdsLock?: boolean;
-  /** The polls may wait for the disk on the event loop. Otherwise each wakes the process and a thread several times. */
+  /**
+   * Whether polls may use blocking calls. That is cheaper, because an asynchronous poll wakes the process and a thread
+   * several times.
+   */
   readonly mayBlock?: boolean;
-  /** Gets undefined when the store is back in its place. */
+  /** Called when the store is found removed or replaced, and with undefined when it is back in its place. */
   readonly onChange: (displacement: Displacement | undefined) => void;
 }
 
@@ -34,8 +43,9 @@ interface Place extends Pick<BigIntStats, 'dev' | 'ino'> {
 type Found = BigIntStats | undefined;
 
 /**
- * Notices that the path of a store no longer leads to it. A lock on a file does not keep out a process that finds another
- * file at that path, and a store that writes nothing would not find out.
+ * Detects that a store's directory was removed or replaced while in use. The lock does not cover that case, because a
+ * second process would lock a new file at the same path. The journal checks its file only when it writes, so an idle
+ * store would not notice.
  */
 export class StoreWatch {
   readonly #directory: string;
@@ -43,11 +53,13 @@ export class StoreWatch {
   readonly #mayBlock: boolean;
   readonly #onChange: StoreWatchOptions['onChange'];
   readonly #places: Place[] = [];
-  /** While a file is open, no new file can get its inode number. The lock file is kept open by the lock. */
+  /**
+   * Keeps the journal files open, so that no new file can reuse their inode numbers. The lock keeps the lock file open.
+   */
   readonly #handles: FileHandle[] = [];
   #displacement: Displacement | undefined;
   #checking: Promise<void> | undefined;
-  /** When the last check that has ended was begun. */
+  /** The start time of the last completed check. */
   #checkedAt = realTime.now();
   #stopPolls: (() => void) | undefined;
   #isClosed = false;
@@ -59,7 +71,10 @@ export class StoreWatch {
     this.#onChange = onChange;
   }
 
-  /** Takes the store that is in the directory now. It looks again only when it is asked to, or while it polls. Rejects with what `node:fs` throws. */
+  /**
+   * Remembers which files make up the store in the directory. They are checked only by `check`, or after
+   * `setPolling(true)`. Rejects with the errors of `node:fs`.
+   */
   static async start(options: StoreWatchOptions): Promise<StoreWatch> {
     const watch = new StoreWatch(options);
     try {
@@ -77,7 +92,7 @@ export class StoreWatch {
     return this.#displacement;
   }
 
-  /** Whether that result is too old to rule out that another process has opened another store since. */
+  /** Whether the last check is so old that another process could have opened a new store at this path since. */
   get isStale(): boolean {
     return realTime.now() - this.#checkedAt > lookEveryMs;
   }
@@ -110,7 +125,10 @@ export class StoreWatch {
     this.#expect(name, await handle.stat({ bigint: true }));
   }
 
-  /** It must not be opened here: closing a second descriptor drops a lock that belongs to the process. */
+  /**
+   * Remembers the lock file's inode without opening the file, because closing any descriptor of it drops this process's
+   * POSIX lock.
+   */
   async #noteLockFile(): Promise<void> {
     this.#expect(LOCK_FILE, await stat(join(this.#directory, LOCK_FILE), { bigint: true }));
   }
@@ -122,7 +140,8 @@ export class StoreWatch {
     try {
       found = this.#places.map(({ path }) => findNow(path));
     } catch {
-      return; // A disk that does not answer says nothing about what it holds.
+      // An IO error does not show that the files are gone, so the last result stands.
+      return;
     }
     this.#judge(found, beganAt);
   }
@@ -130,11 +149,14 @@ export class StoreWatch {
   async #update(): Promise<void> {
     const beganAt = realTime.now();
     const found = await Promise.all(this.#places.map(({ path }) => find(path))).catch(() => undefined);
-    // A disk that does not answer says nothing about what it holds.
+    // An IO error does not show that the files are gone, so the last result stands.
     if (found) this.#judge(found, beganAt);
   }
 
-  /** `found`: what is at each of the places. */
+  /**
+   * Compares the files that were found with the expected ones, in the order of `#places`, and calls `onChange` if the
+   * result has changed.
+   */
   #judge(found: readonly Found[], beganAt: number): void {
     let displacement: Displacement | undefined;
     for (const [i, { dev, ino, isAlias }] of this.#places.entries()) {

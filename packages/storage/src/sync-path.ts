@@ -1,7 +1,10 @@
 import { open, realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
-/** An ancestor that this process may not read, or that cannot be synced, is not one that it has created. */
+/**
+ * The errors that are ignored for an ancestor directory. If this process may not read or sync it, the process has not
+ * created it either.
+ */
 const foreign = new Set<string | undefined>(['EACCES', 'EPERM', 'EINVAL', 'EROFS']);
 
 /**

@@ -5,7 +5,9 @@ import type { Page } from './pages.js';
 import { unseal } from './seal.js';
 import { Spool, type SealedPage } from './spool.js';
 
-/** As many as LevelDB is asked for at once: one by one, a million take longer to hand over than to read. */
+/**
+ * How many entries are fetched from LevelDB in one call. Fetching them singly would cost more in calls than in reading.
+ */
 const PAGE_ENTRIES = 1000;
 
 /** An iterator of LevelDB. It holds a snapshot until it is closed. */
@@ -14,7 +16,7 @@ interface Cursor {
   close(): Promise<void>;
 }
 
-/** Where the next page comes from. Only `snapshot` holds one. */
+/** Where a scan's next page comes from. Only the kind `snapshot` keeps a LevelDB snapshot open. */
 type Source =
   | { readonly kind: 'snapshot'; readonly cursor: Promise<Cursor> }
   | { readonly kind: 'spool'; readonly spool: Spool }
@@ -22,8 +24,9 @@ type Source =
   | { readonly kind: 'ended' };
 
 /**
- * One scan of the table. It reads from a snapshot of LevelDB until a write needs that snapshot closed, and from a file
- * after that. A scan that ends before the next checkpoint therefore never touches the disk.
+ * One scan of the table. It reads from a LevelDB snapshot until a write needs that snapshot closed (see `Table`). The
+ * unread rest is then copied to a temporary file, the *spool*, and read from there. A scan that ends before the next
+ * checkpoint needs no such file.
  */
 export class TableScan implements AsyncIterable<Page> {
   readonly #directory: string;
@@ -33,15 +36,18 @@ export class TableScan implements AsyncIterable<Page> {
   #lastTurn: Promise<unknown> = Promise.resolve();
   #isClosing = false;
 
-  /** `directory`: where the spool may lie. */
+  /** `directory` is where the temporary file is created, if the scan has to give up its snapshot. */
   constructor(cursor: Promise<Cursor>, directory: string, onClose: () => void) {
-    cursor.catch(() => {}); // the first read reports it
+    // Avoid an unhandled rejection. If the cursor cannot be opened, the first read reports the error.
+    cursor.catch(() => {});
     this.#source = { kind: 'snapshot', cursor };
     this.#directory = directory;
     this.#onClose = onClose;
   }
 
-  /** While one page is used, the next is read: by another thread, not by this one. */
+  /**
+   * Yields the pages in key order. The next page is fetched in the background while the caller handles the current one.
+   */
   async *[Symbol.asyncIterator](): AsyncGenerator<Page> {
     let next = this.#nextPage();
     try {
@@ -97,7 +103,7 @@ export class TableScan implements AsyncIterable<Page> {
     if (page.length === 0) return { kind: 'ended' };
     const spool = await Spool.create(this.#directory);
     try {
-      // Nobody reads a scan that is about to close.
+      // Stop copying if the scan is about to close, because the rest would never be read.
       while (page.length > 0 && !this.#isClosing) {
         await spool.append(page);
         page = await cursor.nextv(PAGE_ENTRIES);
@@ -121,7 +127,8 @@ export class TableScan implements AsyncIterable<Page> {
     this.#source = next;
     if (former.kind === 'spool') await former.spool.close();
     if (former.kind !== 'snapshot') return;
-    const cursor = await former.cursor.catch(() => undefined); // one that did not open holds nothing
+    // A cursor that failed to open has no snapshot to release.
+    const cursor = await former.cursor.catch(() => undefined);
     await cursor?.close();
   }
 

@@ -8,7 +8,7 @@ import { TableScan } from './table-scan.js';
 /** LevelDB with keys as text and values as bytes. */
 export type Database = ClassicLevel<string, Uint8Array>;
 
-/** A page ends after this many bytes. LevelDB's own limit, 16 KiB, makes a page of a few hundred small entries. */
+/** A page of a scan ends after this many bytes. The default of 16 KiB would limit it to a few hundred small entries. */
 const PAGE_BYTES = 128 << 10;
 
 /**
@@ -105,8 +105,9 @@ export class Table {
     return this.#inTurn(async () => {
       await Promise.all(earlierScans.map((scan) => scan.releaseSnapshot()));
       await write();
-      // LevelDB does not sync the name of a new log. On macOS its sync also leaves the data in the drive's cache, which
-      // Node's empties. Both must be durable before the journal is overwritten.
+      // The write must be fully durable before the journal is overwritten, and LevelDB's own sync leaves two gaps. It
+      // does not sync the directory entry of a new log, and on macOS it leaves the data in the drive's cache. Node's
+      // sync of the directory closes both.
       await syncDirectory(this.directory);
     });
   }

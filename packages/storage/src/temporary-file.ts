@@ -17,7 +17,7 @@ export class TemporaryFile {
   #writtenBytes = 0;
   #readBytes = 0;
 
-  /** Rejects with what `node:fs` throws. */
+  /** Creates the file in `directory`, and unlinks it at once. Rejects with the errors of `node:fs`. */
   static async create(directory: string): Promise<TemporaryFile> {
     const reservedBytes = Math.min(RESERVED_BYTES, (await freeBytesIn(directory)) / 2);
     const path = join(directory, `spool-${randomBytes(8).toString('hex')}`);
@@ -66,7 +66,7 @@ export class TemporaryFile {
     return bytes;
   }
 
-  /** Never rejects: nothing in the file is needed any more. */
+  /** Closes the file, which frees its space. Errors are ignored, because its contents are not needed any more. */
   async close(): Promise<void> {
     await this.#file.close().catch(() => {});
   }

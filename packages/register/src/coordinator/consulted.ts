@@ -9,9 +9,9 @@ import type { ReplicaSet } from '../replica-set.js';
 export class Consulted {
   readonly #self: NodeId;
   readonly #reach: Reach;
-  /** By replicas. */
+  /** Caches the chosen nodes for each array of replicas. */
   readonly #known = new Map<readonly NodeId[], readonly NodeId[]>();
-  /** For whom that holds. */
+  /** The responsive peers from which the cached choices were made. The cache is cleared when they change. */
   #responsive: readonly NodeId[] = [];
 
   constructor(self: NodeId, reach: Reach) {
@@ -19,7 +19,10 @@ export class Consulted {
     this.#reach = reach;
   }
 
-  /** The same array for the same replicas, as long as the same peers answer. */
+  /**
+   * The replicas to ask. The array is reused while the responsive peers stay the same, so that requests to them can be
+   * batched.
+   */
   of({ replicas }: ReplicaSet): readonly NodeId[] {
     const { responsive } = this.#reach;
     if (responsive !== this.#responsive) this.#known.clear();

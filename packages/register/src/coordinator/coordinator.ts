@@ -30,8 +30,10 @@ export interface CoordinatorParts {
 }
 
 /**
- * Leads the rounds of one kind of operation: asks a majority, imposes on a majority. (Cachin, Guerraoui, Rodrigues,
- * algorithms 4.6 and 4.7, *Read-Impose Write-Majority*.) What a round does in between is up to readers and writers.
+ * Runs the rounds of one kind of operation. A round can *consult*, which reads the cells of a majority, and *impose*,
+ * which writes a cell to a majority. Any two majorities share a replica, so a read phase sees every completed write.
+ * The subclasses `Reader` and `Writer` decide which phases a round needs. (Cachin, Guerraoui, Rodrigues, algorithms 4.6
+ * and 4.7, *Read-Impose Write-Majority*.)
  */
 export abstract class Coordinator<O extends Operation> {
   protected readonly parts: CoordinatorParts;
@@ -50,7 +52,7 @@ export abstract class Coordinator<O extends Operation> {
     this.#retransmit = { read: new RetransmitTimeout(parts.timing), write: new RetransmitTimeout(parts.timing) };
   }
 
-  /** Keys with operations. */
+  /** The keys that have a running or waiting operation. */
   get active(): Iterable<string> {
     return this.#lanes.keys();
   }
@@ -131,8 +133,9 @@ export abstract class Coordinator<O extends Operation> {
   }
 
   /**
-   * Moves the operations to the sets of a new layout, and fails those that this node may no longer lead. A write that has
-   * its timestamp goes on at any replica, because a new writer asks a quorum before every write.
+   * Moves the operations to the replica sets of a new layout, and fails those that this node may not coordinate under
+   * it. A round in its write phase continues as long as this node is still a replica, even if the key has a new writer.
+   * That is safe, because a new writer asks a quorum for the highest timestamp before every write.
    */
   relocate(effects: Effects<RegisterProtocol>): void {
     for (const lane of [...this.#lanes.values()]) {
@@ -154,7 +157,7 @@ export abstract class Coordinator<O extends Operation> {
   protected abstract validate(key: string, set: ReplicaSet): SynodError | undefined;
   /** Whether the read phase needs only timestamps, and no values. */
   protected abstract readonly needsTimestampOnly: boolean;
-  /** A round begins: consults, or imposes. */
+  /** Starts the first phase of a round, by calling `consult` or `impose`. */
   protected abstract start(round: Round<O>, effects: Effects<RegisterProtocol>, now: Time): void;
   /** Called when a quorum has answered the read phase. */
   protected abstract consulted(round: Round<O>, effects: Effects<RegisterProtocol>, now: Time): void;
@@ -168,13 +171,18 @@ export abstract class Coordinator<O extends Operation> {
     this.#enter(round, undefined, this.#consulted.of(round.set), effects, now);
   }
 
-  /** Makes a cell durable on this node first, then on a quorum: it never rests on others' disks alone. */
+  /**
+   * Starts the write phase. The cell is stored on this node before it is sent, so no peer holds a write that this disk
+   * has not seen.
+   */
   protected impose(round: Round<O>, cell: Cell, effects: Effects<RegisterProtocol>, now: Time): void {
     this.parts.registers.adopt(round.key, round.set, cell, effects);
     this.#enter(round, cell, round.set.replicas, effects, now);
   }
 
-  /** The operations of this round are answered; the next may begin. */
+  /**
+   * Ends a round whose operations have all been answered, and schedules the key's next round if operations are waiting.
+   */
   protected end(round: Round<O>): void {
     const lane = this.#lanes.get(round.key)!;
     if (round.phase) this.#rounds.take(round.phase.number);
@@ -195,7 +203,7 @@ export abstract class Coordinator<O extends Operation> {
     this.start(round, effects, now);
   }
 
-  /** `imposed`: undefined in a read phase. */
+  /** Starts a phase under a new request number. `imposed` is the cell to write, or undefined for a read phase. */
   #enter(
     round: Round<O>,
     imposed: Cell | undefined,
@@ -271,7 +279,7 @@ export abstract class Coordinator<O extends Operation> {
     const waitedMs = now - sentAt;
     if (asked !== set.replicas) return waitedMs >= this.parts.timing.tickMs;
     const timeout = this.#patienceIn(phase);
-    // Most phases are younger than any timeout, and need not look up their cell.
+    // Most phases are younger than the base timeout, which saves looking up the size of their value.
     if (waitedMs < timeout.ms) return false;
     return waitedMs >= timeout.msFor(this.#valueBytesIn(phase, key));
   }

@@ -3,8 +3,9 @@ import type { ReplicaSet } from '../replica-set.js';
 import type { Operation, Round } from './round.js';
 
 /**
- * The operations of one kind on one register: one round runs, the others wait for the next. An operation joins only a
- * round that starts after it arrived: what a running round has found may be older than what was acknowledged before.
+ * The queue of the reads, or of the writes, of one register. One round runs at a time, and later operations wait for
+ * the next. They must not join the running round, whose replies may be older than a write that completed before they
+ * arrived.
  */
 export class Lane<O extends Operation> {
   readonly key: string;
@@ -30,13 +31,16 @@ export class Lane<O extends Operation> {
     return this.running === undefined && this.#waiting.length > 0;
   }
 
-  /** When the operation arrived that has been here for the longest time. */
+  /** The arrival time of the oldest operation, running or waiting. Infinity if there is none. */
   get oldest(): Time {
     const first = this.running?.operations[0] ?? this.#waiting[0];
     return first?.arrived ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Takes those that run together next: all up to the first that must run alone. */
+  /**
+   * Removes the operations for the next round: all before the first that must run alone, or only that one if it is at
+   * the front.
+   */
   takeBatch(runsAlone: (operation: O) => boolean): O[] {
     const first = this.#waiting.findIndex(runsAlone);
     if (first >= 0) return this.#waiting.splice(0, Math.max(first, 1));
@@ -49,14 +53,14 @@ export class Lane<O extends Operation> {
     return all;
   }
 
-  /** Takes out those that have waited since `since` or longer. */
+  /** Removes and returns the operations that arrived at or before `since`. */
   takeOverdue(since: Time): { readonly waiting: readonly O[]; readonly running: readonly O[] } {
     const running = this.running ? takeUntil(this.running.operations, since) : [];
     return { waiting: takeUntil(this.#waiting, since), running };
   }
 }
 
-/** Operations stand in order of arrival. */
+/** Removes and returns the operations that arrived at or before `since`. The array must be in order of arrival. */
 function takeUntil<O extends Operation>(operations: O[], since: Time): O[] {
   const rest = operations.findIndex(({ arrived }) => arrived > since);
   return operations.splice(0, rest < 0 ? operations.length : rest);

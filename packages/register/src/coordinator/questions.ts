@@ -6,7 +6,10 @@ import type { Item, WriteItem } from '../messages.js';
 import type { Limits } from '../options.js';
 import type { RegisterProtocol } from '../protocol.js';
 
-/** The recipients of a request. Where possible, the same nodes are the same array. */
+/**
+ * The recipients of a request. Requests are batched by the identity of this array, so callers reuse it for the same
+ * nodes.
+ */
 type Asked = readonly NodeId[];
 
 /**
@@ -54,7 +57,10 @@ export class Questions {
     this.#writes.clear();
   }
 
-  /** The same array whenever these nodes, in this order, are asked. */
+  /**
+   * Returns one shared array for each distinct list of nodes, so that requests to the same nodes go into the same
+   * batch.
+   */
   group(nodes: readonly NodeId[]): Asked {
     const name = nodes.join('\n');
     const group = this.#groups.get(name) ?? nodes;

@@ -1,12 +1,18 @@
 import type { NodeId } from '@synod/kernel';
 
-/** Which peers are connected, and which of them let somebody wait in vain and have not answered since. Hints, no more. */
+/**
+ * Tracks which peers are connected, and which of them have let a request time out and not replied since. This only
+ * guides the choice of replicas to ask first, so safety does not depend on it.
+ */
 export class Reach {
   readonly #linked = new Set<NodeId>();
   readonly #laggards = new Set<NodeId>();
   #responsive: readonly NodeId[] | undefined;
 
-  /** Connected peers that are worth waiting for. The same array until one comes or goes. */
+  /**
+   * The connected peers that are not lagging. The array is cached between changes, so callers can compare it by
+   * identity.
+   */
   get responsive(): readonly NodeId[] {
     this.#responsive ??= [...this.#linked].filter((peer) => !this.#laggards.has(peer));
     return this.#responsive;
@@ -19,7 +25,10 @@ export class Reach {
     this.#laggards.delete(peer);
   }
 
-  /** It answered. That it speaks is not enough: it may not hear. */
+  /**
+   * Marks a peer as responsive again. Call this only for replies: other messages do not show that the link works in
+   * both directions.
+   */
   heard(peer: NodeId): void {
     if (this.#laggards.size > 0 && this.#laggards.delete(peer)) this.#responsive = undefined;
   }

@@ -7,7 +7,10 @@ import type { ReadResult, RegisterProtocol } from '../protocol.js';
 import type { Operation, Round } from './round.js';
 import { tagOf } from '../timestamp.js';
 
-/** Reads registers: takes the highest cell of a quorum, and makes sure that a quorum holds it before it is shown. */
+/**
+ * Reads registers. It takes the newest cell among a quorum's replies, and makes sure that a quorum holds it before
+ * returning it.
+ */
 export class Reader extends Coordinator<Operation> {
   protected readonly needsTimestampOnly = false;
 
@@ -16,8 +19,9 @@ export class Reader extends Coordinator<Operation> {
   }
 
   /**
-   * Without the write-back a later read could find an older value, when the write of this one is unfinished. It is
-   * left out only if the replies themselves prove that a quorum holds the cell.
+   * Writes the newest cell back to a quorum, unless the replies show that a quorum already holds it. Say that an
+   * unfinished write has reached only S1, and this read returns its value. Without the write-back, a later read from S2
+   * and S3 would return the older value.
    */
   protected consulted(round: Round<Operation>, effects: Effects<RegisterProtocol>, now: Time): void {
     const { highest } = round;

@@ -31,7 +31,10 @@ export class RetransmitTimeout {
     this.#ms = Math.max(this.#ms, Math.min(2 * waitedMs, this.#most));
   }
 
-  /** A quorum answered a question that was asked once. */
+  /**
+   * Sets the timeout to twice the measured round trip, within its bounds. Call this only for a request that was not
+   * resent.
+   */
   answered(waitedMs: number): void {
     this.#ms = Math.min(Math.max(this.#least, 2 * waitedMs), this.#most);
   }

@@ -10,18 +10,18 @@ export interface Operation {
 }
 
 export interface WriteOperation extends Operation {
-  /** Undefined: a deletion. */
+  /** The value to write, or undefined for a deletion. */
   readonly value: Uint8Array | undefined;
   readonly alone: boolean;
 }
 
 /** One phase: a request to replicas, and the replies so far. */
 export interface Phase {
-  /** The number of its request. */
+  /** The request number, which replies must carry to count for this phase. */
   readonly number: number;
-  /** Undefined: a read phase. */
+  /** The cell that a write phase stores on the replicas. Undefined in a read phase. */
   readonly imposed: Cell | undefined;
-  /** The replicas that have replied, counted against the *whole* set. */
+  /** The replicas that have replied. A quorum is a majority of the whole replica set, even if fewer were asked. */
   readonly heard: Quorum;
   /** The replicas that the request was sent to. */
   asked: readonly NodeId[];
@@ -37,7 +37,7 @@ export interface Phase {
 export class Round<O extends Operation> {
   readonly key: string;
   set: ReplicaSet;
-  /** In order of arrival. */
+  /** The operations that share this round, in order of arrival. */
   readonly operations: O[];
   phase: Phase | undefined;
   #replies = 0;
@@ -60,7 +60,7 @@ export class Round<O extends Operation> {
     this.phase = { number, imposed, heard: new Quorum(this.set.replicas), asked, sentAt: now, isRepeated: false };
   }
 
-  /** Takes in the cell of a reply that counts. */
+  /** Counts one reply to the read phase, and keeps its cell if that is the newest so far. */
   learn(cell: Cell | undefined): void {
     this.#replies++;
     if (cell && isNewer(cell, this.#highest)) {

@@ -7,12 +7,13 @@ import type { RegisterProtocol } from '../protocol.js';
 import type { Round, WriteOperation } from './round.js';
 import { counterOf, isNewer, type Timestamp } from '../timestamp.js';
 
-/** The counters of a key's successive writers are this far apart. See `Writer.#leap`. */
+/** When a key gets a new writer, its counter jumps to a multiple of this number. See `Writer.#leap`. */
 const leapSize = 1_000_000_000;
 
 /**
- * Writes registers. A single writer knows the highest timestamp of its register, once it has asked for it in this
- * incarnation; with many writers, each asks every time.
+ * Writes registers. A write needs a timestamp above those of all completed writes, which a read phase finds out. A
+ * register's only writer normally needs that phase only for its first write after a start. With many writers, every
+ * write needs it.
  */
 export class Writer extends Coordinator<WriteOperation> {
   protected readonly needsTimestampOnly = true;
@@ -29,14 +30,18 @@ export class Writer extends Coordinator<WriteOperation> {
     else this.#issue(round, own, effects, now);
   }
 
-  /** What the quorum holds and this node does not needs no write of its own: what is written now is above it. */
+  /**
+   * Starts the write phase. Unlike a reader, a writer does not write back the newest cell that it found, because its
+   * own cell supersedes it.
+   */
   protected consulted(round: Round<WriteOperation>, effects: Effects<RegisterProtocol>, now: Time): void {
     this.#issue(round, this.parts.registers.timestamp(round.key), effects, now);
   }
 
   protected imposed(round: Round<WriteOperation>, effects: Effects<RegisterProtocol>): void {
     const cell = round.phase!.imposed!;
-    // The last stands at the end of its batch, the others directly before it, where nobody has seen them.
+    // Only the last write of the batch was stored. The others get the counters just below it, as if each had been
+    // overwritten before anyone could read it.
     let counter = cell.counter - round.operations.length;
     for (const { id } of round.operations) effects.answer(id, { type: 'written', tag: [++counter, cell.writer] });
     this.parts.confirmed(round.key, cell);
@@ -53,7 +58,7 @@ export class Writer extends Coordinator<WriteOperation> {
     return new SynodError('no_quorum', `${message}; the write may still take effect`, { definite: false });
   }
 
-  /** Deletions, and writes whose caller demands it. */
+  /** A deletion never shares a round with other writes, nor does a write with the option `alone`. */
   protected runsAlone({ value, alone }: WriteOperation): boolean {
     return alone || value === undefined;
   }
@@ -69,19 +74,24 @@ export class Writer extends Coordinator<WriteOperation> {
   }
 
   /**
-   * The counter above which a key is written once its writer has changed. The failed writes of a former writer may be on
-   * a minority, with counters that no quorum shows. If one of them outranked the writes that follow, a read would bring it back.
+   * The counter above which a key is written once its writer has changed. Say that the former writer S1 left a failed
+   * write with counter 9 on a minority, and the new writer S2 sees only 7. If S2 wrote with 8, a later read could bring
+   * back the failed write. So S2 jumps to the next multiple of `leapSize`.
    */
   #leap({ isHandedOver, writer }: ReplicaSet, highest: Timestamp | undefined): number {
     if (!isHandedOver) return 0;
     const followsAnother = writer !== 'any' && highest?.writer !== writer;
     const leapsSoFar = Math.floor(counterOf(highest) / leapSize);
-    // The former writer's own leap may be among its failed writes, but it was made under an earlier layout.
+    // The former writer's own jump may be hidden among its failed writes. It was made under an earlier layout, so the
+    // current layout's number serves as a lower bound.
     const { layoutNumber } = this.parts.membership.standing;
     return Math.max(followsAnother ? leapsSoFar + 1 : 0, layoutNumber) * leapSize;
   }
 
-  /** Each operation takes a timestamp of its own, above all that was ever issued here or seen; the last is imposed. */
+  /**
+   * Starts the write phase. Each operation of the round gets its own counter, above this node's cell and all replies.
+   * Only the value of the last operation is stored and sent.
+   */
   #issue(
     round: Round<WriteOperation>,
     own: Timestamp | undefined,

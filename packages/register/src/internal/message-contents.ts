@@ -6,7 +6,7 @@ import type { Timestamp } from '../timestamp.js';
 /** Formats the value of a register in one short line. */
 export type ShowValue = (key: string, value: Uint8Array) => string;
 
-/** What a message carries, in lines for people. */
+/** Describes the contents of a message in human-readable lines. */
 export function contentsOf(message: RegisterMessage, showValue: ShowValue): string[] {
   switch (message.type) {
     case 'read': {
@@ -46,7 +46,7 @@ function cellLine(key: string, cell: Cell | undefined, showValue: ShowValue, wit
   return `${key}: tag ${showTag(cell)}, ${value}`;
 }
 
-/** `(3, S2)` */
+/** Formats a timestamp as its counter and writer, such as `(3, S2)`. */
 export function showTag({ counter, writer }: Timestamp): string {
   return `(${counter}, ${writer})`;
 }

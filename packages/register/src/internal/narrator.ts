@@ -24,7 +24,10 @@ export class RegisterNarrator implements Narrator<RegisterProtocol>, ReplyWitnes
   readonly #counted = new WeakMap<Item, CountedReply>();
   /** The read that caused each write-back, by the write-back's request number. The message itself does not tell. */
   readonly #reads = new Map<number, Item>();
-  /** The writes that this node has sent. Those that it receives are numbered by other nodes. */
+  /**
+   * The write messages that this node has sent. Only their request numbers can be looked up in `#reads`, because each
+   * node numbers its own.
+   */
   readonly #ownWrites = new WeakSet<RegisterMessage>();
 
   constructor(self: NodeId, showValue: ShowValue) {

@@ -7,11 +7,11 @@ import { showTag } from './message-contents.js';
 /** One delivery, and what the receiver was seen to do in that step. Of a list, only the first item is considered. */
 export interface Handled {
   readonly from: NodeId;
-  /** What it sent to the sender. */
+  /** The messages that the receiver sent back to the sender. */
   readonly answers: readonly RegisterMessage[];
-  /** Whether it stored the imposed cell. */
+  /** Whether the receiver stored the cell of a write request. */
   readonly hasStored: boolean;
-  /** Undefined if the message is no reply, or did not count. */
+  /** How the reply counted towards a quorum. Undefined if the message is not a reply, or did not count. */
   readonly reply: CountedReply | undefined;
 }
 

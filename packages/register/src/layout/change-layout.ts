@@ -1,4 +1,6 @@
-// The proposer of a change of layout. It keeps nothing that a rerun would need.
+// The Paxos proposer for a change of layout. The nodes of the current layout are the acceptors, and choose at most one
+// successor for it. The proposer stores nothing, so if it is killed, another run can finish the change from the nodes'
+// reports.
 import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import { layoutErrors } from '../internal/error-fields.js';
 import type { LayoutReport } from '../protocol.js';
@@ -14,13 +16,13 @@ const startEmptyAdvice = 'start it on an empty data directory, with --replacemen
 
 export interface Target extends Placement {
   readonly fingerprint: string;
-  /** The change goes on without nodes that gain a role and do not answer. */
+  /** Whether the change may go ahead although some nodes that gain a role do not answer (`--allow-missing`). */
   readonly allowsMissing?: boolean | undefined;
 }
 
 /**
- * Finds the latest layout of a cluster, starting from one that it once had. Throws `SynodError` `refused` if the nodes
- * are of lineages that the target cannot be applied to.
+ * Finds the latest layout of a cluster, starting from one that it once had. Throws `SynodError` `refused` if some nodes
+ * come from another bootstrap, or if the target would connect nodes with different cluster ids.
  */
 export function* latestLayout(known: Layout, target: Placement): Polls<Layout> {
   for (let layout = known; ;) {
@@ -31,15 +33,18 @@ export function* latestLayout(known: Layout, target: Placement): Polls<Layout> {
       continue;
     }
     refuseOtherLineages(layout, reports);
-    // A sealed layout is opened first, whatever becomes of the target.
+    // The target is not checked against a sealed layout, because that change must be finished even if the target is
+    // refused.
     if (!layout.previous) refuseJoiningLineages(layout, target, reports);
     return withWrongAddresses(layout, target, reports);
   }
 }
 
 /**
- * A server reports the addresses that it dials, and its own file or an open link may hide a wrong one. Returns the layout with
- * such addresses, so that the change corrects them: those at which some node fails to reach a peer, and those that are stored.
+ * Returns the layout with every address that the cluster still uses and that differs from the target's, so that the
+ * change corrects it. One server's report may hide such an address, because it shows what that server dials, which can
+ * come from its own file or an open link. So this also looks at the stored addresses, and at those where any node fails
+ * to reach a peer.
  */
 function withWrongAddresses(layout: Layout, target: Placement, reports: readonly LayoutReport[]): Layout {
   const current = reports.filter((report) => isSame(report.layout, layout));
@@ -94,12 +99,14 @@ function* choose(learn: Layout, target: Target, nonce: string): Polls<Layout> {
     if (later) return later;
     refuseOtherLineages(learn, reports);
     refuseJoiningLineages(learn, target, reports);
-    // A listed node without keys has nothing to lose, so it may come back on any disk and with either file.
+    // A node that has no keys in the current layout has no data to lose. So it need not be ready, and may run on a new
+    // disk, with the old or the new cluster file.
     const newcomers = reports.filter(({ node }) => !holdsKeys(learn, node));
     for (const newcomer of newcomers) refuseForeign(newcomer, learn);
     const usable = [...voters(reports), ...newcomers];
     const atNewAddresses = moved.length > 0 ? yield { nodes: moved, request: { learn } } : [];
-    // A node that its peers dial at a wrong address has no links, so it cannot be ready before the change.
+    // A node whose address changes only has to answer at the new one. It cannot be ready before the change, because its
+    // peers dial the old address.
     const haveMoved = undisputed([...reports, ...atNewAddresses]).filter((report) => atNewAddresses.includes(report));
     const stay = usable.filter(({ node }) => !moved.some(({ id }) => id === node));
     const present = [...stay, ...haveMoved];
@@ -107,7 +114,8 @@ function* choose(learn: Layout, target: Target, nonce: string): Polls<Layout> {
       replacedDiskAmong(newcomers, reports) ??
       lackOfMajority(learn, target, usable, reports) ??
       absenceIn(learn, target, present, reports);
-    // A change that was accepted before may need nodes that this one does not, so it is not held back.
+    // If a node has accepted an earlier proposal, Paxos may have to finish that one. The obstacle concerns this run's
+    // target, so it must not stop the prepare phase.
     problem = reports.some(({ accepted }) => accepted) ? undefined : obstacle;
     if (problem) continue;
 
@@ -129,7 +137,10 @@ function* choose(learn: Layout, target: Target, nonce: string): Polls<Layout> {
   }
 }
 
-/** The old nodes choose the change and hand over their keys, so even one that is to be removed may be needed. */
+/**
+ * Describes a majority that the change lacks, in the current layout or in the target. The current nodes choose the
+ * change and hand over their keys, so even a node that is to be removed may be needed.
+ */
 function lackOfMajority(
   current: Layout,
   target: Target,
@@ -145,13 +156,16 @@ function lackOfMajority(
 }
 
 /**
- * A vote needs a majority of every replica set, because only a node's peers notice that it has lost its disk. Two choices
- * then share a node that remembers, unless every group has lost all its disks.
+ * Whether these promises or votes are a quorum. Unless all nodes agree, that takes a majority of every replica set, not
+ * counting new disks that may have forgotten a vote. A majority of all nodes alone would not do, because only a node's
+ * peers notice that it has lost its disk. Two quorums thus share a node that remembers, unless every group has lost all
+ * its disks.
  */
 function isQuorum(layout: Layout, votes: readonly LayoutReport[]): boolean {
   if (votes.length === layout.nodes.length) return true;
   const remembering = new Set(votes.filter(({ mayHaveForgotten }) => !mayHaveForgotten).map(({ node }) => node));
-  // A command of release 0.7.0 or earlier counts only this majority, so the two must overlap.
+  // A proposer of release 0.7.0 or earlier needs only a majority of all nodes, and this quorum must overlap with that
+  // one too.
   const isMajorityOfNodes = remembering.size >= quorumSize(layout.nodes.length);
   return isMajorityOfNodes && setsIn(layout).every((set) => hasMajority(set, (node) => remembering.has(node)));
 }
@@ -175,7 +189,8 @@ function absenceIn(
   reports: readonly LayoutReport[],
 ): string | undefined {
   const absent = absentFrom(present, gainersOf(current, target));
-  // Its peers refuse every disk but the one that the operator gave it, unless the layout names the new one.
+  // Once the operator has replaced a node, its peers refuse every other disk of it, unless a layout names that disk. So
+  // such a node must answer, and report its disk, to be added again.
   const wasMoved = (id: NodeId): boolean => {
     const replacement = lastReplacementOf(id, reports);
     return replacement !== undefined && !replacement.isClaim;
@@ -199,7 +214,10 @@ function withDisks(current: Layout, target: Placement, reports: readonly LayoutR
   return { ...target, nodes };
 }
 
-/** See `LayoutNode.version`. */
+/**
+ * The replacement version under which the new layout admits a once replaced node on another disk. Empty if none is
+ * needed. See `LayoutNode.version`.
+ */
 function admissionOf(
   id: NodeId,
   disk: string | undefined,
@@ -207,14 +225,15 @@ function admissionOf(
   reports: readonly LayoutReport[],
 ): Pick<LayoutNode, 'version' | 'isClaim'> {
   const listed = current.nodes.find((node) => node.id === id);
-  // The node may first hear of its admission from a later layout.
+  // An existing admission is carried over, because the node may miss the current layout and learn only a later one.
   if (listed?.version !== undefined && listed.disk === disk) {
     const { version, isClaim } = listed;
     return { version, ...(isClaim && { isClaim }) };
   }
   if (holdsKeys(current, id)) return {};
   const replacement = lastReplacementOf(id, reports);
-  // A node that is missing claims its place when it starts.
+  // A version is needed only to override a replacement that names another disk. A node whose disk is unknown gets none,
+  // and claims its place when it starts.
   if (!replacement || disk === undefined || disk === replacement.disk) return {};
   const { isClaim } = replacement;
   return { version: replacement.version! + 1, ...(isClaim && { isClaim }) };

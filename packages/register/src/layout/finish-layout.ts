@@ -20,14 +20,16 @@ export function* openLayout(chosen: Layout): Polls<Layout> {
 }
 
 /**
- * What follows a sealed layout, going by the reports of its nodes: a later one that a node has, or the same one open, or
- * else the reason to wait. The command asks this, and so does every server whose layout stays sealed.
+ * Decides from the nodes' reports how a sealed layout continues. `next` is a later layout if a node has one, or the
+ * same layout opened if a majority of each new set has copied. Otherwise the result gives the reason to wait. Both the
+ * operator's command and every server with a sealed layout call this.
  */
 export function stepAfterSeal(sealed: Layout, reports: readonly LayoutReport[]): Obstacle & { readonly next?: Layout } {
   const later = laterThan(sealed, reports);
   if (later) return { next: later };
   const copied = undisputed(reports).filter(({ layout, hasCopied }) => hasCopied && isSame(layout, sealed));
-  // A replacement from before the seal has shut its former disk out of the old sets only. One of these nodes knows of it.
+  // Collect the replacements from all reports, so that no replaced disk counts as having copied. A replacement from
+  // before the seal may be known only in the old replica sets, so the opened layout also carries it to the new ones.
   const replaced = replacedIn([sealed, ...reports.filter(({ layout }) => isSame(layout, sealed))]);
   const isCurrentDisk = ({ node, disk }: LayoutReport): boolean =>
     replaced.every((latest) => latest.id !== node || latest.disk === disk);
@@ -52,8 +54,8 @@ export function* spreadLayout(learn: Layout, nodes: readonly LayoutNode[]): Poll
 }
 
 /**
- * Waits until each node that has gained a role serves, holds all its keys and is linked to its peers. A majority is enough
- * to open a layout, but only then does it tolerate the failures that it should.
+ * Waits until each node that has gained a role serves, holds all its keys and is linked to its peers. A majority is
+ * enough to open a layout, but the cluster has its full fault tolerance only when the other nodes have caught up too.
  *
  * @param allowsMissing - Nodes that do not answer are not waited for.
  */
@@ -90,7 +92,8 @@ function obstacleToRoles(
     const serves = isReady && isSame(report.layout, layout);
     if (unreached.length > 0) problems.push(`${node} has no link to ${unreached.join(', ')}`);
     else if (gains(node) && !serves) problems.push(`${node} does not take part yet`);
-    // A node of 0.3.0 does not say, and would not finish its copy either.
+    // Release 0.3.0 omits `isComplete`, and never finishes a copy after the layout has opened, so its nodes are not
+    // waited for.
     else if (serves && isComplete === false) problems.push(`${node} has not copied all its keys`);
   }
   if (problems.length === 0) return undefined;

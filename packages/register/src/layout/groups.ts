@@ -8,7 +8,7 @@ import { holdsKeys, movesBetween, setsIn, stageOf, type Layout, type Placement }
 
 export type Group = ReadonlySet<NodeId>;
 
-/** A placement, and the one that it follows while keys move. */
+/** A placement of keys, together with the previous placement while a change of layout is in progress. */
 type Arrangement = Placement & Pick<Layout, 'previous'>;
 
 /** Joins the lists that share a node, and returns the group of each node that is in any of them. */
@@ -28,7 +28,8 @@ export function groupsOf(layout: Arrangement): Map<NodeId, Group> {
   const lists = movesBetween(previous, layout).map(({ from, to }) =>
     [from, to].flatMap((set) => (set ? replicasOf(set) : [])),
   );
-  // The nodes of a new group do not bootstrap, so they need an id to take, and all of them must take the same.
+  // A group that consists only of new nodes does not bootstrap, so it must take an existing cluster id. It is joined
+  // with the first replica set of the previous layout, so that all its nodes take the same id.
   const formerSets = setsIn(previous).map(replicasOf);
   const formerReplicas = new Set(formerSets.flat());
   const groups = new Set(groupsAmong(lists).values());
@@ -38,8 +39,9 @@ export function groupsOf(layout: Arrangement): Map<NodeId, Group> {
 }
 
 /**
- * Whether a layout names disks for these nodes, and none of them is the given one. It was then chosen with another lineage
- * of their group, and nobody has sealed or copied the keys of this one.
+ * Whether the layout names a disk for some of these nodes, but matches none of the given disks. The layout was then
+ * chosen with the disks of another bootstrap of their group, so the keys on the given disks were never sealed or
+ * copied.
  */
 export function namesOtherDisks(layout: Layout, disks: readonly Peer[]): boolean {
   const named = [...layout.nodes, ...(layout.previous?.nodes ?? []), ...(layout.replaced ?? [])];
@@ -50,7 +52,10 @@ export function namesOtherDisks(layout: Layout, disks: readonly Peer[]): boolean
   return matches.length > 0 && !matches.includes(true);
 }
 
-/** Throws `SynodError` `refused` if a node belongs to another lineage than the layout, or than others of its group. */
+/**
+ * Throws `SynodError` `refused` if two nodes of one group report different cluster ids, or if a node and its peers have
+ * bootstrapped again on other disks than the layout names.
+ */
 export function refuseOtherLineages(layout: Layout, reports: readonly LayoutReport[]): void {
   const formerHolders = layout.previous ?? layout;
   const conflict = conflictIn(layout, formerHolders, reports);
@@ -84,7 +89,10 @@ interface Conflict {
   readonly other: NodeId;
 }
 
-/** If only one of the two has keys in `holders`, that one is the `member`. */
+/**
+ * Finds two nodes of one group with different cluster ids. If only one of them has keys in `holders`, that one is the
+ * `member`.
+ */
 function conflictIn(layout: Arrangement, holders: Placement, reports: readonly LayoutReport[]): Conflict | undefined {
   const groups = groupsOf(layout);
   const withKeys = reports.filter(({ node }) => holdsKeys(holders, node));

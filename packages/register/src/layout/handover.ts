@@ -15,14 +15,16 @@ export interface HandoverParts extends Omit<RecoveryOptions, 'members'> {
 /**
  * Copies the keys that a layout gives this node.
  *
- * While the layout is sealed, it copies those that move from a majority of each former replica set. The pages carry the mark
- * of the sealed layout, so no former quorum can complete anything that they lack.
+ * While the layout is sealed, the node copies the keys that move from a majority of each former replica set. A peer
+ * supplies pages only under the sealed layout's configuration id, and has then stopped serving those keys. So no write
+ * that the copy lacks can complete in the former set.
  *
- * Once it is open, a majority of each new set holds them, but nobody remembers which keys have moved. A node that has not
- * finished by then copies all its keys from a majority of their present sets. It serves meanwhile, as any stale replica does.
+ * Once the layout is open, a majority of each new set holds the keys, but the layout does not say which of them have
+ * moved. A node that has not finished by then copies all its keys from a majority of their present sets. It serves
+ * meanwhile, as any stale replica does.
  */
 export class Handover {
-  /** Whether it copies all keys of this node, so that it does not matter what the node held before. */
+  /** Whether this handover copies all keys of this node, so that it does not matter what the node held before. */
   readonly coversAll: boolean;
   readonly #parts: HandoverParts;
   readonly #sources: readonly LayoutPattern[];
@@ -42,7 +44,8 @@ export class Handover {
 
   get isComplete(): boolean {
     const { self, membership } = this.#parts;
-    // Its own cells count only once it is sure that they are all that it has acknowledged.
+    // This node counts towards the majority of sources only when it is ready. Until then, its disk may lack writes that
+    // the node has acknowledged.
     const isCopied = (node: NodeId): boolean =>
       node === self ? membership.standing.isReady : this.#recovery.copied.has(node);
     this.#isComplete ||= membership.standing.isReady && this.#sources.every((set) => hasMajority(set, isCopied));
@@ -54,7 +57,10 @@ export class Handover {
     return this.#recovery.position;
   }
 
-  /** All pages must come from one configuration. */
+  /**
+   * Starts the copy over. All pages must come from one configuration, so this is called whenever the configuration id
+   * changes.
+   */
   restart(): void {
     this.#recovery.begin();
   }

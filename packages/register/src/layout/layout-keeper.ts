@@ -1,3 +1,17 @@
+// One node's part in a change of layout. A layout says which nodes hold and write which keys. A change has these steps:
+//
+// 1. Choose. The nodes of the current layout agree on the next one by Paxos. `change-layout.ts` is the proposer.
+// 2. Seal. A node that learns the chosen layout stops serving the keys that move. A sealed layout has `previous` set.
+// 3. Copy. Each new replica copies those keys from a majority of their old replica set (`Handover`).
+// 4. Open. Once a majority of each new set has copied, the layout is sent round without `previous`, and all keys are
+//    served.
+//
+// This file ensures that a node only moves on to later layouts, and that it stores and forwards each layout together
+// with the disk replacements that came with it. Say that S1 gets a new disk, and a key then moves to S1, S2 and S4. If
+// S4 learned only the layout, it and the former disk of S1 would be a majority that misses the writes of the new S1 and
+// S2.
+//
+// "History" in a name means the cluster id. A disk is "in the history" once it has that id, and serves nothing before.
 import { SynodError, type Effects, type NodeId, type Time } from '@synod/kernel';
 import { replacementsSentWith, type Replacement, type StoredLayouts } from '../membership/configuration.js';
 import type { ConfigurationMessage, Page } from '../messages.js';
@@ -13,7 +27,7 @@ interface KeeperParts extends HandoverParts {
   readonly layouts: RegisterOptions['layouts'];
 }
 
-/** A node's part in changes of layout: it learns and spreads layouts, votes on the next one, and copies what moves to it. */
+/** Learns and spreads layouts, votes on the next one, and copies the keys that a layout gives to this node. */
 export class LayoutKeeper {
   readonly #parts: KeeperParts;
   readonly #linked = new Set<NodeId>();
@@ -34,7 +48,7 @@ export class LayoutKeeper {
     return this.#parts.configuration.layout !== undefined;
   }
 
-  /** Whether this node has copied all that its layout gives it. */
+  /** Whether this node has copied all the keys that its current layout gives it. */
   get isComplete(): boolean {
     const { copiedLayout, layoutNumber } = this.#parts.configuration;
     return copiedLayout >= layoutNumber;
@@ -45,7 +59,10 @@ export class LayoutKeeper {
     return { ...(isSealed && { isSealed }), ...(!this.isComplete && { isIncomplete: true }) };
   }
 
-  /** Takes the stored layout, or the later one that the node has fetched before its start. Returns whether there is one. */
+  /**
+   * Activates the stored layout at startup, or the one that the server has fetched from a peer if that is later.
+   * Returns false if there is neither, so that the node runs with the layout of its options.
+   */
   recover(stored: StoredLayouts | undefined, isNewDisk: boolean): boolean {
     const { layouts, configuration, membership, vote } = this.#parts;
     vote.stored = stored?.vote;
@@ -56,7 +73,10 @@ export class LayoutKeeper {
     return layout !== undefined;
   }
 
-  /** The first effects of an incarnation. */
+  /**
+   * Stores the layout that `recover` has activated. This runs in the first step after a start, because recovery cannot
+   * write.
+   */
   begin(effects: Effects<RegisterProtocol>): void {
     const { configuration, layouts } = this.#parts;
     if (!configuration.layout) return;
@@ -66,11 +86,14 @@ export class LayoutKeeper {
   link(peer: NodeId, up: boolean, effects: Effects<RegisterProtocol>): void {
     if (up) this.#linked.add(peer);
     else this.#linked.delete(peer);
-    // The membership sends it to the nodes that share a set with this one.
+    // Nodes that share a replica set with this one get the layout from `Membership.link`. All others get it here.
     if (up && !this.#parts.membership.standing.isPeer(peer)) this.tell(peer, effects);
   }
 
-  /** Sends the layout to a node that shares no set with this one. If that introduces itself, it has an outdated file. */
+  /**
+   * Sends the layout to a node that shares no replica set with this one. Such a node may run with an outdated cluster
+   * file, in which the two are still peers.
+   */
   tell(node: NodeId, effects: Effects<RegisterProtocol>): void {
     const { configuration } = this.#parts;
     if (configuration.layout) effects.to(node, configuration.message);
@@ -80,7 +103,7 @@ export class LayoutKeeper {
     this.#noteCopy(effects);
     this.#handover?.tick(this.#linked, effects, now);
     if (this.#isInformed || now - this.#askedAt < this.#parts.resendMs) return;
-    // A peer that knows more answers with it.
+    // Sending this node's configuration also asks for news: a node that has a later layout answers with its own.
     this.#askedAt = now;
     effects.toAll(this.#linked, this.#parts.configuration.message);
   }
@@ -94,7 +117,11 @@ export class LayoutKeeper {
     this.#handover?.restart();
   }
 
-  /** Handles a peer's layout. Returns whether this node's has changed. */
+  /**
+   * Handles the layout in another node's configuration message. Adopts it if it is later than this node's, and answers
+   * with this node's if it is earlier. Returns whether this node has got a later layout, or has joined the cluster
+   * through this message.
+   */
   heard(from: NodeId, message: ConfigurationMessage, effects: Effects<RegisterProtocol>): boolean {
     const { configuration, membership, layouts } = this.#parts;
     const { layout, replacements, sender } = message;
@@ -110,7 +137,10 @@ export class LayoutKeeper {
     return true;
   }
 
-  /** Learns the command's layout, and then votes on its successor if there is a ballot. */
+  /**
+   * Handles a request of the proposer. Adopts the layout `learn` if it is later and belongs to this cluster. If there
+   * is a ballot, the node then promises it, or accepts the proposal for the next layout. Returns this node's report.
+   */
   invoke({ learn, ballot, proposal }: LayoutCommand, effects: Effects<RegisterProtocol>): RegisterResult {
     const { layouts, configuration, membership, vote } = this.#parts;
     const error = layouts
@@ -129,7 +159,10 @@ export class LayoutKeeper {
     return { type: 'layout', report: this.#report };
   }
 
-  /** Whether it has no reason to expect another layout from its peers. */
+  /**
+   * False while this node must keep asking others for their layout: its own is sealed and may have been opened
+   * meanwhile, or it has keys to serve and still lacks the cluster id, which comes with a peer's layout.
+   */
   get #isInformed(): boolean {
     const { layout, isInHistory } = this.#parts.configuration;
     if (!layout) return true;
@@ -137,17 +170,25 @@ export class LayoutKeeper {
     return !lacksId && !layout.previous;
   }
 
-  /** An empty disk with an outdated file would wait for ever for peers that it no longer has. Nothing rests on a node without keys. */
+  /**
+   * Whether this disk is empty, and the layout lists its node but gives it no keys. Such a layout is accepted even from
+   * a node that has not confirmed this disk. With an outdated cluster file, the disk would otherwise wait forever for
+   * confirmations from nodes that are not its peers any more. This is safe, because no replica set depends on a node
+   * without keys.
+   */
   #isRelievedBy(layout: Layout): boolean {
     return this.#isEmpty && this.#belongsTo(layout) && !groupsOf(layout).has(this.#parts.self);
   }
 
-  /** A disk gets the cluster id of the peer that brings it into the history, and another group may have another id. */
+  /**
+   * Whether this disk may take its cluster id from this sender of a layout. Each group of nodes that shared keys
+   * connect may have a cluster id of its own, so the sender must be in this node's group.
+   */
   #mayTakeIdFrom(peer: NodeId, layout: Layout): boolean {
     const group = groupsOf(layout).get(this.#parts.self);
     // A node without keys needs no id, and can still join any group as long as it has none.
     if (!group) return false;
-    // The id of a node that is alone with its keys has to fit nobody's.
+    // A node that shares its keys with no other node may take any sender's id, because it has no peer to match.
     return group.has(peer) || group.size === 1;
   }
 
@@ -160,13 +201,19 @@ export class LayoutKeeper {
     return !membership.standing.hasHistory && registers.size === 0;
   }
 
-  /** A node without a stored layout may have been started with the configuration of any layout. */
+  /**
+   * Whether a layout belongs to this disk's cluster. An empty disk only needs to be listed, or to have a layout
+   * already. For any other disk, the layout's fingerprints must continue those of the stored layout. If none is stored,
+   * the fingerprint of the node's cluster file may be at any position, because the node may have been started with the
+   * file of a later layout.
+   */
   #belongsTo(layout: Layout): boolean {
     const { self, configuration, membership } = this.#parts;
     const { nodes, fingerprints } = layout;
     if (this.#isEmpty) return nodes.some(({ id }) => id === self) || configuration.layout !== undefined;
     const ownDisk = { node: self, identity: membership.standing.diskOf(self)! };
-    // Its links tell it the layouts of its own lineage in any case.
+    // A layout that names only other disks for this node and its peers may come from another bootstrap of the cluster.
+    // Refusing it loses nothing, because the layouts of this disk's own cluster also arrive over its links.
     if (namesOtherDisks(layout, [ownDisk, ...membership.registration.peers])) return false;
     const own = this.#layout.fingerprints;
     return configuration.layout ? own.every((one, i) => one === fingerprints[i]) : fingerprints.includes(own[0]!);
@@ -199,7 +246,11 @@ export class LayoutKeeper {
     };
   }
 
-  /** `replacements` are those of the layout's sender. They are merged before anything is sent, so that they travel on with it. */
+  /**
+   * Activates and stores a layout, and forwards it to all linked nodes if this disk has joined the cluster.
+   * `replacements` came with the layout. They are merged first, so that no node learns the layout from this one without
+   * them.
+   */
   #take(
     layout: Layout,
     replacements: readonly Replacement[],
@@ -236,13 +287,15 @@ export class LayoutKeeper {
   #noteCopy(effects: Effects<RegisterProtocol>): void {
     const { configuration, membership } = this.#parts;
     const { layout, layoutNumber, copiedLayout } = configuration;
-    // The keys that stay in this layout may have been given to the node by an earlier one that it has not finished.
+    // The handover of a sealed layout copies only the keys that move. If this node never finished copying for the
+    // previous layout, it may lack other keys too, so that handover does not make it complete.
     const lacksOthers = copiedLayout < layoutNumber - 1 && !this.#handover?.coversAll;
     if (!this.isComplete && !lacksOthers && this.#handover?.isComplete) {
       configuration.copiedLayout = layoutNumber;
       membership.save(effects);
     }
-    // While the layout is sealed, the handover also says whether this node counts for the opening.
+    // A finished handover is kept while the layout is sealed, because `hasCopied` in this node's report is read from
+    // it.
     if (this.isComplete && !layout?.previous) this.#handover = undefined;
   }
 }

@@ -5,30 +5,37 @@ import { replicasOf, type Replication } from '../replica-set.js';
 
 /** Only tokens have keys with this prefix. */
 export const tokenPrefix = 'token/';
-/** A layout travels in one message between peers, with the one before it. */
+/**
+ * A layout's size is limited because it must fit into one message between peers, together with the previous placement.
+ */
 const maxLayoutBytes = 1 << 20;
 
 export interface LayoutNode {
   readonly id: NodeId;
-  /** `host:port`. The protocol only carries it. */
+  /** The node's `host:port`. The register protocol passes it on, and does not interpret it. */
   readonly address: string;
-  /** Its disk when the layout was proposed, if that was known. A replacement of the node outranks it. */
+  /** The node's disk when the layout was proposed, if that was known. A replacement of the node takes precedence. */
   readonly disk?: Incarnation | undefined;
   /**
-   * Set if the node was replaced, lost all its keys, and has come back with this disk. The layout then counts as its replacement with this
-   * version, because peers never forget the earlier one.
+   * Set if the node was once replaced, was later left without keys, and is added again with another disk. Peers never
+   * forget a replacement, and would refuse that disk. So this entry counts as a further replacement, with this version.
    */
   readonly version?: number | undefined;
-  /** With `version`: see `Replacement.isClaim`. */
+  /**
+   * Set only together with `version`, and carried over from the node's previous replacement. See `Replacement.isClaim`.
+   */
   readonly isClaim?: boolean | undefined;
-  /** Compared with the layout before, it is new, has another address, or holds or writes more keys. */
+  /** Whether the node is new in this layout, has another address, or holds or writes keys that it did not before. */
   readonly gainsRole?: boolean | undefined;
 }
 
 export interface LayoutPattern extends KeyPattern {
-  /** Some of its keys once had another writer, whose unfinished writes may surface at any time. */
+  /**
+   * Whether some keys of this pattern once had another writer, whose unfinished writes may still reach a replica at any
+   * time.
+   */
   readonly isHandedOver?: boolean | undefined;
-  /** A token's initial value. The protocol only carries it. */
+  /** A token's initial value. The register protocol passes it on, and does not interpret it. */
   readonly initial?: string | undefined;
 }
 
@@ -36,26 +43,30 @@ export interface LayoutPattern extends KeyPattern {
 export interface Placement {
   readonly nodes: readonly LayoutNode[];
   readonly registers: readonly LayoutPattern[];
-  /** Their keys are whole keys, even if they end with `*`. */
+  /** One entry for each token. A token's key is matched exactly, even if it ends with `*`. */
   readonly tokens: readonly LayoutPattern[];
 }
 
-/** One of a cluster's numbered placements. Number 0 is the configuration with which it was founded. */
+/** One of a cluster's numbered placements. Number 0 is the configuration with which the cluster was bootstrapped. */
 export interface Layout extends Placement {
   /** The fingerprints of the configurations of all layouts up to this one. The last index is its number. */
   readonly fingerprints: readonly string[];
-  /** The placement before it, while the keys that move are sealed. */
+  /**
+   * The previous placement. It is present only while this layout is *sealed*, which means that the keys that move are
+   * being copied and are not served. A layout without it is *open*.
+   */
   readonly previous?: Placement | undefined;
   /**
-   * The latest replacement of each node, as far as the sender of this layout knows them. They are not part of what was chosen.
-   * They travel with a layout outside the links, so that no node can learn a new replica set and still count a former disk in it.
+   * The latest replacement of each node that the sender of this layout knows. This list is not part of the value that
+   * Paxos chose. It accompanies a layout in commands and reports, so that no node can learn a new replica set and still
+   * count a replaced disk in it.
    *
    * @internal
    */
   readonly replaced?: readonly LayoutNode[] | undefined;
 }
 
-/** Keys that share a pattern in each of two placements. */
+/** Keys that all match the pattern `from` in the old placement, and the pattern `to` in the new one. */
 export interface Move {
   /** A key, or a prefix followed by `*`. */
   readonly key: string;
@@ -67,7 +78,9 @@ export function numberOf({ fingerprints }: Layout): number {
   return fingerprints.length - 1;
 }
 
-/** Orders the states of a cluster. Each layout after the first is sealed, and then open. */
+/**
+ * A number that rises with each step of a change: layout n has stage 2n - 1 while it is sealed, and 2n once it is open.
+ */
 export function stageOf(layout: Layout | undefined): number {
   return layout ? 2 * numberOf(layout) - (layout.previous ? 1 : 0) : 0;
 }
@@ -108,7 +121,8 @@ export function hasMajority(set: Replication, counts: (node: NodeId) => boolean)
 export function movesBetween(from: Placement, to: Placement): Move[] {
   const [before, after] = [patternsIn(from), patternsIn(to)];
   const probes = new Map<string, string>();
-  // A lone surrogate is in no pattern, so the probe of a prefix matches no longer one.
+  // Each pattern is looked up in both placements by a sample key. For a prefix, the sample ends in a lone surrogate,
+  // which no pattern contains, so it cannot match an exact key or a longer prefix.
   for (const { key } of [...from.registers, ...to.registers]) probes.set(key, key.replace(/\*$/, '\ud800'));
   for (const { key } of [...from.tokens, ...to.tokens]) probes.set(key, key);
   return [...probes].map(([key, probe]) => ({ key, from: before(probe), to: after(probe) }));

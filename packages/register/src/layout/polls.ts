@@ -1,16 +1,20 @@
-// What the steps of a change of layout are made of. They do no IO, so that the command, the servers and the simulator run
-// the same code: a step yields a request for some nodes, and gets the reports of those that have answered.
+// Building blocks for the steps of a change of layout. Each step is a generator that yields a request for some nodes (a
+// `Poll`), and is resumed with the reports of those that have answered. The steps do no IO, so the command, the servers
+// and the simulator can run the same code.
 import type { NodeId } from '@synod/kernel';
 import type { LayoutCommand, LayoutReport } from '../protocol.js';
 import { replicasOf } from '../replica-set.js';
 import { hasMajority, setsIn, stageOf, type Layout, type LayoutNode, type Placement } from './layout.js';
 
-/** How far the copy of a node is. */
+/** A node's progress in copying the keys that a layout gives it. */
 export interface CopyProgress {
   readonly node: NodeId;
-  /** How many keys it holds. */
+  /** How many keys the node holds. */
   readonly cells: number;
-  /** It changes with every page, also with one that brings no new key. */
+  /**
+   * How far the node has read through its peers' keys. Unlike `cells`, this also changes with a page that brings no new
+   * key.
+   */
   readonly position: number;
 }
 
@@ -21,13 +25,19 @@ export interface Poll {
   readonly problem?: string | undefined;
   /** The copies that the step waits for. While they advance, the caller should not give up. */
   readonly copies?: readonly CopyProgress[] | undefined;
-  /** The layout in the request serves all its keys, and the step only waits for single nodes. */
+  /**
+   * Whether the layout in the request is already open and serving, so that the step only waits for individual nodes to
+   * catch up.
+   */
   readonly isInForce?: boolean | undefined;
 }
 
 export type Polls<T> = Generator<Poll, T, readonly LayoutReport[]>;
 
-/** Leaves out the disks that another node does not take for the current ones. They may have been replaced since. */
+/**
+ * Drops each report whose node is known to another reporting node by a different disk. It may come from a replaced
+ * disk.
+ */
 export function undisputed(reports: readonly LayoutReport[]): LayoutReport[] {
   const named = reports.flatMap(({ peers }) => peers);
   return reports.filter(({ node, disk }) => named.every((peer) => peer.node !== node || peer.identity === disk));
@@ -41,7 +51,10 @@ export function replacedIn(sources: readonly (LayoutReport | Layout)[]): LayoutN
   return [...latest.values()];
 }
 
-/** Describes the first replica set of which these nodes are no majority. */
+/**
+ * Describes the first replica set in which the reporting nodes are not a majority. Undefined if they are a majority of
+ * every set.
+ */
 export function lackIn(
   placements: readonly Placement[],
   reports: readonly LayoutReport[],
@@ -64,7 +77,7 @@ export function showNodes(nodes: readonly LayoutNode[]): string {
   return nodes.map(({ id, address }) => `${id} at ${address}`).join(', ');
 }
 
-/** Names nodes that a change needs, and the ways to get them back. */
+/** Builds the message that names the nodes that did not answer, and tells the operator how to bring them back. */
 export function silenceOf(nodes: readonly LayoutNode[]): string {
   const name = nodes.length === 1 ? nodes[0]!.id : 'NODE';
   const replace = `start a new one with --replacement and run \`synod cluster replace ${name} HOST:PORT\``;
@@ -76,7 +89,11 @@ export function laterThan(layout: Layout, reports: readonly LayoutReport[]): Lay
   return later.sort((a, b) => stageOf(b) - stageOf(a))[0];
 }
 
-/** A node without a stored layout reports its file as layout 0, although that may be the file of a later one. */
+/**
+ * Whether `layout` is a later stage of the same cluster than `other`. The first fingerprint of `other` may be at any
+ * position in `layout`, because a node without a stored layout reports its cluster file as layout 0, even if that is
+ * the file of a later layout.
+ */
 export function isLater(layout: Layout, other: Layout): boolean {
   return stageOf(layout) > stageOf(other) && layout.fingerprints.includes(other.fingerprints[0]!);
 }

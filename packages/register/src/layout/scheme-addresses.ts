@@ -30,11 +30,14 @@ export function* locateScheme(known: Layout, servers: readonly LayoutNode[]): Po
   return servers.map((server) => members.find(({ id }) => id === server.id) ?? server);
 }
 
-/** Where a member answers, preferably at the address that is its id. If it is down, where the cluster last had it. */
+/**
+ * Finds the address at which a member's current disk answers, trying its id first. Falls back to its last known
+ * address.
+ */
 function* presentAddress(member: LayoutNode, layout: Layout, reports: readonly LayoutReport[]): Polls<string> {
   const { id } = member;
   const replacement = replacedIn([layout, ...reports]).find((node) => node.id === id);
-  // Only the operator's replacement can have moved it.
+  // Only a replacement by the operator changes a member's address. Without one, the id is still the address.
   if (!replacement || replacement.isClaim) return id;
 
   const current = reports.filter((report) => stageOf(report.layout) === stageOf(layout));

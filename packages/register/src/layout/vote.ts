@@ -3,25 +3,31 @@ import type { Layout } from './layout.js';
 
 /** What one disk has said in the Paxos instance that chooses the next layout. Ballots compare as text. */
 export interface VoteState {
-  /** Empty before the first promise. */
+  /** The highest ballot that this disk has promised. Empty before the first promise. */
   readonly promised: string;
   readonly accepted: { readonly ballot: string; readonly layout: Layout } | undefined;
-  /** A former disk of this node may have voted in this instance. This one then counts only if all nodes agree. */
+  /**
+   * Whether a former disk of this node may have voted in this instance. If so, this disk's vote counts only when all
+   * nodes agree.
+   */
   readonly mayHaveForgotten: boolean;
 }
 
-/** The state in the instance after the layout with this number. */
+/** The acceptor's state in the Paxos instance that chooses the successor of layout `number`. */
 export interface StoredVote {
   readonly number: number;
   readonly state: VoteState;
 }
 
-/** The acceptor for layouts. It remembers only the instance after the node's own layout. */
+/**
+ * The Paxos acceptor for layouts. It remembers only one instance, which chooses the successor of the node's current
+ * layout.
+ */
 export class Vote {
-  /** Its owner stores this after each change. */
+  /** The acceptor's durable state. The caller must persist it with `Membership.save` after each change. */
   stored: StoredVote | undefined;
 
-  /** The state in the instance after this layout. */
+  /** The acceptor's state in the instance that chooses the successor of layout `number`. */
   after(number: number): VoteState {
     return this.stored?.number === number
       ? this.stored.state

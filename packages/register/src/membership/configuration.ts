@@ -3,20 +3,24 @@ import { nodesIn, numberOf, stageOf, type Layout } from '../layout/layout.js';
 import type { StoredVote } from '../layout/vote.js';
 import type { Incarnation } from './incarnation.js';
 
-/** A node has another disk, by the operator's decision or by its own claim. The former disk no longer counts. */
+/**
+ * Records that a node has a new disk, and that its former disk does not count any more. Either the operator has ordered
+ * that, or the new disk has claimed the place itself.
+ */
 export interface Replacement {
   readonly node: NodeId;
   /** Rises with every replacement of this node, from 1. */
   readonly version: number;
   /** Identity of the new disk. */
   readonly disk: Incarnation;
-  /** Where the node is reached now: `host:port`. The protocol only carries it. */
+  /** The `host:port` of the server with the new disk. The register protocol passes it on to the transport. */
   readonly address: string;
   /** Whether the new disk has copied all that it must, so that the node is ready again. */
   readonly done: boolean;
   /**
-   * The node has asked for this itself, because it had no disk that counts. It has not moved, so only releases up to 0.4.0
-   * use the address: they take a claim for the operator's decision.
+   * Whether the new disk asked for the replacement itself, after it found that the node's disk was lost. The node has
+   * not moved, so `address` is ignored, except by releases up to 0.4.0, which treat a claim as the operator's
+   * replacement.
    */
   readonly isClaim?: boolean | undefined;
 }
@@ -25,7 +29,7 @@ export interface Replacement {
 export interface ConfigurationMessage {
   readonly type: 'configuration';
   readonly replacements: readonly Replacement[];
-  /** Absent before the first change of layout, and while the sender's disk has no history. */
+  /** The sender's layout. Absent before the first change of layout, and while the sender's disk has no cluster id. */
   readonly layout?: Layout | undefined;
   /** The identity of the sender's disk. Releases up to 0.4.0 leave it out. */
   readonly sender?: Incarnation | undefined;
@@ -35,21 +39,29 @@ export interface ConfigurationMessage {
 export interface StoredLayouts {
   /** The latest layout. Absent before the first change. */
   readonly layout: Layout | undefined;
-  /** False for a new disk until a peer has sent it the layout, and so the name of the cluster's history. */
+  /**
+   * Whether this disk has the cluster id. A new disk gets it when a node of its group sends it the layout over a link.
+   */
   readonly isInHistory: boolean;
   readonly vote: StoredVote | undefined;
   /** The number of the last layout whose keys the node has all copied. Release 0.3.0 stores none, which reads as 0. */
   readonly copiedLayout?: number | undefined;
 }
 
-/** The replacements that a layout stands for. See `LayoutNode.version`. */
+/**
+ * The replacements that a layout implies, for once replaced nodes that it adds again with a new disk. See
+ * `LayoutNode.version`.
+ */
 export function admissionsIn({ nodes }: Layout): Replacement[] {
   return nodes.flatMap(({ id, version, disk, address, isClaim }) =>
     version === undefined ? [] : [{ node: id, version, disk: disk!, address, done: true, ...(isClaim && { isClaim }) }],
   );
 }
 
-/** The replacements of its nodes that have come with a layout. Only peers can say whether they are done. See `Layout.replaced`. */
+/**
+ * Converts `Layout.replaced` into replacements, for the nodes that the layout lists. That list does not say whether a
+ * disk has finished copying, so each counts as unfinished until a peer says otherwise.
+ */
 export function replacementsSentWith(layout: Layout): Replacement[] {
   const listed = new Set(nodesIn(layout, layout.previous).map(({ id }) => id));
   const replaced = layout.replaced?.filter(({ id }) => listed.has(id)) ?? [];
@@ -63,15 +75,19 @@ export function replacementsSentWith(layout: Layout): Replacement[] {
   }));
 }
 
-/** Names what quorums consist of: two configurations have the same mark only with the same disks and stage of layout. */
+/**
+ * Identifies a configuration: its replacements and the stage of its layout. Requests carry it as `mark`, and only a
+ * node with the same id answers, so all members of a quorum agree on which disks count.
+ */
 export type ConfigId = string;
 
-/** The mark of a cluster in which nobody was replaced. */
+/** The configuration id of a cluster in which no disk was replaced and the layout has never changed. */
 export const initialConfigId: ConfigId = '0'.repeat(16);
 
 /**
- * Which disks are the nodes': the latest replacement of each. Configurations only grow, each node's by itself, so that
- * any two have a least one above both, whoever hears of which first.
+ * A node's knowledge of the current layout, and of the latest replacement of each node. Merging keeps each node's
+ * replacement with the higher version, or at equal versions the greater disk. So nodes reach the same configuration
+ * without consensus, in whichever order they hear of the replacements.
  */
 export class Configuration {
   readonly #latest = new Map<NodeId, Replacement>();
@@ -95,7 +111,10 @@ export class Configuration {
     this.#mark = configIdOf(this.#latest.values(), stageOf(layout));
   }
 
-  /** Nothing without a layout or a vote, so that earlier releases still read the node's record. */
+  /**
+   * The `layouts` field of the node's record. It is left out if there is no layout and no vote, so that earlier
+   * releases can read the record.
+   */
   storedWith(vote: StoredVote | undefined): { layouts?: StoredLayouts } {
     const { layout, isInHistory, copiedLayout } = this;
     return layout || vote ? { layouts: { layout, isInHistory, vote, copiedLayout } } : {};
@@ -114,12 +133,15 @@ export class Configuration {
     return this.#mark;
   }
 
-  /** In natural order of the nodes. */
+  /** The latest replacement of each node, in natural order of the nodes' names. */
   get replacements(): Replacement[] {
     return [...this.#latest.values()].sort((a, b) => compareNatural(a.node, b.node));
   }
 
-  /** The replacements that the operator has made. Only they move a node, so only they concern its links. */
+  /**
+   * The replacements that the operator has made. Unlike claims, they can change a node's address, so the transport
+   * needs them.
+   */
   get moves(): Replacement[] {
     return this.replacements.filter(({ isClaim }) => !isClaim);
   }
@@ -128,7 +150,10 @@ export class Configuration {
     return this.#latest.get(node);
   }
 
-  /** Takes over what is greater. Returns the replacements that are new here, or done now. */
+  /**
+   * Merges replacements into this configuration. Returns the entries that have changed, such as new or newly finished
+   * ones.
+   */
   merge(replacements: readonly Replacement[]): Replacement[] {
     const changed = replacements.flatMap((replacement) => {
       const { node } = replacement;
@@ -143,7 +168,10 @@ export class Configuration {
     return changed;
   }
 
-  /** Whether somebody who knows of these alone does not know all that is known here. */
+  /**
+   * Whether this configuration knows of a replacement, or of a detail such as its completion, that the given list
+   * lacks.
+   */
   exceeds(replacements: readonly Replacement[]): boolean {
     const other = new Configuration();
     other.merge(replacements);
@@ -151,11 +179,15 @@ export class Configuration {
   }
 }
 
-/** Returns `known` itself if `other` adds nothing. */
+/**
+ * Merges two replacements of one node: the higher version wins, then the greater disk. Returns `known` itself if
+ * `other` adds nothing.
+ */
 function greater(known: Replacement, other: Replacement): Replacement {
   const order = known.version - other.version || compare(known.disk, other.disk);
   if (order !== 0) return order > 0 ? known : other;
-  // Both tell of one replacement. A release up to 0.4.0 passes it on without `isClaim`.
+  // Both describe the same replacement, so their fields are merged. One may lack `isClaim`, which releases up to 0.4.0
+  // drop.
   const address = other.address > known.address ? other.address : known.address;
   const done = known.done || other.done;
   const isClaim = known.isClaim || other.isClaim;

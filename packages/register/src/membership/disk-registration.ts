@@ -16,18 +16,19 @@ export class DiskRegistration {
   readonly #identity: Incarnation;
   /** Identities of the peers' disks. */
   readonly #peers = new Map<NodeId, Incarnation>();
-  /** Disks of peers in whose place this node has admitted others, while it ran a release up to 0.4.0. */
+  /** Former disks of peers, whose successors this node admitted while it ran a release up to 0.4.0. */
   readonly #superseded = new Set<Incarnation>();
-  /** Peers that know this disk. */
+  /** The peers that have confirmed that they have this disk on record. */
   readonly #knownTo = new Set<NodeId>();
   /** Caches the last list for which `isKnownTo` was true, because nearly every operation asks about the same one. */
   #allKnow: readonly NodeId[] | undefined;
   /**
-   * Peers that knew this disk, but have a new disk themselves. They get a new introduction, which nothing waits for.
+   * Peers that confirmed this disk, but may have got a new disk since. They are sent another introduction, and their
+   * earlier confirmation stays valid meanwhile.
    */
   readonly #renewed = new Set<NodeId>();
   readonly #linked = new Set<NodeId>();
-  /** Peers that have welcomed this disk since the node started. */
+  /** The peers that have accepted a link with this disk since the node started. */
   readonly #met = new Set<NodeId>();
 
   constructor(others: readonly NodeId[], identity: Incarnation) {
@@ -53,7 +54,7 @@ export class DiskRegistration {
     this.#allKnow = undefined;
   }
 
-  /** Takes all disks off the record. Their confirmations go with them. */
+  /** Deletes the recorded disks of all peers, and the peers' confirmations of this disk. */
   forgetPeers(effects: Effects<RegisterProtocol>): void {
     for (const node of this.#peers.keys()) effects.put(registerKeys.peer(node), undefined);
     this.#peers.clear();
@@ -66,7 +67,10 @@ export class DiskRegistration {
     this.#allKnow = undefined;
   }
 
-  /** `key` is the key of the stored record. */
+  /**
+   * Loads a stored `peer` record at startup. Its storage key tells whether it names a peer's current disk or a
+   * superseded one.
+   */
   recoverPeer(key: string, identity: Incarnation): void {
     if (key === registerKeys.superseded(identity)) this.#superseded.add(identity);
     else this.#peers.set(nameInKey(key), identity);
@@ -76,7 +80,7 @@ export class DiskRegistration {
     this.#knownTo.add(peer);
   }
 
-  /** Whether all of these know this disk. */
+  /** Whether all these nodes have confirmed this disk. */
   isKnownTo(nodes: readonly NodeId[]): boolean {
     if (nodes === this.#allKnow) return true;
     for (const node of nodes) if (!this.#knownTo.has(node)) return false;
@@ -89,9 +93,10 @@ export class DiskRegistration {
     return [...this.#knownTo];
   }
 
-  /** Whether this node knew that disk of a peer, and knows another one since. */
+  /** Whether this node once had the given disk on record for the peer, and has admitted another in its place. */
   hasSuperseded(peer: NodeId, identity: Incarnation): boolean {
-    // A node that is no peer any more may have taken that disk up again without this one hearing of it.
+    // Without a current record, nothing is refused: a node that has stopped being a peer may have been admitted with
+    // that disk again, without this node hearing of it.
     const known = this.#peers.get(peer);
     return known !== undefined && known !== identity && this.#superseded.has(identity);
   }
@@ -108,7 +113,10 @@ export class DiskRegistration {
     }
   }
 
-  /** Whether enough of the other replicas of a set have welcomed this disk, since the node started, to make a majority with it. */
+  /**
+   * Whether this node, together with those of a set's other replicas that have accepted a link since it started, is a
+   * majority of the set.
+   */
   hasMetMajority(others: readonly NodeId[]): boolean {
     if (this.#met.size === this.#others.size) return true;
     return others.filter((node) => this.#met.has(node)).length + 1 >= quorumSize(others.length + 1);
@@ -126,9 +134,11 @@ export class DiskRegistration {
   }
 
   /**
-   * Records that these peers have new disks. A new disk learns this one's identity from the pages that it copies
-   * (`learnFrom`), so nothing waits for a new introduction. The exception is a node that has not acknowledged anything
-   * yet, whose identity the others may not have.
+   * Records the new disks of replaced peers. `sets` lists the other replicas of each of this node's sets.
+   *
+   * If a whole set with that peer has confirmed this disk, the peer's confirmation stays valid, because its new disk
+   * learns this one's identity from the pages that it copies (`learnFrom`). Otherwise the suppliers of those pages may
+   * not know this disk, so the confirmation is dropped, and the new disk must give its own.
    */
   renew(
     replacements: readonly Replacement[],
@@ -145,14 +155,17 @@ export class DiskRegistration {
     this.#allKnow = undefined;
   }
 
-  /** What a peer knows of others, for a disk that is new here. It outweighs an introduction, which a superseded disk can send. */
+  /**
+   * Records the disks that a page's sender knows for the other nodes. They overwrite what this disk has learned from
+   * introductions, because a superseded disk can introduce itself too.
+   */
   learnFrom(peers: readonly Peer[], effects: Effects<RegisterProtocol>): void {
     for (const { node, identity } of peers) {
       if (this.#others.has(node)) this.learn(node, identity, effects);
     }
   }
 
-  /** The disks of others, in natural order. */
+  /** The disk on record for each peer, in natural order of the peers' names. */
   get peers(): Peer[] {
     return [...this.#peers]
       .map(([node, identity]) => ({ node, identity }))
@@ -163,9 +176,10 @@ export class DiskRegistration {
     for (const peer of this.#linked) this.introduceTo(peer, effects);
   }
 
-  /** Records the first disk that a founder introduces. */
+  /** Records the first disk that a peer introduces during the bootstrap. */
   learnFirst(peer: NodeId, identity: Incarnation, effects: Effects<RegisterProtocol>): void {
-    // The disk that knew this one under that name may have been another, which never introduced itself.
+    // An earlier confirmation from this peer may have come from another of its disks, so this node introduces itself
+    // again.
     if (this.#knownTo.has(peer)) this.#renewed.add(peer);
     this.learn(peer, identity, effects);
   }
@@ -175,7 +189,7 @@ export class DiskRegistration {
     effects.to(peer, { type: 'acquainted', identity: this.#peers.get(peer) ?? noDisk, sender: this.#identity });
   }
 
-  /** The identity of a peer's disk, from itself. */
+  /** Stores this disk as the one on record for the peer, in place of any other. */
   learn(peer: NodeId, identity: Incarnation, effects: Effects<RegisterProtocol>): void {
     if (this.#peers.get(peer) === identity) return;
     this.#peers.set(peer, identity);
@@ -183,8 +197,9 @@ export class DiskRegistration {
   }
 
   /**
-   * A confirmation counts only from the disk that is on record for its sender. An empty stand-in records any disk, so it
-   * would confirm a second one of this node. A peer of release 0.4.0 or earlier does not name its disk, and is believed.
+   * Stores a peer's confirmation of this disk, if it comes from the disk that is on record for that peer. A peer that
+   * runs on an empty disk has forgotten this node's first disk, and would confirm any other. A peer of release 0.4.0 or
+   * earlier does not name its disk, and is believed.
    */
   confirmed(peer: NodeId, sender: Incarnation | undefined, effects: Effects<RegisterProtocol>): void {
     const isFromOtherDisk = sender !== undefined && sender !== this.#peers.get(peer);

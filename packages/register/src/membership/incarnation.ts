@@ -1,6 +1,9 @@
 import type { Random } from '@synod/kernel';
 
-/** 64 random bits as 16 hexadecimal digits: names one incarnation of a node, or one incarnation of its disk. */
+/**
+ * 64 random bits as 16 hexadecimal digits. They identify one run of a node's process, from start to stop. The first
+ * incarnation that uses a disk also becomes that disk's permanent identity.
+ */
 export type Incarnation = string;
 
 /** Stands for the disk of a node that has none on record. */

@@ -1,3 +1,25 @@
+// Keeps a server that has lost its disk from answering as if it still had its data. Say that S1 and S2 acknowledge a
+// write, and S2 restarts on an empty disk. If S2 served at once, a read from S2 and S3 would miss that write.
+//
+// Every disk therefore has a random identity, which its peers keep on record. S2 rejoins in these steps:
+//
+// 1. The empty disk cannot tell a loss from a first start. It begins as a `member`, which serves nothing until its
+//    peers have confirmed it, and introduces itself to them (`link`).
+// 2. A peer answers with the disk that it has on record for S2 (`introduced`). That is another one, so S2 becomes
+//    `lost` (`acquainted`).
+// 3. S2 asks each peer for a page of its data, only to learn whether the peer can supply a copy (`Refill.mayClaim`).
+//    The cluster has not changed yet, so the former disk could still return.
+// 4. S2 sends its peers a *claim*: a replacement record that names the new disk under the next version of S2
+//    (`#advance`). A peer stores the claim and sends it back (`configured`). That changes the peer's configuration id,
+//    called the *mark*. Requests are answered only under the same mark, so this peer forms no further quorum with the
+//    former disk.
+// 5. When the claim comes back, S2 stores it and becomes `copying` (`#take`). It copies the registers of each of its
+//    replica sets from a majority of that set, not counting itself (`copiesNeeded`), all under the new mark. These
+//    peers overlap every quorum that the former disk was part of, so the copy has every completed write.
+// 6. S2 becomes a `member` again, tells its peers that the replacement is done, and serves (`#advance`).
+//
+// A disk that the operator starts as a replacement skips steps 1 to 4. It is `waiting` until a `replace` command, sent
+// to another node, creates the replacement record.
 import { SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
 import { checkTransition } from '@synod/kernel/internal/transitions';
 import { replaced } from '../checks.js';
@@ -14,7 +36,10 @@ import { Refill } from './refill.js';
 import { Replacements } from './replacements.js';
 import { Standing } from './standing.js';
 
-/** The states that may follow each one. A disk that the operator names again begins to copy again, whatever its state. */
+/**
+ * The states that may follow each one. Every state may lead to `copying`, because a new replacement can name this disk
+ * at any time.
+ */
 const successors: Readonly<Record<MemberState, readonly MemberState[]>> = {
   member: ['lost', 'copying', 'member'],
   lost: ['copying', 'member'],
@@ -25,8 +50,10 @@ const successors: Readonly<Record<MemberState, readonly MemberState[]>> = {
 /**
  * Moves this node from one `MemberState` to the next. `Standing` says what it may do in each.
  *
- * - `member` or `copying` to `lost`: the node has another disk on record, or none.
- * - Any state to `copying`: a replacement gives this disk to the node. A `lost` disk claims one, and a `waiting` one waits for the operator.
+ * - `member` or `copying` to `lost`: a peer has another disk on record for this node, or none, or another disk has
+ *   claimed the node's place.
+ * - Any state to `copying`: a replacement names this disk. A `lost` disk asks for that itself, and a `waiting` disk
+ *   waits for the operator.
  * - `copying` to `member`: the `Refill` is complete.
  * - `lost` to `member`: a layout leaves the node without peers, so there is nothing to copy.
  * - `waiting` to `member`: a layout adds the node, so there is no former disk whose keys it must copy.
@@ -55,7 +82,10 @@ export class Membership {
     this.#refill = new Refill(options, this.standing, this.registration);
   }
 
-  /** Takes its peers from a layout. */
+  /**
+   * Derives this node's peers and replica sets from a layout. This changes only memory, and `meetLayout` stores the
+   * results.
+   */
   setLayout(layout: Layout): void {
     const members = this.standing.setLayout(layout);
     this.registration.setOthers(this.standing.others);
@@ -63,9 +93,10 @@ export class Membership {
   }
 
   /**
-   * Stores what follows from the layout that was set. A node that has waited for it becomes a member.
+   * Updates the stored disks of peers and the replacements after `setLayout`. A new node that was waiting for a layout
+   * becomes a member.
    *
-   * @param replacements - Those that have come with the layout.
+   * @param replacements - The replacements that arrived together with the layout.
    * @param isNew - No layout with this number was stored before.
    */
   meetLayout(
@@ -75,9 +106,10 @@ export class Membership {
     linked: ReadonlySet<NodeId>,
     effects: Effects<RegisterProtocol>,
   ): void {
-    // A disk outside the history may have met only other empty disks.
+    // A disk that has no cluster id yet may have recorded other empty disks as its peers, so its records are dropped.
     if (!this.#configuration.isInHistory) this.registration.forgetPeers(effects);
-    // The node may have been removed and added again while this disk was away.
+    // If a new layout lists this node without naming this disk, the node may have been removed and added again while
+    // the disk was away. Its peers have then forgotten the disk, so their old confirmations must not count.
     const isPassedOver = layout.nodes.some(({ id }) => id === this.#self) && !this.standing.isNamed;
     if (isNew && isPassedOver) this.registration.forgetConfirmations(effects);
     this.registration.meet(nodesIn(layout, layout.previous), linked, effects);
@@ -99,21 +131,26 @@ export class Membership {
     this.standing.isHealed = true;
   }
 
-  /** Ends recovery, and reports the disk and the replacements, which the links need before they start. */
+  /**
+   * Called when all stored records are loaded. Reports this disk and the known replacements to the transport, which
+   * needs them before it opens links.
+   */
   recovered(): void {
     this.#reportDisk();
     this.#replacements.announce();
   }
 
-  /** The first effects of an incarnation: nothing is sent before its incarnation is durable. */
+  /**
+   * Runs in the first step after a start. Stores the new incarnation, so that it is durable before any message uses it.
+   */
   begin(effects: Effects<RegisterProtocol>): void {
     this.save(effects);
     this.registration.renew(this.#configuration.replacements, this.standing.otherReplicas, effects);
   }
 
   /**
-   * Whether a request comes from the same configuration, so that the reply means what the sender expects. If not, it
-   * sends the known replacements to the sender, so that the node that is behind catches up.
+   * Whether a request carries this node's configuration id, and so may be answered. If not, the two nodes disagree
+   * about the disks or the layout. This node then sends its configuration, so that the one that is behind catches up.
    */
   agrees(from: NodeId, mark: ConfigId, effects: Effects<RegisterProtocol>): boolean {
     if (mark === this.#configuration.mark) return true;
@@ -129,7 +166,8 @@ export class Membership {
 
   link(peer: NodeId, up: boolean, effects: Effects<RegisterProtocol>): void {
     this.registration.link(peer, up);
-    // The peer may be gone, or back without its disk, so a claim must not rest on its earlier answer.
+    // A lost disk claims its place only when its peers have shown that they can supply copies. A peer whose link has
+    // changed may be gone, or back without its own disk, so all peers must show that again.
     if (this.standing.state === 'lost' && this.standing.isPeer(peer)) this.#refill.restart();
     if (!this.registration.linked.has(peer)) return;
     this.#refill.askAgain(peer);
@@ -152,27 +190,38 @@ export class Membership {
     this.#replacements.tick(linked, effects, now);
   }
 
-  /** Answers an introduction. Returns whether quorums are of other disks now. */
+  /**
+   * Answers a peer's introduction with the disk that is on record for it. During the bootstrap, the first disk that a
+   * peer introduces is recorded. Returns whether the configuration id has changed, so that running phases must restart.
+   */
   introduced(from: NodeId, { identity, replaces }: Introduce, effects: Effects<RegisterProtocol>): boolean {
     const { standing, registration } = this;
     const recorded = standing.diskOf(from);
     if (recorded === undefined && standing.recordsFounders) registration.learnFirst(from, identity, effects);
-    // Its former disk may have known one, so only a node that holds all that it should can say that there is none.
+    // The answer would be "no disk on record", which only a ready node may give. A node that is still recovering may
+    // have lost that record with its former disk.
     else if (recorded === undefined && !standing.isReady) return false;
-    // A lost disk may have recorded this peer while both were empty, and got the old cluster id since. A confirmation would
-    // now hand that id to the peer, although neither has the data.
+    // Say that S1 (this node) and S2 both start empty, and S1 records the disk of S2. S1 then learns that it is lost,
+    // and gets the existing cluster's id. If S1 confirmed S2, then S2 would take that id, although neither has the
+    // data.
     const isInitialMember = recorded === identity && !this.#configuration.layout && !this.#configuration.of(from);
     if (isInitialMember && standing.state === 'lost' && standing.hasHistory) return false;
-    // This is how a lost disk claims its place if it runs a release up to 0.4.0. It then copies as a replacement.
+    // A lost disk that runs a release up to 0.4.0 claims its place by naming the recorded disk in `replaces`. This node
+    // creates the replacement on its behalf.
     const isClaim = replaces === (recorded ?? noDisk) && standing.isReady && !this.#configuration.of(from);
     const hasNewDisks = isClaim && this.#take([this.#replacements.claimOf(from, identity)], effects);
     registration.answer(from, effects);
     return hasNewDisks;
   }
 
+  /**
+   * Handles the answer to this disk's introduction. `identity` is the disk that the peer has on record for this node.
+   * If that is this disk, the answer is a confirmation. Otherwise this is where an unconfirmed member learns that it is
+   * `lost`.
+   */
   acquainted(from: NodeId, { identity, sender }: Acquainted, effects: Effects<RegisterProtocol>): void {
     const { standing, registration } = this;
-    // A waiting disk has introduced itself to nobody, so the answer was for the disk before.
+    // A waiting disk sends no introductions, so this is a late answer to one that the node sent before.
     if (standing.state === 'waiting') return;
     if (identity === this.#identity) {
       registration.confirmed(from, sender, effects);
@@ -186,7 +235,8 @@ export class Membership {
 
   copy(from: NodeId, copy: Copy, effects: Effects<RegisterProtocol>): void {
     const { mark } = copy;
-    // A page must prove that its sender has stopped counting the disk that was replaced.
+    // Pages are supplied only under the requester's configuration id. A page thus proves that this node knows of the
+    // replacement, and will acknowledge no further write together with the replaced disk.
     if (!this.agrees(from, mark, effects)) return;
     this.#refill.supply(from, copy, effects);
   }
@@ -196,31 +246,41 @@ export class Membership {
     if (isAdopted) this.#advance(effects);
   }
 
-  /** Returns whether quorums are of other disks now. */
+  /**
+   * Merges the replacements that another node has sent, and answers with this node's if the sender lacks some. Returns
+   * whether the configuration id has changed, so that running phases must restart.
+   */
   configured(
     from: NodeId,
     { replacements, sender }: ConfigurationMessage,
     effects: Effects<RegisterProtocol>,
   ): boolean {
     const concernsThisNode = replacements.some(({ node }) => node === this.#self);
-    // Say that S2 is the only peer of S1, and is replaced before its first start. The new S2 confirms nobody until it has
-    // copied from S1, so S1 must follow it without a confirmation.
+    // During its bootstrap, a node normally accepts replacements only from a peer that has confirmed its disk. But say
+    // that S2 is the only peer of S1, and is replaced before its first start. The new S2 confirms nobody until it has
+    // copied from S1, so S1 must accept that replacement without a confirmation.
     const isFromCopyingSuccessor = replacements.some(({ disk, done, isClaim }) => disk === sender && !done && !isClaim);
     const mustFollow = concernsThisNode || (isFromCopyingSuccessor && this.standing.idSource?.isSenderOfGroup);
     if (this.standing.isStranger(from, sender) && !mustFollow) return false;
-    // Say that all servers start on empty disks, and S3 confirms S2 before an old disk tells it that S3 had another one. S3
-    // then has the old cluster id, but none of the data. If S2 followed it, the empty disks would serve under that id.
+    // A node that is bootstrapping ignores a sender whose own list names another disk for that sender. Say that all
+    // servers start on empty disks, and S3 confirms S2. An old disk then tells S3 that S3 had another disk, which gives
+    // S3 the old cluster id but none of the data. If S2 accepted the list of S3, the empty disks would serve under that
+    // id.
     const isFromLostDisk =
       sender !== undefined && replacements.some(({ node, disk }) => node === from && disk !== sender);
     if (isFromLostDisk && this.standing.isBootstrapping && !concernsThisNode) return false;
     const isNews = this.#take(replacements, effects);
-    // A node that is no peer takes replacements only with a layout. Without one it would send its own again, without end.
+    // A node that shares no replica set with this one ignores replacements that come without a layout. It would only
+    // answer with its own configuration again, and the two would exchange messages forever.
     const isHeeded = this.standing.isPeer(from) || this.#configuration.message.layout !== undefined;
     if (isHeeded && this.#configuration.exceeds(replacements)) this.#replacements.sendTo(from, effects);
     return isNews;
   }
 
-  /** Returns whether quorums are of other disks now. */
+  /**
+   * Handles the operator's command to give a peer a new disk. Returns whether the configuration id has changed, so that
+   * running phases must restart.
+   */
   replace(id: OperationId, command: ReplaceCommand, effects: Effects<RegisterProtocol>, now: Time): boolean {
     if (!this.standing.mayReplace) {
       const error = new SynodError('not_ready', `${this.#self} is not ready yet: send the request to another node`);
@@ -233,8 +293,8 @@ export class Membership {
   }
 
   /**
-   * Adds replacements to the configuration, and returns whether quorums are of other disks now. Throws `SynodError`
-   * `replaced` if they give this node another disk.
+   * Adds replacements to the configuration, and changes this disk's state if one of them concerns this node. Returns
+   * whether the configuration id has changed. Throws `SynodError` `replaced` if this disk must stop (see `#giveWayTo`).
    */
   #take(replacements: readonly Replacement[], effects: Effects<RegisterProtocol>): boolean {
     const { mark } = this.standing;
@@ -246,7 +306,8 @@ export class Membership {
     this.registration.renew(changed, this.standing.otherReplicas, effects);
     const own = this.#configuration.of(this.#self);
     if (own && own.disk !== this.#identity) this.#giveWayTo(own, effects);
-    // This includes a disk that was the node's before, because it does not know what the others did without it.
+    // A disk that is named again under a higher version counts as newly given, and copies again. It may have missed
+    // writes while another disk had its place.
     const wasGivenBefore = former?.disk === this.#identity && former.version === own?.version;
     const isGivenThisDisk = own?.disk === this.#identity && !wasGivenBefore;
     // All pages must come from one configuration, so any copying begins again.
@@ -256,7 +317,11 @@ export class Membership {
     return true;
   }
 
-  /** The configuration names another disk for this node. Throws `SynodError` `replaced` unless this one may still succeed it. */
+  /**
+   * Handles a replacement that names another disk for this node. A waiting disk goes on waiting. Any other disk stops
+   * with `SynodError` `replaced` if it is a member with data, or if the operator made the replacement. Otherwise it
+   * becomes `lost`, and may claim the place in its turn.
+   */
   #giveWayTo(own: Replacement, effects: Effects<RegisterProtocol>): void {
     const { state } = this.standing;
     // A disk that waits may hear of an earlier replacement before its own.
@@ -267,7 +332,10 @@ export class Membership {
     if (state !== 'lost') this.#enter('lost', effects);
   }
 
-  /** A node that a layout has added again takes the place of no disk that held its keys: the handover brings them. */
+  /**
+   * Whether this replacement only records that the layout has added the node again, with a new disk. The node had no
+   * keys just before, so there is nothing to restore. It gets its new keys through the layout's `Handover`.
+   */
   #isAddedWith({ node, version, disk }: Replacement): boolean {
     const nodes = this.#configuration.layout?.nodes ?? [];
     return nodes.some((one) => one.id === node && one.version === version && one.disk === disk);
@@ -294,16 +362,21 @@ export class Membership {
     effects.put(registerKeys.node, { kind: 'node', identity, incarnation, standing: this.standing.state, ...layouts });
   }
 
-  /** Takes the next step of a recovery or a replacement, if the pages so far allow it. */
+  /**
+   * Moves on if the pages received so far allow it: a `lost` disk claims its node's place, and a `copying` disk becomes
+   * a member.
+   */
   #advance(effects: Effects<RegisterProtocol>): void {
-    // Some pages may have come from a superseded disk.
+    // If the peers disagree about each other's disks, some pages may have come from a superseded disk, so the copy
+    // restarts.
     if (this.#refill.isDisputed) return this.#refill.restart();
     const { state, others } = this.standing;
     if (state === 'lost' && others.length === 0) {
       this.#endCopying(effects);
     } else if (state === 'lost' && this.#refill.mayClaim) {
       this.#replacements.claim(this.#identity, effects);
-      // If no peer gets the claim, the next one must rest on fresh answers.
+      // Forget the peers' answers. If this claim reaches nobody, it is repeated only after they have all answered
+      // again.
       this.#refill.restart();
     } else if (state === 'copying' && this.#refill.isComplete) {
       this.#endCopying(effects);
@@ -315,7 +388,8 @@ export class Membership {
   #endCopying(effects: Effects<RegisterProtocol>): void {
     const { layout, layoutNumber } = this.#configuration;
     if (!this.#refill.rulesOutFormerVote) this.#options.vote.forget(layoutNumber);
-    // Under a sealed layout, its peers may not have had the keys that move yet.
+    // Under an open layout, the copy has brought all of this node's keys. Under a sealed one, the peers may not have
+    // had the moving keys yet, so the layout does not count as copied.
     if (!layout?.previous) this.#configuration.copiedLayout = layoutNumber;
     this.#enter('member', effects);
   }

@@ -4,8 +4,8 @@ import type { ConfigId } from './configuration.js';
 import type { Incarnation } from './incarnation.js';
 
 /**
- * Names what a quorum is a majority of: these replicas, with the disks of this configuration. 16 hexadecimal digits; what
- * differs has another name (64 bits of SHA-256).
+ * Identifies a replica set together with its disks and the configuration id. A client counts replies towards one quorum
+ * only if they carry the same id. It is the first 16 hexadecimal digits of a SHA-256 hash.
  */
 export type QuorumId = string;
 
@@ -15,14 +15,18 @@ interface Disks {
   diskOf(node: NodeId): Incarnation | undefined;
 }
 
-/** The bases of one node's replica sets: worked out again only when a disk has changed. */
+/**
+ * Caches the quorum id of each replica set, and computes it again only when a disk or the configuration id has changed.
+ */
 export class QuorumIds {
   readonly #known = new Map<
     readonly NodeId[],
     { mark: ConfigId; identities: (Incarnation | undefined)[]; basis: QuorumId }
   >();
 
-  /** `replicas`: the same array for the same nodes. */
+  /**
+   * The quorum id of a replica set. The cache is keyed by array identity, so pass the same array for the same nodes.
+   */
   of(disks: Disks, replicas: readonly NodeId[]): QuorumId {
     const { mark } = disks;
     const known = this.#known.get(replicas);

@@ -16,19 +16,24 @@ export interface RecoveryOptions {
   readonly onlySealed?: boolean;
 }
 
-/** How far the copying from one peer is. */
+/** The progress of the copy from one peer. */
 interface Source {
-  /** The question that runs; a page counts only if it answers that one. */
+  /** The outstanding request. A page counts only if it answers this request. */
   request: RequestId;
-  /** The peer's life that the position belongs to. */
+  /**
+   * The incarnation (process run) of the peer in which the position `from` is valid. Undefined before the first page.
+   */
   incarnation: string | undefined;
   from: number;
   askedAt: Time;
-  /** How long its answer is waited for before it is asked again. */
+  /** How long to wait for the page before the request is sent again. */
   timeoutMs: number;
 }
 
-/** A peer that does not answer, because it lacks something itself, is asked at least this often. */
+/**
+ * The limit of the backoff between requests. A peer may stay silent for long, for example while it is recovering
+ * itself.
+ */
 const maxTimeoutMs = 10_000;
 
 /**
@@ -56,17 +61,17 @@ export class Recovery {
     this.#resendMs = resendMs;
   }
 
-  /** The peers of which everything is copied. */
+  /** The peers whose last page has arrived. */
   get copied(): ReadonlySet<NodeId> {
     return this.#copied;
   }
 
-  /** How far the copies that are still running have come, added up. */
+  /** The sum of the positions of all unfinished copies. An observer sees progress as a change of this number. */
   get position(): number {
     return [...this.#sources.values()].reduce((sum, { from }) => sum + from, 0);
   }
 
-  /** Whether the peer has sent a page. It does so only if it holds all that it should. */
+  /** Whether the peer has sent a page, which shows that it is admitted and has lost no data (see `Refill.supply`). */
   hasAnswered(peer: NodeId): boolean {
     return this.#disks.has(peer);
   }
@@ -77,8 +82,9 @@ export class Recovery {
   }
 
   /**
-   * One peer knows another one by a different disk than the one that sent pages. Releases up to 0.4.0 superseded disks
-   * outside the configuration, so its id does not rule that out.
+   * Whether one peer has sent pages from a disk other than the one that a second peer has on record for it. One of the
+   * two may then be superseded. Equal configuration ids do not rule this out, because releases up to 0.4.0 superseded
+   * disks without changing the configuration.
    */
   get isDisputed(): boolean {
     const named = [...this.#disks.values()].flatMap(({ peers }) => peers);
@@ -90,7 +96,9 @@ export class Recovery {
     return [...this.#disks.values()].some(({ isVoting }) => isVoting);
   }
 
-  /** Returns whether the page answers the question that runs. */
+  /**
+   * Returns whether the page answers the outstanding request to its sender. If so, notes which disks the page names.
+   */
   answered(from: NodeId, { request, identity, peers, isVoting }: Page): boolean {
     const source = this.#sources.get(from);
     if (!source || source.request.number !== request.number) return false;
@@ -99,23 +107,26 @@ export class Recovery {
     return true;
   }
 
-  /** From nothing on. */
+  /** Discards all progress, so that the copy from every peer starts again at the first page. */
   begin(): void {
     this.#copied.clear();
     this.#sources.clear();
     this.#disks.clear();
   }
 
-  /** A peer can be reached again: what it was asked before may be lost, or its answer. */
+  /**
+   * Makes the next `ask` repeat the outstanding request to this peer at once, because the request or its answer may be
+   * lost.
+   */
   linked(peer: NodeId): void {
     const source = this.#sources.get(peer);
     if (source) source.askedAt = Number.NEGATIVE_INFINITY;
   }
 
   /**
-   * Asks those in reach for their next page, again if they have not answered for a while. The question stays the same, so
-   * that a page which takes longer than that still counts, and it is repeated ever more rarely: each adds to what the page
-   * waits for.
+   * Requests the first page from each linked peer that has not been asked yet, and repeats the requests that have timed
+   * out. A repeated request keeps its id, so that a slow page still counts. The timeout doubles each time, because
+   * every repetition puts another page on a link that may already be slow.
    */
   ask(linked: ReadonlySet<NodeId>, effects: Effects<RegisterProtocol>, now: Time): void {
     for (const peer of this.#others) {
@@ -130,12 +141,13 @@ export class Recovery {
     }
   }
 
-  /** A page that `answered` the question is adopted: asks for the next one. */
+  /** Requests the next page, or marks the peer as copied after its last. The page must have passed `answered`. */
   paged(from: NodeId, page: Page, effects: Effects<RegisterProtocol>, now: Time): void {
     const source = this.#sources.get(from)!;
     const { timeoutMs } = source;
     if (source.incarnation !== undefined && source.incarnation !== page.incarnation) {
-      this.#askFor(from, { incarnation: undefined, from: 0, timeoutMs }, effects, now); // another incarnation has another order
+      // The peer has restarted, and may list its keys in another order, so the copy from it starts over.
+      this.#askFor(from, { incarnation: undefined, from: 0, timeoutMs }, effects, now);
     } else if (page.next !== undefined) {
       this.#askFor(from, { incarnation: page.incarnation, from: page.next, timeoutMs }, effects, now);
     } else {
@@ -176,10 +188,11 @@ interface Supplier extends Pick<Page, 'incarnation' | 'identity'> {
   readonly vote: Vote;
 }
 
-/** The answer to a peer that copies. */
+/** Builds the page of cells that answers a peer's `copy` request. */
 export function pageFor(peer: NodeId, { request, from, onlySealed }: Copy, supplier: Supplier, peers: Peer[]): Page {
   const { registers, limits, configuration, vote, incarnation, identity } = supplier;
-  // A new disk also needs the sealed keys that leave it, because it may have to hand them over.
+  // A replacement disk also gets the sealed keys that are moving away from its node, because their new replicas may
+  // have to copy them from it.
   const page = registers.page(from, limits, ({ replicas, isSealed = false }) =>
     onlySealed ? isSealed && replicas.includes(peer) : isSealed || replicas.includes(peer),
   );

@@ -8,8 +8,9 @@ import { pageFor, Recovery } from './recovery.js';
 import type { Standing } from './standing.js';
 
 /**
- * The rules for filling a disk that follows a lost or replaced one: who may supply pages, which pages count, and when
- * there are enough. `Recovery` does the asking.
+ * The rules for copying data onto a disk that takes the place of a lost or replaced one: which nodes may supply pages,
+ * which pages count, and when there are enough. The new disk must hold every completed write before it serves.
+ * `Recovery` sends the requests and tracks their progress.
  */
 export class Refill {
   readonly #options: MembershipOptions;
@@ -24,17 +25,20 @@ export class Refill {
     this.#recovery = new Recovery({ ...options, resendMs: options.timing.resendMs });
   }
 
-  /** Begins again, with the peers of a new layout. */
+  /** Restarts the copy with the peers of a new layout. */
   setMembers(members: readonly NodeId[]): void {
     this.#recovery = new Recovery({ ...this.#options, members, resendMs: this.#options.timing.resendMs });
   }
 
-  /** No page that has arrived so far counts towards the end. */
+  /**
+   * Restarts the copy from every peer. The cells that were already stored are kept, but their pages do not count as
+   * progress.
+   */
   restart(): void {
     this.#recovery.begin();
   }
 
-  /** Repeats the open question to this peer at the next tick. */
+  /** Repeats the outstanding page request to this peer at the next tick. */
   askAgain(peer: NodeId): void {
     this.#recovery.linked(peer);
   }
@@ -43,22 +47,30 @@ export class Refill {
     if (this.#isCopying) this.#recovery.ask(this.#registration.linked, effects, now);
   }
 
-  /** Answers unless something of this node's own may be lost, known already or still to be found out. */
+  /**
+   * Answers a request for a page, but only if this disk is admitted and known to the peers that both nodes share.
+   * Otherwise it may itself be the empty successor of a lost disk, and its pages would lack acknowledged writes.
+   */
   supply(to: NodeId, copy: Copy, effects: Effects<RegisterProtocol>): void {
     const standing = this.#standing;
     const shared = standing.others.filter((node) => copy.members.includes(node));
-    // A disk that has yet to copy records no founder, so it can confirm this one only after this page.
+    // Before the first change of layout, the requester's own confirmation is not required. A disk that is still copying
+    // records no introductions, so it learns of this disk only from this page.
     const common = this.#options.configuration.layout ? shared : shared.filter((node) => node !== to);
     const hasLostNothing = standing.isAdmitted && standing.isKnownTo(common);
     if (hasLostNothing) effects.to(to, pageFor(to, copy, this.#options, this.#registration.peers));
   }
 
-  /** Stores the disks that a page names, and its cells. Returns false if the page answers no open question. */
+  /**
+   * Records the disks that a page names, and stores its cells if this disk is `copying`. Returns false if the page
+   * answers no outstanding request.
+   */
   adopt(from: NodeId, page: Page, effects: Effects<RegisterProtocol>, now: Time): boolean {
     if (!this.#isCopying || !this.#recovery.answered(from, page)) return false;
     this.#registration.learn(from, page.identity, effects);
     this.#registration.learnFrom(page.peers, effects);
-    // Before the claim the sender still counts the lost disk, so the page only shows that it can supply.
+    // Until this disk has claimed its place, the sender may still complete writes with the former disk, so a copy could
+    // miss them. The page only shows that the sender is able to supply a copy.
     if (this.#standing.state === 'lost') return true;
     this.#recovery.paged(from, page, effects, now);
     this.#options.registers.adoptAll(page.cells, effects);
@@ -71,8 +83,9 @@ export class Refill {
   }
 
   /**
-   * Whether a lost disk may claim its node's place. That is final, and until then the former disk may return. So it waits until
-   * every peer can supply pages, except those that have never had a disk.
+   * Whether this `lost` disk may claim its node's place. A claim shuts out the former disk, which could otherwise still
+   * return with its data, so it is made only when the copy can succeed. Every peer that is known to have had a disk
+   * must have sent a page, and the senders must be enough to copy from.
    */
   get mayClaim(): boolean {
     const canSupply = (peer: NodeId): boolean => this.#recovery.hasAnswered(peer);
@@ -82,13 +95,18 @@ export class Refill {
 
   get isComplete(): boolean {
     const { others, hasKeys, isNamed } = this.#standing;
-    // Copying is also what makes a majority know of the replacement. Without peers nobody would, so the former disk could get
-    // keys from a later layout, and acknowledge writes. A layout that gives keys to this very disk rules that out.
+    // A node without peers has nothing to copy, but copying is also how a majority learns of the replacement. If the
+    // replacement ended unnoticed, a later layout could give keys to the former disk, which would then acknowledge
+    // writes. So it ends only once a layout names this disk and gives it keys.
     if (others.length === 0) return hasKeys && isNamed;
     return this.#areEnough((peer) => this.#recovery.copied.has(peer));
   }
 
-  /** A choice needs a majority of each replica set, so the former disk has helped with none if these peers have not even promised. */
+  /**
+   * Whether it is certain that this node's former disk has not helped to choose the next layout. A choice needs
+   * promises from a majority of each replica set, so one of the peers that supplied pages would have reported that a
+   * vote has begun.
+   */
   get rulesOutFormerVote(): boolean {
     return !this.#recovery.isVoting;
   }

@@ -21,7 +21,10 @@ interface Waiting {
   readonly arrived: Time;
 }
 
-/** Keeps and spreads what is known of replacements, and begins those that the operator or a lost disk asks for. */
+/**
+ * Stores the known disk replacements and sends them to peers. Also creates them, for the operator's command or a lost
+ * disk's claim.
+ */
 export class Replacements {
   readonly #self: NodeId;
   readonly #standing: ReplacementsOptions['standing'];
@@ -43,7 +46,7 @@ export class Replacements {
     this.#layouts = layouts;
   }
 
-  /** What was known in an earlier incarnation. */
+  /** Loads a stored replacement at startup. */
   recover(replacement: Replacement): void {
     this.#configuration.merge([replacement]);
   }
@@ -88,8 +91,9 @@ export class Replacements {
   }
 
   /**
-   * Sends this disk's claim to all peers, and takes it only when one of them sends it back. A claim that no peer has stored
-   * thus ends with the process, and cannot supersede a disk at some later start.
+   * Sends all peers the replacement by which this disk claims its node's place. This node does not store the claim
+   * until a peer sends it back. A claim that no peer has received thus ends with the process, and cannot supersede
+   * another disk at some later start.
    */
   claim(disk: Incarnation, effects: Effects<RegisterProtocol>): void {
     const { message } = this.#configuration;
@@ -98,7 +102,10 @@ export class Replacements {
     effects.toAll(this.#standing.others, { ...message, replacements: [...others, this.#claim] });
   }
 
-  /** The replacement that a command is for; undefined: it is refused, and answered. */
+  /**
+   * Validates a `replace` command, and returns the replacement to store. The command is answered when the new disk has
+   * finished copying. An invalid command is answered with an error at once, and the result is undefined.
+   */
   begin(
     id: OperationId,
     command: ReplaceCommand,
@@ -122,7 +129,10 @@ export class Replacements {
     return replacement;
   }
 
-  /** Asks those in reach who are not done yet, and answers who has waited for too long. */
+  /**
+   * Resends the configuration to each linked node whose replacement is unfinished, so that it answers if it has
+   * finished. Fails the `replace` commands that have waited for `replaceMs`.
+   */
   tick(linked: ReadonlySet<NodeId>, effects: Effects<RegisterProtocol>, now: Time): void {
     if (now - this.#askedAt >= this.#timing.resendMs) {
       this.#askedAt = now;
@@ -138,7 +148,10 @@ export class Replacements {
     });
   }
 
-  /** A release up to 0.4.0 sends a claim back as the operator's replacement. */
+  /**
+   * Restores `isClaim` on this disk's own claim. A peer of a release up to 0.4.0 drops that flag when it sends the
+   * claim back.
+   */
   #recogniseClaim(replacement: Replacement): Replacement {
     const isOwnClaim = replacement.disk === this.#claim?.disk && replacement.version === this.#claim.version;
     return isOwnClaim ? { ...replacement, isClaim: true } : replacement;

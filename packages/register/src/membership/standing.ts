@@ -1,3 +1,14 @@
+// Decides whether this disk may take part in quorums, and which disks of its peers may. Two majorities are only sure to
+// share a write if no node answers from a disk that has forgotten it. `membership.ts` describes how a new disk gets
+// admitted.
+//
+// Terms used here:
+//
+// - A *peer* is a node that shares a replica set with this one. A *group* is all nodes that such sharing connects.
+// - A peer *confirms* a disk by answering that it has stored the disk's identity, which is then *on record*.
+// - A *founder* is an initial member. A disk *has a history* once it is tied to a cluster id.
+// - The *mark* is the configuration id, which changes with every replacement and every stage of a layout.
+// - The *hello* is the handshake of a link.
 import { compareNatural, quorumSize } from '@synod/kernel';
 import type { Admission, ClusterView, Machine, NodeId, Protocol, SynodError } from '@synod/kernel';
 import { notReady } from '../checks.js';
@@ -15,17 +26,21 @@ import type { MembershipOptions } from './membership-options.js';
 export type ClusterIdSource = Parameters<NonNullable<Machine<Protocol>['useIdSource']>>[0];
 
 /**
- * Where this node stands in its cluster, and what follows from that: what it may serve, what it claims, and which disks
- * it counts. It sends and stores nothing, and only `Membership` changes it.
+ * This node's state of admission, and what follows from it: which replica sets the node may serve, what it states in a
+ * handshake, and which disks of peers it counts. This class sends and stores nothing. `Membership` changes its state.
  *
- * One rule says who must know what: **a majority of each replica set**. A disk serves a set only when a majority of it knows
- * that disk, and the first disk of a node even waits for all. A replacement ends only when a majority of each of its sets has
- * supplied copies, and so knows of it. A layout is chosen, and opened, only by a majority of each set, so it meets every such
- * replacement and every earlier vote, and it travels with those replacements. A node without keys is in no set, so nothing may
- * rest on it: it is always ready, it takes no cluster id, its vote is never enough, and its replacement does not end.
+ * Every decision rests on one rule: **a fact counts only when a majority of each affected replica set knows it.**
+ *
+ * - A disk serves a set only when a majority of that set knows the disk. An initial member waits for all other
+ *   replicas.
+ * - A replacement ends only when a majority of each of the node's sets has supplied copies, and so knows of it.
+ * - A layout is chosen and opened only by a majority of each set. Some node in it therefore knows of each finished
+ *   replacement and of each earlier choice, and the layout is passed on together with those replacements.
+ * - A node without keys is in no set, so nothing may depend on it. It is always ready and takes no cluster id. Its vote
+ *   is never enough, and a replacement of it does not end.
  *
  * The disk that counts for a node is the one that its latest replacement names. Without one, it is the one that the layout
- * names, or that all peers have confirmed at the founding. Every other disk must become a replacement before it serves.
+ * names, or that all peers have confirmed at the bootstrap. Every other disk must become a replacement before it serves.
  *
  * | state | stored as | serves | supplies pages | claims in its hello |
  * | --- | --- | --- | --- | --- |
@@ -46,15 +61,15 @@ export type ClusterIdSource = Parameters<NonNullable<Machine<Protocol>['useIdSou
  */
 export class Standing {
   state: MemberState;
-  /** This disk has recovered under a release up to 0.4.0. */
+  /** Whether this disk took a lost disk's place under a release up to 0.4.0, which stored no replacement for that. */
   isHealed = false;
-  /** The layout names this disk. */
+  /** Whether the current layout lists this node with this disk's identity. */
   isNamed = false;
   /** The peers. Under a layout, these are the nodes that share a replica set with this one. */
   others: readonly NodeId[];
   /** The replicas of each set that this node belongs to; undefined if it is not known which sets there are. */
   ownSets: readonly (readonly NodeId[])[] | undefined;
-  /** Undefined if no loop runs this machine. */
+  /** Tells whether this disk can get a cluster id yet. The kernel's loop sets it, so it is undefined without a loop. */
   idSource: ClusterIdSource | undefined;
   /** The nodes that shared keys connect with this one. Undefined if it is not known which sets there are. */
   #group: Group | undefined;
@@ -79,7 +94,10 @@ export class Standing {
     this.#registration = registration;
   }
 
-  /** Returns this node and its peers, in natural order. While a layout is sealed, its former sets count as well. */
+  /**
+   * Derives this node's replica sets, peers and group from a layout. While the layout is sealed, the sets of the
+   * previous one count as well. Returns this node and its peers, in natural order.
+   */
   setLayout(layout: Layout): NodeId[] {
     const self = this.#self;
     const sets = setsIn(layout, layout.previous).map(replicasOf);
@@ -109,12 +127,12 @@ export class Standing {
     return this.#group?.has(node) ?? true;
   }
 
-  /** Whether it is a replica of any key, or was until a sealed layout. */
+  /** Whether this node is a replica of any key, counting the keys that a sealed layout is still moving away from it. */
   get hasKeys(): boolean {
     return this.ownSets?.length !== 0;
   }
 
-  /** With whom this node serves registers: the others of each replica set. */
+  /** For each replica set of this node, the other nodes in it. If the sets are unknown, all peers count as one set. */
   get otherReplicas(): readonly (readonly NodeId[])[] {
     return this.ownSets?.map((replicas) => replicas.filter((node) => node !== this.#self)) ?? [this.others];
   }
@@ -124,37 +142,47 @@ export class Standing {
     return node === this.#self ? this.#identity : this.#registration.identityOf(node);
   }
 
-  /** This disk was given to the node in place of another one. */
+  /** Whether the latest replacement of this node names this disk. */
   get isReplacement(): boolean {
     return this.#configuration.of(this.#self)?.disk === this.#identity;
   }
 
-  /** The node had another disk before this one. What it issued there may surface at any time. */
+  /**
+   * Whether this node had another disk before. Unfinished writes of that disk may still be on a minority or in flight,
+   * with timestamps that this disk has never seen.
+   */
   get hadAnother(): boolean {
     return this.isReplacement || this.isHealed;
   }
 
-  /** Whether this disk has nothing left to copy, and belongs to the history of its layout if it has one. */
+  /** Whether this disk is a `member` and, if it has a layout, has also got the cluster id. */
   get isAdmitted(): boolean {
     const { layout, isInHistory } = this.#configuration;
     return this.state === 'member' && (!layout || isInHistory);
   }
 
-  /** A disk that a configuration names is known to all who have that one, and nobody else counts what it says. */
+  /**
+   * Whether all these nodes accept this disk as this node's. An initial member needs a confirmation from each. A disk
+   * that a replacement or the layout names needs none: every node with the same configuration id knows it, and no other
+   * node forms a quorum with it.
+   */
   isKnownTo(nodes: readonly NodeId[]): boolean {
     if (this.#configuration.of(this.#self)) return this.isReplacement;
     return this.isNamed || this.#registration.isKnownTo(nodes);
   }
 
-  /** Whether it may serve all its sets. */
+  /**
+   * Whether this disk is admitted and known to the other replicas of all its sets. A node without keys is always ready.
+   */
   get isReady(): boolean {
     if (!this.hasKeys) return true;
     return this.isAdmitted && this.otherReplicas.every((others) => this.isKnownTo(others));
   }
 
-  /** Whether this node may answer questions about registers of this set, and ask its own. */
+  /** Whether this node may answer requests for the registers of this set, and coordinate operations on them. */
   mayServe(set: ReplicaSet): boolean {
-    // The confirmations of any other set bring a cluster id with them. This one needs none, and so must wait for the id itself.
+    // A disk must have a cluster id before it serves. Normally it gets one with the confirmations of the set's other
+    // replicas. If this node is the only replica, there are none to wait for, so the id is checked directly.
     if (set.others.length === 0 && this.#group && !this.hasHistory) return false;
     return this.isAdmitted && !set.isSealed && this.isKnownTo(set.others);
   }
@@ -165,8 +193,9 @@ export class Standing {
   }
 
   /**
-   * What this disk claims in its hello. A replacement claims nothing, because the mark says which disk counts. A layout that
-   * names this disk lets it serve without an introduction, so it also claims towards all nodes that a layout may admit it to.
+   * The statement that this disk makes in a link's handshake: its identity, the peers that have confirmed it (`by`),
+   * and the nodes with which a layout may let it serve unconfirmed (`namedTo`). Undefined for a disk that is not a
+   * member, and for a replacement, which the configuration id in each request already identifies.
    */
   get admission(): Admission | undefined {
     if (this.state !== 'member' || this.isReplacement) return undefined;
@@ -174,7 +203,8 @@ export class Standing {
     const namedTo = all.filter((node) => node !== this.#self && (this.isNamed || !this.isPeer(node)));
     let admission: Admission = { identity: this.#identity, by: this.#registration.knownTo };
     if (namedTo.length > 0) admission = { ...admission, namedTo };
-    // This disk may have been superseded before it recovered, and an outdated disk of a peer may remember only that.
+    // This disk may have been superseded and then recovered, and an outdated disk of a peer may remember only the
+    // first. Naming the peers' disks lets such a peer see that it may be outdated itself (see `isSuperseded`).
     if (this.isHealed) admission = { ...admission, peerDisks: this.#peerDisks };
     return admission;
   }
@@ -184,31 +214,38 @@ export class Standing {
   }
 
   /**
-   * Whether this disk must wait for more of its group before anything may give it a history, and with that a cluster id.
-   * Until then it only answers introductions. The rule is in the kernel's `group-bootstrap.ts`.
+   * Whether this disk must meet more nodes of its group before it can get a cluster id. Until then it only answers
+   * introductions, because any other message could tie it to a cluster. The rule is in the kernel's
+   * `group-bootstrap.ts`.
    */
   get awaitsGroup(): boolean {
     return this.idSource?.isIdAvailable() === false;
   }
 
-  /** See `Machine.hasHistory`. An initial member has one before it serves any set. */
+  /**
+   * Whether this disk is tied to a cluster, and so needs a cluster id (see `Machine.hasHistory`). For an initial member
+   * this becomes true as its peers confirm it.
+   */
   get hasHistory(): boolean {
     if (this.#configuration.layout) return this.#configuration.isInHistory;
     if (!this.hasKeys) return false;
     if (this.#configuration.replacements.length > 0) return true;
     if (this.state !== 'member') return this.state === 'lost' && this.#registers.size > 0;
     const confirmations = this.#registration.knownTo.length;
-    // A restored disk has cells before it has served, and takes its id as soon as a majority of its peers knows it.
+    // An empty disk needs the confirmations of all peers. A disk that was restored from a backup already has cells, and
+    // needs only enough peers to make a majority with it.
     const needed = this.#registers.size > 0 ? quorumSize(this.others.length + 1) - 1 : this.others.length;
     if (confirmations >= needed) return true;
-    // In a known group, a confirmation is accepted only once an id is available, so the first complete set may bring that id.
+    // If the group is known, it is enough that one replica set has fully confirmed this disk. Confirmations are ignored
+    // until a cluster id is available (`awaitsGroup`), so the disk can take that id here.
     if (!this.#group || confirmations === 0) return false;
     return this.otherReplicas.some((others) => this.#registration.isKnownTo(others));
   }
 
   /**
-   * Whether this node may begin a replacement. That gives a history to a disk without one, so such a disk must first be
-   * known to its peers. Otherwise the successor of a lost disk would found a cluster of its own.
+   * Whether this node may accept the operator's command to replace a peer. Storing a replacement ties a disk to a
+   * cluster id, so a disk without one must first be confirmed by enough peers. Otherwise an empty disk that stands in
+   * for a lost one would bootstrap a cluster of its own.
    */
   get mayReplace(): boolean {
     if (this.state !== 'member') return false;
@@ -219,10 +256,14 @@ export class Standing {
     return this.#registration.knownTo.length >= Math.min(forMajority, withoutReplacedNode);
   }
 
-  /** Whether this node records the first disk that a peer introduces. Under a layout, such a peer must claim its place. */
+  /**
+   * Whether this node records the first disk that a peer introduces, and so takes the peer for an initial member. That
+   * ends with the first change of layout, after which an unknown disk must claim its place as a lost one does.
+   */
   get recordsFounders(): boolean {
     if (this.#configuration.layout) return false;
-    // It does not know whom its former disk knew, and must not let empty disks into a history that it has yet to copy.
+    // A disk that has the cluster id but has yet to copy lacks its former disk's records of the peers. It could take a
+    // peer's empty disk for that peer's first one, and so admit it without data.
     return this.state === 'member' || !this.hasHistory;
   }
 
@@ -251,27 +292,35 @@ export class Standing {
   }
 
   /**
-   * A founder follows only disks that have recorded it, so that an old disk cannot draw it into another history. A peer of
-   * release 0.4.0 or earlier does not name its disk, and is believed.
+   * Whether this node is bootstrapping, and must distrust a configuration from this disk of a peer. It trusts only a
+   * disk that it has on record and that has confirmed it, so that a disk left over from an earlier cluster cannot draw
+   * it into that cluster. A peer of release 0.4.0 or earlier does not name its disk, so only its confirmation is
+   * checked.
    */
   isStranger(peer: NodeId, disk: Incarnation | undefined): boolean {
     const isOtherDisk = disk !== undefined && disk !== this.diskOf(peer);
     return this.isBootstrapping && (isOtherDisk || !this.#registration.isKnownTo([peer]));
   }
 
-  /** Whether the disk of a peer must be refused for good. `knownAs` is the disk by which it knows this node. */
+  /**
+   * Whether a peer's disk must be refused permanently, because this node admitted a successor under a release up to
+   * 0.4.0. `knownAs` is the disk that the peer has on record for this node.
+   */
   isSuperseded(peer: NodeId, identity: Incarnation, knownAs?: Incarnation): boolean {
-    // Each knows the other by another disk, so neither can tell which is out of date. See `counts`.
+    // The peer has another disk on record for this node, so this disk may be the outdated one. The peer is therefore
+    // not refused, and `counts` decides whether it takes part in quorums.
     if (knownAs !== undefined && knownAs !== this.#identity) return false;
     return !this.#configuration.of(peer) && this.#registration.hasSuperseded(peer, identity);
   }
 
   /**
-   * Whether a peer that claims this admitted disk may be part of a quorum. A node that never met a superseded disk cannot tell
-   * which of the two of them is out of date, so it does not refuse that disk, but it does not count it either.
+   * Whether a peer's reads, writes and replies are accepted. `claimed` is the disk that the peer named in its
+   * handshake. If another disk is on record, this node cannot tell whether the peer or the record is out of date, so it
+   * keeps the link but ignores those messages.
    */
   counts(peer: NodeId, claimed: Incarnation | undefined): boolean {
-    // For a peer that was replaced, the mark of each message says which disk counts.
+    // A replaced peer needs no check here, because the configuration id in each request already shuts out its former
+    // disk.
     if (claimed === undefined || this.#configuration.of(peer)) return true;
     return claimed === (this.#registration.identityOf(peer) ?? claimed);
   }

@@ -1,8 +1,8 @@
 import type { Timestamp } from '../timestamp.js';
 
-/** A value and when it was written, as messages carry it. */
+/** A register's value, together with the timestamp of the write that set it. */
 export interface Cell extends Timestamp {
-  /** Undefined: a tombstone. The register was deleted, and keeps the timestamp of that for ever. */
+  /** Undefined in a tombstone, which marks a deleted register and keeps the timestamp of the deletion. */
   readonly value: Uint8Array | undefined;
 }
 

@@ -3,27 +3,35 @@ import type { Cell } from './cell.js';
 import { isNewer, type Timestamp } from '../timestamp.js';
 import { Values } from './values.js';
 
-/** One incarnation of one writer, and the number of a replica set: what a million cells have in common. */
+/**
+ * The fields that many cells have in common, and that are kept only once: writer, incarnation and replica set number.
+ */
 interface Origin extends Pick<Timestamp, 'writer' | 'incarnation'> {
   readonly set: number;
 }
 
 /**
- * Cells by key, in columns: no cell is an object, and to write one again changes no hash table. With a key of 16 characters and a
- * value of 16 bytes each takes about 130 bytes. A key is never removed, so its place in the order of arrival lasts.
+ * A compact map from keys to cells. Each field has its own array, indexed by the key's *place*, which is its position
+ * in insertion order. A cell thus needs no object, and overwriting it changes no hash table. With a key of 16
+ * characters and a value of 16 bytes, a cell takes about 130 bytes. Keys are never removed, so places are stable.
  */
 export class Cells {
   readonly #places = new Map<string, number>();
   readonly #keys: string[] = [];
-  /** These two lie outside of V8's heap, which takes a multiple of what lives in it. */
+  /**
+   * Counters and origin numbers are in typed arrays, outside V8's heap, because that heap grows to several times its
+   * live data.
+   */
   #counters = new Float64Array(2);
   #originNumbers = new Uint32Array(2);
   readonly #values = new Values();
   readonly #origins: Origin[] = [];
   readonly #knownOrigins = new Map<string, number>();
-  /** Cells that come one after the other are nearly always of one origin. */
+  /**
+   * The origin that was last looked up. It is tried early, because consecutive cells nearly always have the same one.
+   */
   #lastOrigin = 0;
-  /** What was looked at last: one step of a node looks at one cell several times. */
+  /** Caches the last lookup of a key, because one step of a node accesses the same cell several times. */
   #lastKey: string | undefined;
   #lastPlace: number | undefined;
 
@@ -31,12 +39,15 @@ export class Cells {
     return this.#keys.length;
   }
 
-  /** In order of arrival. */
+  /** All keys, in insertion order. */
   get keys(): readonly string[] {
     return this.#keys;
   }
 
-  /** Instead of the one that the key had, which must be older. Its value is copied. Returns its place in the order of arrival. */
+  /**
+   * Stores a copy of the cell, which must be newer than the key's current one. Returns the key's index in insertion
+   * order.
+   */
   keep(key: string, set: number, cell: Cell): number {
     invariant(this.#rises(key, cell), 'the timestamp of a cell only rises');
     const place = this.#placeOf(key) ?? this.#add(key);
@@ -46,7 +57,7 @@ export class Cells {
     return place;
   }
 
-  /** Number of its replica set; undefined: there is no such cell. */
+  /** The number of the replica set under which the key was stored, or undefined if the key has no cell. */
   setOf(key: string): number | undefined {
     const place = this.#placeOf(key);
     return place === undefined ? undefined : this.#originAt(place).set;
@@ -71,7 +82,10 @@ export class Cells {
     return { counter: this.#counters[place]!, writer, incarnation, value: this.#values.get(place) };
   }
 
-  /** The counter nearly always decides, and needs no object. */
+  /**
+   * Whether the timestamp is newer than the key's current one. The counters are compared first, which usually avoids an
+   * allocation.
+   */
   #rises(key: string, timestamp: Timestamp): boolean {
     const place = this.#placeOf(key);
     if (place === undefined || timestamp.counter > this.#counters[place]!) return true;
@@ -84,7 +98,10 @@ export class Cells {
     return (this.#lastPlace = this.#places.get(key));
   }
 
-  /** The key that was looked at last. */
+  /**
+   * Appends a new key, and returns its place. `#placeOf` must just have looked it up, because this updates that cached
+   * result.
+   */
   #add(key: string): number {
     const place = this.#keys.push(key) - 1;
     this.#places.set(key, place);
@@ -99,7 +116,10 @@ export class Cells {
     return this.#origins[this.#originNumbers[place]!]!;
   }
 
-  /** Returns the number of an origin. `former` is the likely one. */
+  /**
+   * Returns the index of an origin in `#origins`, and adds it if it is new. `former`, the cell's previous origin, is
+   * tried first.
+   */
   #numberOf(set: number, timestamp: Timestamp, former: number): number {
     if (isOrigin(this.#origins[former], set, timestamp)) return former;
     if (isOrigin(this.#origins[this.#lastOrigin], set, timestamp)) return this.#lastOrigin;

@@ -9,7 +9,7 @@ export type RegisterRecord =
   | NodeRecord
   /** The identity of a peer's disk, or of one that was superseded. */
   | { readonly kind: 'peer'; readonly identity: Incarnation }
-  /** The peer knows this disk, durably. */
+  /** The peer that the key names has confirmed that it has stored this disk's identity. */
   | { readonly kind: 'known' }
   /** Only releases up to 0.4.0 write this: the disk began empty, though peers knew the node, and was filled from them. */
   | { readonly kind: 'healed' }
@@ -32,10 +32,10 @@ export interface NodeRecord {
   readonly kind: 'node';
   /** The identity that this disk got at its first use. */
   readonly identity: Incarnation;
-  /** Written again at every start, before anything is sent. */
+  /** The random id of the current process run. It is stored at every start, before anything is sent. */
   readonly incarnation: Incarnation;
   readonly standing: MemberState;
-  /** Absent until the node has to do with a change of layout. */
+  /** Absent until the node first votes on a change of layout, or learns of one. */
   readonly layouts?: StoredLayouts | undefined;
 }
 
@@ -72,7 +72,7 @@ export function rememberedCellKey(key: string, place: number): string {
   return remembered[slot + 1]!;
 }
 
-/** The node, number or register that ends a key of storage. */
+/** Decodes the last segment of a storage key, such as a node's name, a set's number or a register's key. */
 export function nameInKey(key: string): string {
   return decodeURIComponent(key.slice(key.lastIndexOf('/') + 1));
 }
@@ -120,7 +120,7 @@ export const registerRecordCodec: RecordCodec<RegisterRecord> = {
   },
 };
 
-/** Cells that are written one after the other are nearly always of one incarnation of one writer. */
+/** Caches the last encoded writer and incarnation, because consecutive cells nearly always have the same ones. */
 let lastIncarnation: (Pick<Timestamp, 'writer' | 'incarnation'> & { readonly bytes: Uint8Array }) | undefined;
 
 function bytesOfIncarnation({ writer, incarnation }: Timestamp): Uint8Array {

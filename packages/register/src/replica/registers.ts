@@ -15,15 +15,19 @@ export interface CellPage {
 }
 
 /**
- * The cells that this node holds. All of them are in memory, in little of it: a million registers of 16 bytes take about
- * 130 MB. A key is never removed, so positions in the order of arrival last as long as the process.
+ * The cells that this node holds. All are kept in memory, where a million registers of 16 bytes take about 130 MB. A
+ * key is never removed, so its position in insertion order, by which pages are requested, is stable until the process
+ * ends.
  */
 export class Registers {
   readonly #sets: ReplicaSets;
   readonly #storedSets = new Set<number>();
   readonly #replicaSetOf: (key: string) => Replication | undefined;
   readonly #cells = new Cells();
-  /** Set once the layout has changed. From then on, a cell's own set only says where it was last written. */
+  /**
+   * Looks up a key's replica set in the current layout. Undefined until the layout first changes. It then overrides the
+   * set number that is stored with each cell, which may be out of date.
+   */
   #setInLayout: ((key: string) => ReplicaSet | undefined) | undefined;
 
   constructor(self: NodeId, members: readonly NodeId[], replicaSetOf: (key: string) => Replication | undefined) {
@@ -77,7 +81,7 @@ export class Registers {
     return this.#cells.size;
   }
 
-  /** Undefined: no such register is configured. */
+  /** The replica set of a key, or undefined if no such register is configured. */
   setOf(key: string): ReplicaSet | undefined {
     if (this.#setInLayout) return this.#setInLayout(key);
     const number = this.#cells.setOf(key);
@@ -94,7 +98,7 @@ export class Registers {
     return this.#cells.cell(key);
   }
 
-  /** Takes a cell if it is newer than the own one: what is stored never goes back. */
+  /** Stores a cell if it is newer than the one that this node holds, so that a register's timestamp never decreases. */
   adopt(key: string, set: ReplicaSet, cell: Cell, effects: Effects<RegisterProtocol>): void {
     if (!isNewer(cell, this.#cells.timestamp(key))) return;
     if (!this.#storedSets.has(set.number)) {
@@ -115,7 +119,10 @@ export class Registers {
     }
   }
 
-  /** Cells from a position on, of the registers whose set is wanted. */
+  /**
+   * Returns one page of cells, starting at position `from` in insertion order. It skips the keys whose set fails
+   * `isWanted`.
+   */
   page(from: number, limits: Limits, isWanted: (set: ReplicaSet) => boolean): CellPage {
     const cells: KeyedCell[] = [];
     const last = Math.min(this.size, from + limits.pageCells);

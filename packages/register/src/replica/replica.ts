@@ -12,14 +12,16 @@ import type { ReplicaSet } from '../replica-set.js';
 import type { Timestamp } from '../timestamp.js';
 
 /**
- * The most bytes of values in the reply to one message, plus one more value. A node that is behind cannot know how much
- * it asks for, and a complete reply could arrive too late every time. It gets the rest when it asks again.
+ * The limit on the bytes of values in the replies to one read message, which one last value may exceed. A node that is
+ * behind cannot know how much data it is asking for, and an unlimited reply could time out on every attempt. The
+ * requests that are left out are answered when it resends them.
  */
 const maxReplyBytes = 4 * 1024 * 1024;
 
 /**
- * Holds copies and answers about them. (Algorithms 4.6 and 4.7: upon READ, reply with the value; upon WRITE, adopt what
- * is newer and acknowledge.) What it answers is durable: the loop releases no answer before.
+ * Answers the read and write requests of other nodes. A read gets this node's cell. A write is stored if it is newer,
+ * and acknowledged in any case. Every answer describes durable state, because the kernel's loop sends a step's messages
+ * only after its writes are synced. (Cachin, Guerraoui, Rodrigues, algorithms 4.6 and 4.7.)
  */
 export class Replica {
   readonly #self: NodeId;
@@ -54,13 +56,17 @@ export class Replica {
     for (const list of values.all) effects.to(from, { type: 'value', incarnation, items: list });
   }
 
-  /** The same to somebody who is no node, and so has no configuration: replies say in which one they count. */
+  /**
+   * Answers a client that reads from the replicas directly. A client has no configuration id to check, so each reply
+   * carries a quorum id (`basis`), and the client counts only replies with equal ids.
+   */
   consult({ keys, timestampOnly }: ConsultCommand): (ReplicaReply | undefined)[] {
     let bytes = 0;
     return keys.map((key) => {
       const set = validateKey(key) ? undefined : this.#registers.setOf(key);
       if (!set?.isHere || !this.#membership.standing.mayServe(set)) return undefined;
-      // A client cannot tell that this disk is a backup. Only peers can.
+      // This disk may be an outdated backup, which only peers can detect, in the handshake. So clients get no reply
+      // until a majority of the set has accepted the disk since this start.
       if (!this.#membership.registration.hasMetMajority(set.others)) return undefined;
       const { length: replicas } = set.replicas;
       const basis = this.#quorumIds.of(this.#membership.standing, set.replicas);
@@ -74,7 +80,10 @@ export class Replica {
     });
   }
 
-  /** Acknowledges what it holds already, too: the imposer waits for a majority that holds this or something newer. */
+  /**
+   * Stores the cells that are newer than this node's. Older ones are acknowledged too, because the sender only needs a
+   * majority that holds its cell or a newer one.
+   */
   write(from: NodeId, { incarnation, mark, items }: WriteMessage, effects: Effects<RegisterProtocol>): void {
     if (!this.#membership.agrees(from, mark, effects)) return;
     const acknowledged: Item[] = [];
@@ -87,7 +96,10 @@ export class Replica {
     if (acknowledged.length > 0) effects.to(from, { type: 'ack', incarnation, items: acknowledged });
   }
 
-  /** Undefined: nothing may be answered. A register that this node does not hold is no reason to stop, nor to agree. */
+  /**
+   * The key's replica set, if both this node and the sender are in it and this node may serve it. Otherwise undefined,
+   * and the request is ignored.
+   */
   #sharedSet(from: NodeId, key: string): ReplicaSet | undefined {
     const set = this.#registers.setOf(key);
     if (!set?.isHere || !set.replicas.includes(from) || !this.#membership.standing.mayServe(set)) return undefined;
@@ -97,6 +109,7 @@ export class Replica {
 
 function withoutValue(timestamp: Timestamp | undefined): Cell | undefined {
   if (!timestamp) return undefined;
-  const { counter, writer, incarnation } = timestamp; // to spread it and add a field is slow in V8
+  // The fields are copied by name, because spreading an object and adding a field is slow in V8.
+  const { counter, writer, incarnation } = timestamp;
   return { counter, writer, incarnation, value: undefined };
 }

@@ -1,21 +1,28 @@
 import { growArray } from '@synod/kernel';
 
-/** The bytes of a slot. The first describes its content, and the others hold a short value. */
+/** The size of a slot in bytes. Its first byte is the value's length or a marker, and the others hold a short value. */
 const slotBytes = 32;
 const longestShort = slotBytes - 1;
-/** In place of a length. */
+/** Markers for a slot's first byte, in place of a length: the value is kept in `#long`, or the register was deleted. */
 const [long, tombstone] = [0xfe, 0xff];
 
 /**
- * The values of cells, by their places. A small `Uint8Array` takes 200 bytes, so none rests as one. A short value lies in a slot outside
- * of V8's heap: to write it makes nothing that the collector would have to move. A long one rests as a text of one character a byte.
+ * Stores the values of cells compactly, by cell index. Even a small `Uint8Array` takes 200 bytes, so no value is kept
+ * as one. A short value is copied into a fixed slot of one large buffer outside V8's heap, which makes no work for the
+ * garbage collector. A long value is kept as a Latin-1 string, with one character for each byte.
  */
 export class Values {
   #slots = new Uint8Array(2 * slotBytes);
-  /** Only as long as it must be. */
+  /**
+   * The values that do not fit into a slot, by cell index. The array grows only up to the highest index that has needed
+   * it.
+   */
   readonly #long: (string | undefined)[] = [];
 
-  /** Copies it. `place`: one that was set before, or the next. `value` undefined: a tombstone. */
+  /**
+   * Stores a copy of the value, or a tombstone if it is undefined. `place` must be an index in use, or the next free
+   * one.
+   */
   set(place: number, value: Uint8Array | undefined): void {
     const at = place * slotBytes;
     if (at === this.#slots.length) this.#slots = growArray(this.#slots, 2);
@@ -28,12 +35,13 @@ export class Values {
       slots.set(value, at + 1);
     } else {
       slots[at] = long;
-      while (this.#long.length < place) this.#long.push(undefined); // with wide gaps V8 makes a hash table of it
+      // Gaps are filled, because V8 turns an array with wide gaps into a hash table.
+      while (this.#long.length < place) this.#long.push(undefined);
       this.#long[place] = asText(value);
     }
   }
 
-  /** A copy. */
+  /** Returns a copy of the value at this index, or undefined for a tombstone. */
   get(place: number): Uint8Array | undefined {
     const slots = this.#slots;
     const at = place * slotBytes;
@@ -46,7 +54,10 @@ export class Values {
   }
 }
 
-/** V8 keeps arrays up to this length within its heap, and moves one out, slowly, when its memory is asked for. */
+/**
+ * Values of up to 64 bytes are converted through this buffer. V8 keeps such small typed arrays inside its heap, and
+ * reading their `buffer` property would force a slow move out of it.
+ */
 const scratch = Buffer.allocUnsafeSlow(64);
 
 function asText(value: Uint8Array): string {

@@ -2,7 +2,14 @@
 import type { Ceiling } from '@synod/simulator/internal/excuses';
 import type { ReadResult, RegisterResult } from '../protocol.js';
 
-/** How requests can end. `agreed`: read from the replicas. `failed`: it did not happen. `unknown`: it may have happened. `finished`: a server has opened a layout. */
+/**
+ * The outcomes that a run counts. The less obvious ones are:
+ *
+ * - `agreed`: a client read from the replicas directly, and their replies matched.
+ * - `failed`: the request certainly had no effect. `unknown`: it failed, but may have had an effect.
+ * - `applied`: a change of layout succeeded. `outvoted`: another change was chosen in its place.
+ * - `finished`: a server opened a sealed layout by itself.
+ */
 export const registerAnswers = [
   'read',
   'agreed',
@@ -16,12 +23,18 @@ export const registerAnswers = [
 ] as const;
 
 /**
- * What only some runs count. `readded`: a node that was replaced and removed has come back on an empty disk. `abandoned`: a
- * node has stopped for good, and was replaced. `overlapping`: a disk was lost while another node had none.
+ * Events that occur only in some runs.
+ *
+ * - `readded`: a node that was replaced and removed has come back on an empty disk.
+ * - `abandoned`: a node has stopped permanently, and was replaced.
+ * - `overlapping`: a disk was lost while another node was still recovering.
  */
 export type RareAnswer = 'readded' | 'abandoned' | 'overlapping';
 
-/** The faults and checks that a run may leave out, and how often. */
+/**
+ * The reasons for which a run may skip a fault or a check, each with a limit on how often that may happen per seed on
+ * average.
+ */
 export const registerCeilings = {
   'too few disks are left to refill the others': { atMost: 0.15, per: 'seed' },
   'two disks wait for each other until the operator replaces one': { atMost: 0.15, per: 'seed' },
@@ -32,7 +45,10 @@ export const registerCeilings = {
 
 export type Excuse = keyof typeof registerCeilings;
 
-/** Unique for each state of a register, deleted ones included. */
+/**
+ * The value that the history records for a read. A deletion is named after its node, so that deletions can be told
+ * apart.
+ */
 export function valueOf({ value, tag }: Omit<ReadResult, 'type'>): string | null {
   if (value) return Buffer.from(value).toString();
   return tag ? `deleted by ${tag[1]}` : null;

@@ -7,7 +7,7 @@ import type { Replication } from '../replica-set.js';
 import type { Place } from './place.js';
 
 const keysPerSet = 3;
-/** How long the writes get, in virtual ms. */
+/** How long the simulation runs to let the initial writes complete, in virtual ms. */
 const writeMs = 100;
 
 /** Keys that are written once, before the layout changes, and never read. Only a copy can bring them to a new replica. */

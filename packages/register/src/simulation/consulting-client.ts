@@ -6,16 +6,16 @@ import type { Place } from './place.js';
 
 export interface Reading {
   readonly key: string;
-  /** The first of a majority of them are asked. */
+  /** The replicas in the order in which they are asked. The client asks only as many as make a majority. */
   readonly replicas: readonly NodeId[];
-  /** Between one question and the next, virtual ms. */
+  /** The pause between the requests to two replicas, in virtual ms. */
   readonly pauseMs: number;
   readonly placeFor: (node: NodeId) => Place;
 }
 
 /**
- * A client that asks the replicas itself. `done` gets what they agree on, or undefined if a replica must be asked to read;
- * it is not called if somebody never answers.
+ * Simulates a client that reads from the replicas directly. `done` gets the reply on which a majority agrees, or
+ * undefined if the client must fall back to an ordinary read. It may never be called if a replica does not answer.
  */
 export function readFromReplicas(
   simulation: Simulation<RegisterProtocol>,

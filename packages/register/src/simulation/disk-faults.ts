@@ -1,4 +1,5 @@
-// Which faults of disks a simulated cluster of registers must withstand. Safety is checked under all that happen.
+// Decides which disk faults a simulated cluster of registers must withstand. Faults beyond its guarantees are not
+// injected.
 import type { NodeId } from '@synod/kernel';
 import { forgetfulFaults, type Fault } from '@synod/simulator';
 import type { Excuse } from './answers.js';
@@ -7,7 +8,10 @@ import type { RegisterCluster } from './register-cluster.js';
 
 type DiskFault = Extract<Fault, { node: NodeId }>;
 
-/** Decides whether a fault happens now. One that is left out is counted as an excuse. */
+/**
+ * Decides whether a scheduled fault is injected. A skipped fault is counted under its reason (an *excuse*), so that too
+ * many skips are noticed.
+ */
 export function allowFault(fault: Fault, cluster: RegisterCluster): boolean {
   if (!forgetfulFaults.includes(fault.kind) || !('node' in fault)) return true;
   const node = nodeAt(fault.node);
@@ -22,27 +26,35 @@ export function allowFault(fault: Fault, cluster: RegisterCluster): boolean {
   return true;
 }
 
-/** Why nothing is promised under this fault (docs/internals/disks.md), if that is so. */
+/**
+ * The reason why this fault is beyond the guarantees (docs/internals/disks.md), or undefined if the cluster must
+ * withstand it.
+ */
 function excuseFor(fault: DiskFault, cluster: RegisterCluster): Excuse | undefined {
   const node = nodeAt(fault.node);
-  // A node that may be removed needs no disk, and one whose disk replaced another can only be replaced again.
+  // Some nodes cannot be expected to recover by themselves: one whose only peer was replaced, one that a layout may
+  // leave without keys, and one that the operator has replaced before.
   const needsOperator = cluster.mustLast(node) || !cluster.isSettled(node) || cluster.wasReplaced(node);
   if (needsOperator) return 'a fault would take a disk that only the operator can renew';
   if (takesLastDisk(node, cluster)) return 'a fault would take the last disk of a replica set';
   return isDetectable(fault, cluster) ? undefined : 'peers could not detect an outdated disk';
 }
 
-/** Empty disks that make up a whole replica set take its keys for new ones. */
+/**
+ * Whether losing this node's disk would leave a replica set with no intact disk. Its keys would then look as if never
+ * written.
+ */
 function takesLastDisk(node: NodeId, cluster: RegisterCluster): boolean {
   const isWithoutDisk = (replica: NodeId): boolean => replica === node || cluster.isRecovering(replica);
   return cluster.replicaSets.some((replicas) => replicas.includes(node) && replicas.every(isWithoutDisk));
 }
 
-/** Whether the peers can tell each disk that has forgotten something, after this fault too. */
+/** Whether, after this fault, the peers could still detect every disk that has lost writes. */
 function isDetectable(fault: DiskFault, cluster: RegisterCluster): boolean {
   const places = cluster.nodes.map((node) => cluster.placeOf(node));
   const others = places.filter((place) => place !== fault.node);
-  // An empty disk would welcome a peer's outdated one, and copy from it.
+  // Another node runs on an outdated disk. If this node lost its records too, it would accept that disk, and copy from
+  // it.
   if (others.some((place) => cluster.isToBeGivenUp(place))) return false;
   if (fault.kind === 'swapped-disk') return isSwapDetectable(fault.node, places, cluster);
   if (fault.kind !== 'lying-fsync') return true;
@@ -50,7 +62,10 @@ function isDetectable(fault: DiskFault, cluster: RegisterCluster): boolean {
   return !isAnyRecovering && cluster.simulation.isRollbackDetected(fault.node, fault.kept, places);
 }
 
-/** The other disk is mounted already. */
+/**
+ * Whether the peers can detect that the node at `swapped` runs on the wrong disk. The simulator has already mounted
+ * that disk.
+ */
 function isSwapDetectable(swapped: Place, places: readonly Place[], cluster: RegisterCluster): boolean {
   const { simulation } = cluster;
   const others = places.filter((place) => place !== swapped);

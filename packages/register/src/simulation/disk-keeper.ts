@@ -7,7 +7,7 @@ import { registerKeys, registerRecordCodec, type RegisterRecord } from '../repli
 import type { Replication } from '../replica-set.js';
 import { nodeAt, type Place } from './place.js';
 
-/** How long a node that its peers refuse is down until it has another disk. */
+/** The delay, in virtual ms, until the operator exchanges a disk that the node's peers refuse. */
 const replacedAfterMs = 50;
 
 interface Cluster {
@@ -42,18 +42,24 @@ export class DiskKeeper {
     return this.#replacements.of(replacement.node)!.disk !== before?.disk;
   }
 
-  /** A fault or the operator takes the node's disk, or some of what is on it. */
+  /** Notes that a fault or the operator has destroyed the node's disk, or some of its contents. */
   strike(node: NodeId): void {
     this.#struck.add(node);
   }
 
-  /** The node has answered a peer. It does so only from a disk that holds all that it should. */
+  /**
+   * Called when a node acknowledges a write. If the node has recovered, it stops counting as one that has lost its
+   * disk.
+   */
   served(place: Place): void {
     const node = nodeAt(place);
     if (this.#struck.has(node) && !this.isRecovering(node)) this.#struck.delete(node);
   }
 
-  /** Whether the node lacks a disk because of what was done to it. Its own records alone never prove that. */
+  /**
+   * Whether the node is still recovering from a disk loss that the simulation caused. A node that is unready without
+   * such a cause does not count, so that a bug is not mistaken for a fault.
+   */
   isStruck(node: NodeId): boolean {
     return this.#struck.has(node) && this.isRecovering(node);
   }
@@ -62,8 +68,8 @@ export class DiskKeeper {
   isSuperseded(place: Place): boolean {
     const latest = this.#replacements.of(nodeAt(place));
     if (!latest?.isClaim || !this.#isMember(place) || latest.disk === this.#identityAt(place)) return false;
-    // A member that has stored that claim itself has come after it: it is the empty disk of a node without keys. Nobody
-    // refuses such a disk, and the manual says to leave it running.
+    // If this disk has stored that claim and is still a member, it is newer than the claim: it is the empty disk of a
+    // node without keys. No peer refuses such a disk, and the manual says to leave it running.
     return this.#replacingDiskAt(place) !== latest.disk;
   }
 
@@ -83,11 +89,15 @@ export class DiskKeeper {
     return known.of(node)?.done === false;
   }
 
-  /** What an operator does with a disk that peers refuse. */
+  /**
+   * If the node's disk is rolled back or superseded, schedules a restart on another disk, as an operator would. Returns
+   * whether the disk is such a one.
+   */
   giveUp(node: NodeId): boolean {
     const { simulation } = this.#cluster;
     if (!this.isToBeGivenUp(node)) return false;
-    if (simulation.disk(node).swapped) return true; // its own comes back
+    // A swapped disk needs no exchange, because the node gets its own disk back when that fault ends.
+    if (simulation.disk(node).swapped) return true;
     simulation.after(replacedAfterMs, () => {
       if (simulation.disk(node).swapped || !this.isToBeGivenUp(node)) return;
       if (simulation.isUp(node)) simulation.crash(node);
@@ -99,7 +109,10 @@ export class DiskKeeper {
     return true;
   }
 
-  /** Two nodes cannot recover from each other, so then the disk that has superseded this one is mounted again. */
+  /**
+   * The disk to mount in place of a refused one, or undefined for an empty disk. If another node is recovering too, two
+   * empty disks would wait for each other, so the disk that superseded this one is mounted again.
+   */
   #successorIfNeeded(place: Place): DiskImage | undefined {
     if (!this.#cluster.nodes.some((node) => node !== place && this.isRecovering(node))) return undefined;
     const successor = this.#replacements.of(nodeAt(place))?.disk;
@@ -109,7 +122,7 @@ export class DiskKeeper {
     });
   }
 
-  /** Whether its disk has lost writes, or is superseded. */
+  /** Whether the disk at this place must be exchanged, because it has lost writes or is superseded. */
   isToBeGivenUp(place: Place): boolean {
     if (this.#cluster.simulation.disk(place).cut) return true;
     return !this.#cluster.wasReplaced(nodeAt(place)) && this.isSuperseded(place);
@@ -135,7 +148,10 @@ export class DiskKeeper {
     return stored?.kind === 'node' ? stored.layouts : undefined;
   }
 
-  /** Its disk has forgotten something, or is empty, or not everything is copied to it yet, or not everybody knows it. */
+  /**
+   * Whether the node lacks a usable disk: its disk is damaged, swapped, outdated, empty, still copying, or not yet
+   * confirmed by all peers.
+   */
   isRecovering(node: NodeId): boolean {
     const place = this.#cluster.placeOf(node);
     const { damaged, swapped } = this.#cluster.simulation.disk(place);

@@ -5,7 +5,7 @@ import type { Place } from './place.js';
 
 /** How long a disturbance may go on delaying calls after its end, in virtual ms: links must come up, and retries back off. */
 const aftermathMs = 1_000;
-/** How often it looks at the disks and the layouts. */
+/** The interval at which `watch` samples the disks and the layouts, in virtual ms. */
 const watchMs = 100;
 
 export interface Call {
@@ -22,15 +22,20 @@ interface Cluster {
   readonly simulation: { readonly now: Time; after(ms: number, task: () => void): void };
   placeOf(node: NodeId): Place;
   isRecovering(node: NodeId): boolean;
-  /** The set of a key in the layout that all know, or undefined while a change or a replacement is in progress. */
+  /**
+   * A key's replica set in the latest layout, or undefined while a change of layout or a replacement is in progress.
+   */
   settledSetOf(key: string): Replication | undefined;
 }
 
-/** Demands that every call is answered, and that one fails only for a cause among the faults and the operator's acts. */
+/**
+ * Checks that every call is answered, and that every failed call is explained by an injected fault or an action of the
+ * operator.
+ */
 export class FailureCauses {
   readonly #cluster: Cluster;
   readonly #open = new Set<Call>();
-  /** When each node was last seen without a filled disk. */
+  /** When each node was last seen recovering, that is, without a usable disk. */
   readonly #recoveringAt = new Map<NodeId, Time>();
   /** When a change of layout or a replacement was last seen in progress. */
   #changingAt: Time = Number.NEGATIVE_INFINITY;
@@ -39,7 +44,10 @@ export class FailureCauses {
     this.#cluster = cluster;
   }
 
-  /** From now on it notes which nodes recover, and when the cluster changes. */
+  /**
+   * Starts to sample regularly which nodes are recovering, and whether a change of layout or a replacement is in
+   * progress.
+   */
   watch(): void {
     this.#look();
     this.#cluster.simulation.after(watchMs, () => this.watch());
@@ -56,7 +64,10 @@ export class FailureCauses {
     invariant(this.#hasCause(call, error), `a ${type} of ${key} at ${node} fails without a cause: ${error.message}`);
   }
 
-  /** Only a crash may leave a call without an answer. Call this when all others have had their time. */
+  /**
+   * Throws if a call is unanswered although its node has not stopped since it began. Call this after all timeouts have
+   * passed.
+   */
   checkAnswered(): void {
     for (const { type, key, node, place, beganAt } of this.#open) {
       const hasCrashed = this.#cluster.disturbances.hasStopped(place, beganAt);

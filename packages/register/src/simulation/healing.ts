@@ -13,7 +13,7 @@ import type { LayoutOperator } from './layout-operator.js';
 import type { Moves } from './moves.js';
 import type { Place } from './place.js';
 
-/** See `RegisterCluster`. */
+/** The part of `RegisterCluster` that healing uses. The members are described there. */
 interface Cluster {
   readonly nodes: readonly NodeId[];
   readonly simulation: Simulation<RegisterProtocol>;
@@ -36,14 +36,17 @@ interface Parts {
   readonly moves: Moves;
   readonly disks: DiskKeeper;
   readonly checker: InvariantChecker;
-  /** Both are undefined in a run whose layout never changes. */
+  /** `layouts` and `coldKeys` are undefined in a run whose layout never changes. */
   readonly layouts: LayoutOperator | undefined;
   readonly coldKeys: ColdKeys | undefined;
   readonly random: Random;
   readonly count: (answer: 'replaced' | 'abandoned') => void;
 }
 
-/** What the operator does when the faults have ended, and what the cluster must then be able to do. */
+/**
+ * The last phase of a run, after the faults have ended: repairs the cluster as an operator would, and checks that it
+ * serves again.
+ */
 export class Healing {
   readonly #cluster: Cluster;
   readonly #replication: Parts['replication'];
@@ -150,7 +153,10 @@ export class Healing {
     this.#cluster.simulation.run({ for: 500 });
   }
 
-  /** Returns the nodes that stay without a disk. No layout is applied if there are any. */
+  /**
+   * Finishes all changes of layout, and then applies the layout that has all nodes. If some nodes cannot recover their
+   * disks, it stops early and returns them.
+   */
   #settleLayouts(layouts: LayoutOperator): NodeId[] {
     const steps = [
       () =>
@@ -176,11 +182,13 @@ export class Healing {
    */
   settle(abandoned?: NodeId): void {
     this.#moves.hurry();
-    // If it is down as the faults end, it never runs again.
+    // Where possible, the node is abandoned before any healing, so that a node which is down at this point never
+    // restarts.
     const isAbandonedAtOnce = abandoned !== undefined && !this.#layouts && this.#abandon(abandoned);
     // A disk that was superseded while it was linked is not refused: its peers only ignore it.
     for (const node of this.#cluster.nodes) this.#disks.giveUp(node);
-    // A message that is still on its way from a stand-in may supersede a disk that has just returned.
+    // Wait and check the disks again. A claim from a disk that was mounted temporarily may still be in flight, and
+    // supersede the disk that has just returned.
     this.#cluster.simulation.run({ for: 2000 });
     for (const node of this.#cluster.nodes) this.#disks.giveUp(node);
     const lost = this.#layouts ? this.#settleLayouts(this.#layouts) : this.heal();
@@ -195,7 +203,10 @@ export class Healing {
     }
   }
 
-  /** Stops a node for good, demands that the others serve without it, and replaces it. Returns whether the cluster can afford that. */
+  /**
+   * Stops a node permanently, checks that the others serve without it, and replaces it. Returns false, and does
+   * nothing, if the cluster cannot spare the node.
+   */
   #abandon(node: NodeId): boolean {
     const { simulation } = this.#cluster;
     const isWhole =
@@ -203,7 +214,8 @@ export class Healing {
     if (!isWhole || this.#cluster.mustLast(node)) return false;
     if (simulation.isUp(this.#cluster.placeOf(node))) simulation.crash(this.#cluster.placeOf(node));
     simulation.run({ for: 2000 });
-    // A replaced server that still runs must stop at its first request, and so owes no answer.
+    // Replaced servers that still run are stopped first. They would stop at their first request, and leave it
+    // unanswered.
     this.#moves.endFormer([...this.#replication.keys()]);
     this.#demandService([node, ...this.#cluster.nodes.filter((other) => this.#cluster.isRecovering(other))]);
     this.#replaceLost(node, this.#cluster.nodes);
@@ -241,7 +253,7 @@ export class Healing {
   #demandDeletions(): void {
     const { simulation } = this.#cluster;
     for (const [key, { writer, replicas }] of this.#replication) {
-      // A deletion is known by its node, so each node deletes a key only once.
+      // The history identifies a deletion by the node that made it, so each node may delete a key only once.
       const deleters = writer === 'any' ? replicas : [writer];
       const deleter = deleters.find((node) => !this.#cluster.hasDeleted(node, key));
       if (deleter !== undefined) {

@@ -3,7 +3,7 @@ import type { AckMessage, RegisterMessage, ValueMessage, WriteMessage } from '..
 import type { RegisterProtocol } from '../protocol.js';
 import { isNewer, type Timestamp } from '../timestamp.js';
 
-/** Where a disk that shows too little does no harm. */
+/** The cases in which a disk may harmlessly hold less than its node has acknowledged. */
 interface Exceptions {
   /** The node runs on a disk that all its peers refuse, so nobody counts what it acknowledges. */
   readonly isRefused: () => boolean;
@@ -12,12 +12,16 @@ interface Exceptions {
 }
 
 /**
- * Sees all that nodes release, and throws when anybody takes in that a replica shows less than it acknowledged to others
- * before, whatever became of its disk in between: an acknowledgement may be counted at any time.
+ * Checks that no replica forgets a write that it has acknowledged, even across crashes and disk faults. It observes all
+ * messages, and throws when a node receives a read reply that is older than a write which the reply's sender had
+ * acknowledged before.
  */
 export class InvariantChecker {
   readonly #vouched = new Map<string, Timestamp>();
-  /** Replies that show less, and what is wrong with them. */
+  /**
+   * The read replies that are older than an acknowledged write, each with the error message to throw if it is
+   * delivered.
+   */
   readonly #behind = new Map<RegisterMessage, string>();
 
   observer(node: NodeId, { isRefused, isSuperseded }: Exceptions): Observer<RegisterProtocol> {

@@ -12,29 +12,35 @@ import { drawSets, membersAround, type Sets, type Shape } from './shapes.js';
 
 /** How long a poll waits for answers, and the longest pause after a failed attempt, in virtual ms. */
 const [pollMs, pauseMs] = [400, 200];
-/** How often a server looks whether it can open its layout. */
+/** The average interval at which a server checks whether it can open its sealed layout, in virtual ms. */
 const finishMs = 1_000;
 /** The share of commands that go on without nodes that do not answer. */
 const impatientShare = 0.5;
 
 export interface LayoutSurroundings {
   readonly simulation: () => Simulation<RegisterProtocol>;
-  /** Where a request to the node goes, and where its current disk is. */
+  /**
+   * `placeFor` is where a request to the node goes, which may be a replaced disk. `placeOf` is where its current disk
+   * runs.
+   */
   readonly placeFor: (node: NodeId) => Place;
   readonly placeOf: (node: NodeId) => Place;
   readonly count: (answer: 'applied' | 'outvoted' | 'finished' | 'readded') => void;
 }
 
-/** Operators who change the layout, at the same time too, and whose commands may be killed. */
+/** Simulates operators who change the layout. Their commands may run concurrently, and may be killed at any step. */
 export class LayoutOperator {
   readonly #nodes: readonly NodeId[];
   readonly #shape: Shape;
   readonly #around: LayoutSurroundings;
-  /** What was chosen, by number. */
+  /** The chosen layouts, indexed by their numbers. */
   readonly #chosen: Layout[];
   /** The latest layout that a command has seen open. */
   #open: Layout;
-  /** The targets that may still be chosen, and the layout that each follows, once its command has proposed it. */
+  /**
+   * The targets that may still be chosen. `after` is the number of the layout that a target was proposed to follow, or
+   * infinity until it is proposed.
+   */
   #proposed: { readonly target: Target; after: number }[] = [];
   readonly #stages = new Map<Place, number>();
   #commands = 0;
@@ -52,7 +58,10 @@ export class LayoutOperator {
     return this.#running === 0;
   }
 
-  /** A node starts with the first file that lists it. Like a server, it may fetch the layout from a peer first. */
+  /**
+   * The options with which a node starts. An initial member gets layout 0, and a new node a cluster file that lists all
+   * nodes. Like a real server, the node has sometimes fetched the current layout before its start.
+   */
   optionsOf(
     self: NodeId,
     random: Random,
@@ -70,7 +79,10 @@ export class LayoutOperator {
     };
   }
 
-  /** From now on the server at this place opens its sealed layouts, whether or not a command does so too. */
+  /**
+   * Makes the server at this place try regularly to open its sealed layout, as a real server does, even while a command
+   * runs.
+   */
   finishAt(place: Place, random: Random): void {
     const simulation = this.#around.simulation();
     const open = ({ layout }: LayoutReport): void =>
@@ -89,7 +101,10 @@ export class LayoutOperator {
     });
   }
 
-  /** Checks a layout that a node stores. Returns whether it is another one than before. */
+  /**
+   * Checks that a layout which a node stores was proposed, and is the only one with its number. Returns whether its
+   * stage differs from the last one stored at this place.
+   */
   stored(place: Place, layout: Layout): boolean {
     const isReadding = layout.nodes.some(({ version, gainsRole }) => version !== undefined && gainsRole);
     if (isReadding && !this.#chosen[numberOf(layout)]) this.#around.count('readded');
@@ -113,7 +128,7 @@ export class LayoutOperator {
     return this.#chosen.at(-1)!;
   }
 
-  /** The placements that are in force at some node, or may come to be. */
+  /** The placements that are active at some node, or may still become active. */
   get possible(): Placement[] {
     return [...this.#chosen.slice(numberOf(this.#open)), ...this.#proposed.map(({ target }) => target)];
   }
@@ -123,7 +138,9 @@ export class LayoutOperator {
     return this.#chosen.some((layout) => !patternsIn(layout)(key)!.replicas.includes(node));
   }
 
-  /** In how many of the layouts that are or may come into force the node has keys. */
+  /**
+   * Whether the node has keys in all, some or none of these layouts: the latest open one, and those that may follow it.
+   */
   belongs(node: NodeId): 'all' | 'some' | 'none' {
     const layouts = [this.#open, ...this.#proposed.map(({ target }) => target)];
     const count = layouts.filter((layout) => holdsKeys(layout, node)).length;
@@ -150,7 +167,8 @@ export class LayoutOperator {
       const next = simulation.now < killAt ? this.#next(polls, reports) : undefined;
       if (next && !next.done) {
         const { nodes, request, problem, isInForce } = next.value;
-        // Not the layout that the command found at first: while it opens that one, it may learn of a later one.
+        // The predecessor is taken from the proposal itself, because the command may have learned of later layouts
+        // since it began.
         if (request.proposal?.fingerprints.at(-1) === name) proposed.after = numberOf(request.learn!);
         if (isInForce) this.#seenOpen(request.learn!);
         const ask = (): void => this.#poll(nodes, { type: 'layout', ...request }, random, step);
@@ -183,7 +201,10 @@ export class LayoutOperator {
     }
   }
 
-  /** Requests take their time, and may arrive after the poll has ended. */
+  /**
+   * Sends a command to the nodes with random delays, and passes on the reports that arrive within `pollMs`. A request
+   * may reach its node even later.
+   */
   #poll(
     nodes: Placement['nodes'],
     command: RegisterProtocol['command'],

@@ -17,7 +17,7 @@ interface Wish {
 /** The operator of a simulated cluster: replaces nodes, and tracks where each one runs. */
 export class Moves {
   readonly #simulation: Simulation<RegisterProtocol>;
-  /** Nodes that are not where they began, or have another disk there. */
+  /** Where the current disk of each replaced node runs. Nodes that were never replaced have no entry. */
   readonly #places = new Map<NodeId, Place>();
   /** Where former disks may still run. */
   readonly #former = new Set<Place>();
@@ -73,7 +73,10 @@ export class Moves {
     return true;
   }
 
-  /** From now on a node that does not know the one to replace, because it was removed, is not asked twice in a row. */
+  /**
+   * Makes the operator move on at once from a node that answers `unknown_server`, as a removed node does, instead of
+   * retrying it.
+   */
   hurry(): void {
     this.#isHurried = true;
   }

@@ -3,10 +3,16 @@ import type { Replacement } from '../membership/configuration.js';
 import type { RegisterMessage } from '../messages.js';
 import type { RegisterProtocol } from '../protocol.js';
 
-/** Where a node may run: at first under its own name, after a replacement perhaps elsewhere. */
+/**
+ * The address of a simulated machine. A node first runs at the place with its own name, and a replacement may move it
+ * to a spare one.
+ */
 export type Place = NodeId;
 
-/** Where the disk comes to life that replaces one which may come back. */
+/**
+ * The second place of a node, such as `S1'`. A replacement runs there if the former disk is to stay available at the
+ * first.
+ */
 export function sparePlace(node: NodeId): Place {
   return `${node}'`;
 }
@@ -23,7 +29,10 @@ export class Neighbourhood {
   readonly #spares: readonly Place[];
   readonly #addresses = new Map<NodeId, Place>();
   readonly #up = new Set<Place>();
-  /** Real links refuse a new node for the fingerprint of its file, until it has a layout. */
+  /**
+   * True for a new node until it has a layout. Real peers refuse its links until then, because its cluster file has
+   * another fingerprint.
+   */
   #hasOtherFingerprint: boolean;
 
   constructor(place: Place, nodes: readonly NodeId[], spares: readonly Place[], isNewNode: boolean) {
@@ -33,17 +42,20 @@ export class Neighbourhood {
     this.#place = place;
   }
 
-  /** The machine's callback. */
+  /** The machine's `onReplacements` callback. It records the new address of each replaced node. */
   readonly learn = (replacements: readonly Replacement[]): void => {
     for (const { node, address } of replacements) this.#addresses.set(node, address);
   };
 
-  /** The machine's callback. */
+  /** The machine's `onLayout` callback. Once a new node has a layout, it receives all messages. */
   readonly onLayout = (): void => {
     this.#hasOtherFingerprint = false;
   };
 
-  /** The machine, which knows names only, as a loop at this place runs it. */
+  /**
+   * Wraps a machine, which addresses peers by node name, so that it can run in the simulator, which addresses them by
+   * place.
+   */
   house(definition: MachineDefinition<RegisterProtocol>): MachineDefinition<RegisterProtocol> {
     return {
       ...definition,
@@ -66,7 +78,8 @@ export class Neighbourhood {
       get admission() {
         const { admission } = machine;
         if (!admission) return undefined;
-        // A real link to an unknown node begins only once a layout lists it, with a hello that knows that layout.
+        // A real link to a new peer opens only once a layout lists that peer, so its handshake already reflects the
+        // layout. Simulated links exist from the start, so the disk names itself to all such nodes in advance.
         const { members } = machine.clusterView!();
         const unknown = nodes.filter((node) => !members.includes(node));
         return towardsBothPlaces({ ...admission, namedTo: [...(admission.namedTo ?? []), ...unknown] });
@@ -77,7 +90,8 @@ export class Neighbourhood {
       },
       clusterView: () => {
         const view = machine.clusterView!();
-        // The loop remembers only a few strangers. A real one sees both places of a node under one name.
+        // Spare places are listed as members, because the loop remembers the disks of only a few non-members. A real
+        // loop sees both places of a node under one name.
         const members = [...view.members, ...this.#spares.filter((spare) => view.members.includes(nodeAt(spare)))];
         const listed = [...nodes, ...this.#spares];
         return { ...view, members, listed, admittedBy: view.admittedBy.map((node) => this.#placeOf(node)) };
@@ -105,10 +119,14 @@ export class Neighbourhood {
     return joined([output, ...dialled].map((one) => this.#addressed(one)));
   }
 
-  /** A connection with somebody who is not where this node takes him to be is none. */
+  /**
+   * Translates the place in an input into a node name. An input that a real transport would not deliver, such as a link
+   * event from a place that is not the peer's known address, becomes a plain `wake`.
+   */
   #named(input: Input<RegisterProtocol>): Input<RegisterProtocol> {
     if (input.kind === 'deliver') {
-      // This stands in for the layout that a real server fetches when it is refused.
+      // A new node receives only messages that carry a layout. They stand in for the layout that a real server fetches
+      // when its links are refused.
       const hasLayout = input.message.type === 'configuration' && input.message.layout !== undefined;
       return this.#hasOtherFingerprint && !hasLayout ? { kind: 'wake' } : { ...input, from: nodeAt(input.from) };
     }
@@ -117,7 +135,10 @@ export class Neighbourhood {
     return this.#placeOf(node) === input.peer ? { ...input, peer: node } : { kind: 'wake' };
   }
 
-  /** Replacements are sent to the former disk as well, because they answer its requests. */
+  /**
+   * Translates the recipients of messages into places. A configuration also goes to a moved node's first place, so that
+   * the former disk learns that it was replaced.
+   */
   #addressed(output: Output<RegisterProtocol>): Output<RegisterProtocol> {
     const send = output.send.flatMap(({ to, message }) =>
       this.#placesFor(to, message).map((place) => ({ to: place, message })),
@@ -143,7 +164,7 @@ function joined(outputs: readonly Output<RegisterProtocol>[]): Output<RegisterPr
   };
 }
 
-/** What a disk claims towards a node, it claims towards each place of that node. */
+/** Extends a disk's handshake so that its statements about a peer also apply to that peer's spare place. */
 function towardsBothPlaces(admission: Admission): Admission {
   const by = admission.by.flatMap((node) => [node, sparePlace(node)]);
   const peerDisks = new Map(admission.peerDisks);

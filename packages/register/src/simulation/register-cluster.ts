@@ -33,17 +33,26 @@ export interface RegisterClusterOptions extends Pick<
   readonly nodes: readonly NodeId[];
   /** Nodes whose former disk may come back after they were replaced. */
   readonly spares?: readonly NodeId[];
-  /** The layout will change. Of four or more nodes, the last then starts without keys, unless there are groups. */
+  /**
+   * Whether the run changes its layout. If so, and there are four or more nodes in one group, the last node starts
+   * without keys.
+   */
   readonly changesLayout?: boolean;
-  /** @internal Default `whole`. */
+  /** @internal How the keys are distributed over the nodes. Default `whole`. */
   readonly shape?: Shape;
-  /** @internal A `sparse` cluster whose layout changes then begins as a chain of sets, and starts in this many stages. */
+  /**
+   * @internal If set, a `sparse` cluster whose layout changes begins with the sets of `chainOf`, and bootstraps in this
+   * many stages (see `startInStages`).
+   */
   readonly stages?: number | undefined;
   readonly limits?: RegisterOptions['limits'];
   readonly onConfirmed?: (node: NodeId) => RegisterOptions['onConfirmed'];
 }
 
-/** A simulated cluster: `one` has the single writer S1, `any` all writers, `part` is not on the last of three or more nodes. */
+/**
+ * A simulated cluster with three keys. In the default shape, `one` is written only by S1, and `any` by every node.
+ * `part` is written by all its replicas, which leave out the last node if there are three or more.
+ */
 export class RegisterCluster {
   readonly nodes: readonly NodeId[];
   readonly simulation: Simulation<RegisterProtocol>;
@@ -146,7 +155,7 @@ export class RegisterCluster {
     return [...this.#replication.keys()];
   }
 
-  /** Returns whether the node is up to be asked, as `write` and `delete` do. */
+  /** Starts a read at a node. Returns false, and does nothing, if the node is down. So do `write` and `delete`. */
   read(node: NodeId, key: string, done: (result: RegisterResult) => void = () => {}): boolean {
     const place = this.#moves.placeFor(node);
     if (!this.simulation.isUp(place)) return false;
@@ -154,7 +163,10 @@ export class RegisterCluster {
     return true;
   }
 
-  /** A read by a client that asks a majority of the replicas itself, this one first, with pauses in between. */
+  /**
+   * Starts a read that asks a majority of the replicas directly, beginning with `node`. Falls back to an ordinary read
+   * if they do not agree.
+   */
   consult(node: NodeId, key: string, pauseMs: number, { replicas } = this.#believed(key)): boolean {
     const place = this.#moves.placeFor(node);
     if (!this.simulation.isUp(place)) return false;
@@ -178,21 +190,24 @@ export class RegisterCluster {
     return this.#layouts?.believed(key, this.#random) ?? this.#replication.get(key)!;
   }
 
-  /** Writes a value of its own. */
+  /** Starts a write of a unique value, so that the history can tell which write a read has seen. */
   write(node: NodeId, key: string, done: (result: RegisterResult) => void = () => {}): boolean {
     const value = `${node}#${++this.#writes}`;
     return this.#change(node, { type: 'write', key, value: new TextEncoder().encode(value) }, value, done);
   }
 
-  /** Where a client that is at this node sends a write. */
+  /**
+   * The node to which a client of `node` sends a write. If the layout changes, that is the key's writer as far as the
+   * client knows.
+   */
   writerOf(key: string, node: NodeId): NodeId {
     const { writer } = this.#layouts?.believed(key, this.#random) ?? { writer: node };
     return writer === 'any' ? node : writer;
   }
 
   /**
-   * Starts a change to a random layout. It keeps one given node, and those whose disks need attention. Some of the nodes that
-   * have no keys get an empty disk before, as when their machine is gone: listed ones, and those that were once replaced.
+   * Starts a change to a random layout, in which `listed` and all recovering nodes have keys. Before that, it wipes the
+   * disks of some nodes without keys, as if their machines had been given up.
    */
   apply(listed: NodeId, variant: number, forMs: number): boolean {
     for (const node of this.nodes) if (this.#isRetired(node) && this.#random() < 0.5) this.#wipe(node);
@@ -203,7 +218,8 @@ export class RegisterCluster {
 
   #isRetired(node: NodeId): boolean {
     const isRemoved = this.#layouts!.belongs(node) === 'none';
-    // As for any lost disk: an empty one would take a running copy of another node's disk for the original.
+    // No disk is wiped while any node runs on a swapped disk, because the empty disk would take that one for the
+    // original.
     if (this.nodes.some((other) => this.simulation.disk(this.placeOf(other)).swapped)) return false;
     const mayBeWiped = this.#shape !== 'whole' || this.wasReplaced(node);
     return isRemoved && mayBeWiped && !this.isReplacing && this.simulation.isUp(this.placeOf(node));
@@ -268,7 +284,8 @@ export class RegisterCluster {
 
   #noteReplacement(replacement: Replacement): void {
     const isNewDisk = this.#disks.stored(replacement);
-    // It copies only from a majority, which may lack a write that never completed.
+    // A disk that has claimed its place copies from only a majority, so it may lack an unfinished write that the former
+    // disk acknowledged.
     if (isNewDisk && replacement.isClaim) this.#checker.forget(replacement.node);
   }
 
@@ -333,7 +350,7 @@ export class RegisterCluster {
     countExcuse(this.answers, reason);
   }
 
-  /** See `DiskKeeper`. */
+  /** Whether the node lacks a usable disk. See `DiskKeeper.isRecovering`. */
   isRecovering(node: NodeId): boolean {
     return this.#disks.isRecovering(node);
   }
@@ -404,7 +421,10 @@ export class RegisterCluster {
     return this.ask(node, key, kind, within);
   }
 
-  /** See `Healing.settle`. */
+  /**
+   * Ends the run: repairs the cluster (`Healing.settle`), and checks that the calls were answered and the history is
+   * linearizable.
+   */
   settle(abandoned?: NodeId): void {
     this.#healing.settle(abandoned);
     this.simulation.run({ for: defaultTiming.noQuorumMs + 500 });

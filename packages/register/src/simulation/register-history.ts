@@ -24,7 +24,7 @@ export class RegisterHistory {
     return [...this.#operations].filter(({ end }) => end !== undefined).length;
   }
 
-  /** `value`: what is written, unique among the writes of a key. */
+  /** Records the start of an operation. For a write, `value` must be unique among the writes of that key. */
   begin(kind: 'read' | 'write', key: string, value: string | null = null): Recorded {
     const floor = this.#highest.get(key);
     const operation: Recorded = { kind, key, begin: ++this.#events, floor, value, end: undefined, tag: undefined };
@@ -32,7 +32,10 @@ export class RegisterHistory {
     return operation;
   }
 
-  /** Throws if the tag is too low: what begins after something ended has no lower one, and a write a higher one. */
+  /**
+   * Records the result of an operation, and checks its tag against those of the operations that ended before it began.
+   * Throws if a read's tag is lower, or a write's tag is not higher.
+   */
   end(operation: Recorded, tag: Tag | undefined, value = operation.value): void {
     operation.end = ++this.#events;
     operation.tag = tag;
@@ -43,12 +46,15 @@ export class RegisterHistory {
     if (tag && isLaterTag(tag, this.#highest.get(key))) this.#highest.set(key, tag);
   }
 
-  /** It certainly did not happen. */
+  /** Removes an operation that certainly had no effect. */
   forget(operation: Recorded): void {
     this.#operations.delete(operation);
   }
 
-  /** Throws unless every register is linearizable so far: what is not answered yet may have happened. */
+  /**
+   * Throws unless the history of every register is linearizable. An unanswered operation may or may not have taken
+   * effect.
+   */
   check(): void {
     const { keys } = checkHistory(
       [...this.#operations].map(({ kind, key, value, begin, end }, process): Operation => {

@@ -7,19 +7,24 @@ import { registerSystem } from './register-system.js';
 
 type Records = ReadonlyMap<string, Uint8Array>;
 
-/** Registers under an operator who errs. A word is the key of a register that is written once. */
+/**
+ * Runs registers in the lifecycle simulation, whose operator makes mistakes with disks. That simulation traces data by
+ * unique *words*. Here each word is the key of a register that is written once.
+ */
 export const registerLifecycle: System = lifecycleSystem<RegisterProtocol>({
   name: registerSystem.name,
   subjectOf: (message) => registerSystem.subjectOf(message),
   isDynamic: false,
   create({ nodes, simulation, holds }) {
     const set = { writer: 'any', replicas: nodes };
-    // Servers have a layout, and with it a group whose majority makes the cluster id. A machine in a library may have none.
+    // Half of the seeds run with a layout, as servers do, so that a majority of the group makes the cluster id. The
+    // others run without one, as a machine that is used as a library may.
     const addresses = nodes.map((id) => ({ id, address: id }));
     const first = { nodes: addresses, registers: [{ key: '*', ...set }], tokens: [], fingerprints: ['first'] };
     const layouts = simulation.seed % 2 === 0 ? { first } : undefined;
-    // A disk may take its first word in the very write that gives it its cluster id. If a crash loses that write, the disk has
-    // neither, and may rightly join another cluster. So these words count only once they are on the disk.
+    // A disk may store its first register in the same write as its cluster id. If a crash loses that write, the disk
+    // has neither, and may rightly join another cluster. So such registers are reported to `holds` only once they are
+    // durable.
     const firstWords = new Map(nodes.map((node) => [node, new Set<string>()]));
     const countDurable = (node: NodeId): void => {
       for (const key of firstWords.get(node)!) {
@@ -79,7 +84,7 @@ export const registerLifecycle: System = lifecycleSystem<RegisterProtocol>({
   },
 });
 
-/** As `synod restore` does: the cells and their sets, and nothing about disks. */
+/** Keeps the records that `synod restore` keeps: the cells and their replica sets, but nothing about disks. */
 export function restore(records: Records): Records {
   return new Map([...records].filter(([key]) => /^state\/register\/(cell|set)\//.test(key)));
 }

@@ -22,7 +22,7 @@ import { allowFault } from './disk-faults.js';
 import { RegisterCluster } from './register-cluster.js';
 import { fullSetsOf, shapeOf } from './shapes.js';
 
-/** What one client asks of one node, or the operator of all. */
+/** One scheduled action of a run: a client's request to a node, or a command of the operator. */
 export type RegisterOperation = Access | Consult | Replace | Apply;
 
 interface Access {
@@ -31,16 +31,19 @@ interface Access {
   readonly node: NodeId;
 }
 
-/** A read by a client that asks the replicas itself, from this one on. */
+/** A read by a client that asks the replicas directly, beginning with `node`. */
 interface Consult {
   readonly type: 'consult';
   readonly key: string;
   readonly node: NodeId;
-  /** Between one question and the next, virtual ms. */
+  /** The pause between the requests to two replicas, in virtual ms. */
   readonly pauseMs: number;
 }
 
-/** The node gets another disk; `by` is asked to see to it, or the others. Its former one is gone, or comes back some time. */
+/**
+ * The operator gives `node` a new disk, and sends the command first to `by`. `former` says whether the old disk is
+ * destroyed, or may run again.
+ */
 interface Replace {
   readonly type: 'replace';
   readonly node: NodeId;
@@ -57,7 +60,7 @@ interface Apply {
   readonly forMs: number;
 }
 
-/** In 30 s. */
+/** The number of client operations in a run of 30 virtual seconds. */
 const operations = 400;
 /** The share of operations that start together with another one. */
 const togetherShare = 0.4;
@@ -67,20 +70,24 @@ const togetherShare = 0.4;
  */
 const consultingShare = 0.4;
 const longestPauseMs = 100;
-/** At most, in 30 s. */
+/** The most replacements in a run of 30 virtual seconds. */
 const replacements = 3;
 /** How often the history is checked during the run, in virtual ms. */
 const judgeMs = 5000;
 
 /**
- * Registers of one writer and of many. In all runs: every register is linearizable; tags never go back; no node shows
- * less than it acknowledged to another; a call fails only for a cause among the faults; after healing every node is ready,
- * and each kind of call succeeds.
+ * The simulation of registers with one writer and with many. Every run checks that:
+ *
+ * - each register is linearizable, and its tags never decrease;
+ * - no node replies with an older cell than it has acknowledged;
+ * - a call fails only if a fault or the operator explains it;
+ * - after the faults have ended, the nodes become ready, and each kind of call succeeds.
  */
 export const registerSystem: System<RegisterOperation> = {
   name: 'register',
   operations: ['read', 'write', 'delete', 'consult', 'replace', 'apply'] satisfies RegisterOperation['type'][],
-  survives: faultKinds.filter((kind) => kind !== 'lost-write'), // which nobody can notice
+  // The fault `lost-write` is left out, because no node can detect it.
+  survives: faultKinds.filter((kind) => kind !== 'lost-write'),
   messages: [
     'read',
     'value',
@@ -152,7 +159,8 @@ function drawOperations(seed: number, { random, nodes, scaled, moment }: Operati
   let before: Timed<Access> | undefined;
   const asked = Array.from({ length: scaled(operations) }, (): Timed<Access> => {
     const [key, { writer, replicas }] = registers[drawIndex(random, registers.length)]!;
-    // What is asked of one node at one moment shares its messages.
+    // Some operations reuse the node and the time of the previous one, so that their requests are batched into one
+    // message.
     const joined = before && random() < togetherShare && replicas.includes(before.node) ? before : undefined;
     const any = joined?.node ?? replicas[drawIndex(random, replicas.length)]!;
     const at = joined?.at ?? moment();
@@ -172,7 +180,7 @@ function drawOperations(seed: number, { random, nodes, scaled, moment }: Operati
   return [...asked, ...replaced];
 }
 
-/** Some reads ask the replicas themselves, at one moment or one after the other. */
+/** Turns some reads into direct reads from the replicas, half of them with pauses between their requests. */
 function withQuorumReads({ seed, operations }: Schedule<RegisterOperation>): Timed<RegisterOperation>[] {
   const random = seededRandom(seed, 'consultations');
   return operations.map((operation) => {
@@ -208,9 +216,11 @@ function hasSpare(operations: readonly RegisterOperation[], node: NodeId): boole
 }
 
 /**
- * Where links are cut, new disks are on either side, and among a majority in place of the former ones. What happens to one
- * node after it was replaced mostly happens to the new disk. Some replacements happen while links are cut between the
- * former disk with some others, and the new one with the rest.
+ * Extends the faults to the spare places, at which replacement disks run:
+ *
+ * - A partition puts each spare place on a random side. A `majority` or `ring` fault may name it in place of its node.
+ * - A fault of a node that has been replaced usually hits the new disk.
+ * - Some replacements get an extra partition, with the former disk on one side and the new disk on the other.
  */
 function withSpares(
   { seed, nodes, faults, operations }: Schedule<RegisterOperation>,
@@ -244,7 +254,7 @@ function withSpares(
   return [...drawn, ...cuts].sort((a, b) => a.at - b.at);
 }
 
-/** The node, and its cells. */
+/** Describes a node's disk in lines of text: its cells, its state unless it is a member, and its layout. */
 function describe(disk: ReadonlyMap<string, Uint8Array>): string[] {
   const lines: string[] = [];
   const records = [...disk].filter(([key]) => key >= liveKeys.from && key < liveKeys.to);

@@ -12,7 +12,7 @@ export type Shape = 'whole' | 'sparse' | 'groups';
 
 export type Sets = ReadonlyMap<string, Replication>;
 
-/** About half of the runs are `whole`. */
+/** Draws the shape of a run's cluster from its seed. With four or more nodes, about half of the runs are `whole`. */
 export function shapeOf(seed: number, nodes: readonly NodeId[]): Shape {
   const chance = seededRandom(seed, 'shape')();
   if (chance < 0.3 && nodes.length >= 3) return 'sparse';

@@ -6,9 +6,14 @@ import type { Manifest } from './manifest.js';
 import { list, logsInUse, manifestNameOf, manifestOf, padded, read, tableName } from './store-files.js';
 import { checkTable } from './table-file.js';
 
-/** Files that only a LevelDB has that was opened once: making one writes its first manifest before all of them. */
+/**
+ * Files that LevelDB creates only after its first manifest and `CURRENT`. If one exists without `CURRENT`, the store is
+ * damaged.
+ */
 const OF_A_STORE = /^(\d+\.(ldb|log)|MANIFEST-(?!000001$)\d+)$/;
-/** Files that come only after the first open has ended. */
+/**
+ * Files that appear only after LevelDB's first open has completed, and so prove that its creation was not cut short.
+ */
 const OF_A_USED_STORE = /^(\d+\.ldb|journal-\d)$/;
 const FIRST_MANIFEST = 'MANIFEST-000001';
 const TABLES_AT_ONCE = 4;
@@ -29,7 +34,8 @@ export async function checkFiles(directory: string): Promise<boolean> {
       return await check(directory, files);
     } catch (error) {
       if (!(error instanceof Damage)) throw error;
-      // Files come and go while a process works here: what was read belongs to no one state then.
+      // If the list of files has changed, a running process is writing the store, and the damage may be only apparent.
+      // Check again.
       if (files.join() !== (await list(directory)).join()) continue;
       throw damagedStore(directory, error);
     }
@@ -37,8 +43,8 @@ export async function checkFiles(directory: string): Promise<boolean> {
 }
 
 /**
- * Names of the tables that the manifest of a LevelDB names: those that its next open reads. Others may lie beside them,
- * which a process left that was killed. Throws `SynodError` `corrupt` or `storage_failed`.
+ * The names of the table files that LevelDB's manifest lists, and that its next open will use. The directory may hold
+ * others, left by a process that was killed. Throws `SynodError` `corrupt` or `storage_failed`.
  */
 export async function tablesInUse(directory: string): Promise<string[]> {
   try {
@@ -51,7 +57,7 @@ export async function tablesInUse(directory: string): Promise<string[]> {
 /** Removes what an unfinished creation has left, which LevelDB would take for damage. `checkFiles` must have found no database. */
 export async function removeUnfinished(directory: string): Promise<void> {
   const files = await list(directory);
-  // `CURRENT` goes last, because the others are damage without it.
+  // `CURRENT` is removed last. If a crash left the other files without it, the next check would report damage.
   for (const file of [...files.filter((name) => OF_A_STORE.test(name)), 'CURRENT']) {
     await rm(join(directory, file), { force: true });
   }
@@ -80,7 +86,7 @@ async function checkTables(directory: string, manifest: Manifest): Promise<void>
       if (bytes.length !== size) throw new Damage(`${file}: has ${bytes.length} bytes instead of ${size}`);
       inFile(file, () => checkTable(bytes));
     });
-    // The error must not depend on which read ends first.
+    // Failures are reported in the order of the tables, so that the error does not depend on which read ends first.
     for (const result of await Promise.allSettled(checks)) {
       if (result.status === 'rejected') throw result.reason;
     }
@@ -96,7 +102,10 @@ async function isUnfinished(directory: string, files: readonly string[]): Promis
   return (await manifestNameOf(directory)) === FIRST_MANIFEST;
 }
 
-/** The logs since the last one that went into a table. A crash may have torn the end of the last that was written to. */
+/**
+ * Checks the LevelDB logs whose writes are not in a table yet. Only the last one that is not empty may have a torn end,
+ * as after a crash.
+ */
 async function checkLogs(directory: string, files: readonly string[], manifest: Manifest): Promise<void> {
   const { log } = manifest;
   if (log === undefined) return;
@@ -104,7 +113,8 @@ async function checkLogs(directory: string, files: readonly string[], manifest: 
   let torn: string | undefined;
   for (const file of logsInUse(files, manifest)) {
     const bytes = await read(directory, file);
-    if (bytes.length === 0) continue; // made, but not used yet
+    // LevelDB has created this log, but has not written to it yet.
+    if (bytes.length === 0) continue;
     if (torn !== undefined) throw new Damage(`${torn}, but ${file} was written later`);
     const { tornAt } = inFile(file, () => readLogFile(bytes));
     if (tornAt !== undefined) torn = `${file}: is torn at byte ${tornAt}`;

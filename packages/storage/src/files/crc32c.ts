@@ -1,7 +1,7 @@
 /**
- * CRC-32C (Castagnoli), of which `node:zlib` has another polynomial only. Sixteen bytes a step with sixteen tables (Kounavis
- * and Berry, *Novel Table Lookup-Based Algorithms for High-Performance CRC Generation*, 2008): all tables of a store
- * go through here when it is opened.
+ * This file implements CRC-32C (Castagnoli), which LevelDB uses and `node:zlib` lacks. Every table file is checksummed
+ * when a store opens, so it must be fast: it handles 16 bytes in each step, with 16 lookup tables (Kounavis and Berry,
+ * *Novel Table Lookup-Based Algorithms for High-Performance CRC Generation*, 2008).
  */
 const stepBytes = 16;
 
@@ -22,7 +22,7 @@ function makeTables(): Int32Array {
   return shares;
 }
 
-/** What four bytes add to the checksum if so many more follow them. */
+/** The contribution of a four-byte word to the checksum, if `following` more bytes come after it in the step. */
 function shareOf(word: number, following: number): number {
   const start = 256 * following;
   return (
@@ -33,7 +33,10 @@ function shareOf(word: number, following: number): number {
   );
 }
 
-/** The running checksum after whole steps. Nothing follows the loop, so V8 keeps the code that it compiles during the first call. */
+/**
+ * The running checksum of a range whose length is a multiple of `stepBytes`. The loop has a function of its own,
+ * because code after it would make V8 discard the version that it optimizes during the first call.
+ */
 function crcOfSteps(words: DataView, from: number, to: number): number {
   let crc = -1;
   for (let at = from; at < to; at += stepBytes) {
@@ -45,7 +48,10 @@ function crcOfSteps(words: DataView, from: number, to: number): number {
   return crc;
 }
 
-/** The checksum of `bytes[from, to)` as LevelDB stores it: rotated and shifted, so that it may stand in what it covers. */
+/**
+ * The CRC-32C of `bytes[from, to)`, masked as LevelDB stores it: rotated, plus a constant. LevelDB masks checksums
+ * because they may be embedded in data that is checksummed again.
+ */
 export function storedCrc32c(bytes: Uint8Array, from: number, to: number): number {
   const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const endOfSteps = to - ((to - from) % stepBytes);

@@ -1,6 +1,9 @@
 import { Damage } from './damage.js';
 
-/** Reads LevelDB's numbers and slices one after the other. Throws `Damage` where they cannot have been written so. */
+/**
+ * Reads varints and byte slices in sequence from LevelDB's encoding. Throws `Damage` if the data is truncated or
+ * malformed.
+ */
 export class Cursor {
   readonly #bytes: Uint8Array;
   #at = 0;
@@ -14,8 +17,9 @@ export class Cursor {
   }
 
   /**
-   * A base 128 number, least significant group first. Exact below 2^53, which no size or file number reaches. LevelDB
-   * writes the shortest form (`EncodeVarint64`): a last group of nothing is a bit that flipped in the one before.
+   * Reads a base 128 varint, least significant group first. The result is exact below 2^53, which no size or file
+   * number reaches. LevelDB always writes the shortest form (`EncodeVarint64`), so a superfluous last byte of zero
+   * means damage.
    */
   varint(): number {
     let value = 0;
@@ -34,7 +38,7 @@ export class Cursor {
     return byte;
   }
 
-  /** A view. */
+  /** Returns the next `length` bytes as a view, without copying them. */
   take(length: number): Uint8Array {
     const end = this.#at + length;
     if (end > this.#bytes.length) throw new Damage('a slice extends past the end of the data');

@@ -1,12 +1,15 @@
 import { SynodError } from '@synod/kernel';
 import { storeErrors } from '../error-fields.js';
 
-/** What is wrong with the files of a database, in words. */
+/**
+ * An internal error that describes damage to a store's files. `damagedStore` converts it into the error that callers
+ * see.
+ */
 export class Damage extends Error {
   override readonly name = 'Damage';
 }
 
-/** Names the file in whatever damage `use` finds in it. */
+/** Runs `use`, and puts the file's name in front of the message of any `Damage` that it throws. */
 export function inFile<T>(file: string, use: () => T): T {
   try {
     return use();
@@ -15,7 +18,7 @@ export function inFile<T>(file: string, use: () => T): T {
   }
 }
 
-/** What it means for the store that it is in. */
+/** Converts `Damage` into the `SynodError` `corrupt` that names the store's directory. */
 export function damagedStore(directory: string, { message }: Damage): SynodError {
   return corruptStore(directory, `is damaged: ${message}`);
 }

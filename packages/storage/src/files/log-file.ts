@@ -14,11 +14,14 @@ const LAST = 4;
 
 export interface LogFile {
   readonly records: readonly Uint8Array[];
-  /** Where the last record begins if it is not whole. */
+  /** The offset of the last record if that is incomplete, as after a torn write. Otherwise undefined. */
   readonly tornAt: number | undefined;
 }
 
-/** Throws `Damage` if there is a whole record behind one that is not: that one was whole once, too. */
+/**
+ * Reads the records of a LevelDB log or manifest. A broken last record counts as a torn write. Throws `Damage` if a
+ * valid record follows a broken one, because the broken one must then have been complete once.
+ */
 export function readLogFile(bytes: Uint8Array): LogFile {
   const records: Uint8Array[] = [];
   let fragments: Uint8Array[] = [];
@@ -46,13 +49,16 @@ export function readLogFile(bytes: Uint8Array): LogFile {
   return { records, tornAt: undefined };
 }
 
-/** Where the next header stands: here, or in the next block if this one has no room. */
+/**
+ * The offset of the next fragment header: `at` itself, or the start of the next block if this block has no room for a
+ * header.
+ */
 function headerFrom(at: number): number {
   const room = BLOCK - (at % BLOCK);
   return room < HEADER ? at + room : at;
 }
 
-/** Undefined if there is no whole fragment at `at`. */
+/** The end offset of the fragment at `at`, or undefined if its length, type or checksum is invalid. */
 function endOfFragment(bytes: Uint8Array, at: number): number | undefined {
   const end = statedEnd(bytes, at);
   return end !== undefined && isType(bytes[at + 6]) && checksumAt(bytes, at) === storedCrc32c(bytes, at + 6, end)
@@ -97,19 +103,23 @@ function recordFrom(bytes: Uint8Array, from: number): number | undefined {
 /** Where a fragment that is not whole ends, if enough of its header is left to know. */
 function endOfBrokenFragment(bytes: Uint8Array, at: number): number | undefined {
   const checksum = checksumAt(bytes, at);
-  if (checksum === 0) return undefined; // its sector was never written, perhaps with half of the length
+  // A checksum of zero suggests a sector that was never written. Part of the length may be in that sector, so it is not
+  // trusted.
+  if (checksum === 0) return undefined;
   const type = bytes[at + 6];
   const stated = statedEnd(bytes, at);
   if (type === FULL || type === LAST) {
-    // The length may be what is damaged: then the checksum fits another end. A value cannot arrange that, because a
-    // checkpoint ends with a salted checksum of the journal.
+    // If only the length is damaged, the checksum matches at the fragment's true end, so search for that. A crafted
+    // value cannot fake such a match, because a checkpoint's record ends with a salted checksum of the journal, which
+    // is unpredictable.
     for (let end = at + HEADER; end + HEADER <= endOfBlock(bytes, at); end++) {
       if (endOfFragment(bytes, end) !== undefined && storedCrc32c(bytes, at + 6, end) === checksum) return end;
     }
     return stated;
   }
   if (stated === undefined) return undefined;
-  // Other fragments fill their block, unless the type is what is damaged.
+  // FIRST and MIDDLE fragments reach to the end of their block. So the stated end is used only if the checksum shows
+  // that this was a FULL or LAST fragment whose type byte is damaged.
   const fragment = Uint8Array.from(bytes.subarray(at + 6, stated));
   const fits = (original: number): boolean =>
     storedCrc32c(fragment.fill(original, 0, 1), 0, fragment.length) === checksum;

@@ -1,9 +1,9 @@
 import { Cursor } from './cursor.js';
 import { Damage } from './damage.js';
 
-/** What a LevelDB consists of, by the edits that its manifest holds. */
+/** The files that make up a LevelDB, as found by replaying the edits in its manifest. */
 export interface Manifest {
-  /** The oldest log that is still needed; undefined if the database was never opened to its end. */
+  /** The file number of the oldest log that is still needed. Undefined if the database's first open never completed. */
   readonly log: number | undefined;
   /** The tables by their file numbers. */
   readonly tables: ReadonlyMap<number, TableEntry>;
@@ -12,9 +12,9 @@ export interface Manifest {
 /** What the manifest says of one table. */
 export interface TableEntry {
   readonly level: number;
-  /** In bytes. */
+  /** The size of the table's file in bytes. */
   readonly size: number;
-  /** Its first key, followed by that key's sequence number and type. */
+  /** The table's first key, followed by that key's sequence number and type. */
   readonly smallest: Uint8Array;
 }
 
@@ -28,7 +28,7 @@ const DELETED_FILE = 6;
 const NEW_FILE = 7;
 const PREVIOUS_LOG_NUMBER = 9;
 
-/** Plays the records of a manifest. Throws `Damage` if one is no edit. */
+/** Replays the records of a manifest. Throws `Damage` if a record is not a valid `VersionEdit`. */
 export function readManifest(records: readonly Uint8Array[]): Manifest {
   const tables = new Map<number, TableEntry>();
   let log = 0;
@@ -61,7 +61,8 @@ export function readManifest(records: readonly Uint8Array[]): Manifest {
           const number = edit.varint();
           const size = edit.varint();
           const smallest = edit.take(edit.varint());
-          edit.take(edit.varint()); // its largest key
+          // Skip the table's largest key.
+          edit.take(edit.varint());
           tables.set(number, { level, size, smallest });
           break;
         }

@@ -3,12 +3,15 @@ import type { Manifest } from './manifest.js';
 import { list, logsInUse, manifestOf, read, tableName } from './store-files.js';
 import { versionOf, versionsInTable, writesInLog, type Version } from './versions.js';
 
-/** A key whose versions lie where LevelDB 1.20 serves an old one, now or after a compaction (see table.ts). */
+/**
+ * A key whose versions are spread over the tables so that LevelDB 1.20 serves an old one, or may after a compaction
+ * (see table.ts).
+ */
 export interface MisplacedKey {
   readonly key: string;
-  /** What was written last; undefined if that was a removal. */
+  /** The key's newest value, or undefined if its last write was a removal. */
   readonly value: Uint8Array | undefined;
-  /** LevelDB already serves something else. */
+  /** Whether LevelDB already serves something other than the newest value. If false, the key is only at risk. */
   readonly isStale: boolean;
 }
 
@@ -36,7 +39,8 @@ export async function findMisplacedKeys(directory: string): Promise<MisplacedKey
     const finding = judge(versionsByRun);
     if (finding) misplaced.set(key, finding);
   }
-  // The logs come before all tables in a lookup, and are newer than all of them.
+  // A key that is also in a log needs no repair, because that version is newer than all in the tables, and is found
+  // first.
   for (const log of logsInUse(await list(directory), manifest)) {
     const bytes = await read(directory, log);
     for (const { key } of inFile(log, () => [...writesInLog(bytes)])) misplaced.delete(key);
@@ -44,13 +48,17 @@ export async function findMisplacedKeys(directory: string): Promise<MisplacedKey
   return [...misplaced.values()];
 }
 
-/** `versionsByRun`: all versions of one key, in the order of a lookup. */
+/**
+ * Returns the key if a lookup misses its newest version, or could after a compaction. `versionsByRun` has all versions
+ * of one key, in the order in which a lookup meets them.
+ */
 function judge(versionsByRun: readonly Placed[][]): MisplacedKey | undefined {
   const topmost = versionsByRun[0]!;
   const served = topmost[0]!;
   let newest = served;
   for (const [version] of versionsByRun) if (version!.sequence > newest.sequence) newest = version!;
-  // A compaction may take the first of the two tables, and leave the older version above the newer one.
+  // If the key's versions span two tables of one level, a compaction may move only the first table down. The older
+  // version would then be above the newer one, and hide it.
   const isSplit = topmost.some(({ table }) => table !== served.table);
   if (newest === served && !isSplit) return undefined;
   const key = Buffer.from(newest.key, 'latin1').toString();
@@ -93,7 +101,7 @@ function lowestKey(runs: readonly Run[]): string | undefined {
 
 /** Walks through the versions of tables that follow each other in key order. */
 class Run {
-  /** Undefined at the end. */
+  /** The version at the current position. Undefined before the first `advance`, and after the last version. */
   current: Placed | undefined;
   readonly #directory: string;
   readonly #unread: number[];
@@ -105,7 +113,7 @@ class Run {
     this.#unread = [...tables];
   }
 
-  /** Passes the versions of a key, and returns them with the newest first. */
+  /** Advances past all versions of a key, and returns them with the newest first. */
   async take(key: string): Promise<Placed[]> {
     const versions: Placed[] = [];
     while (this.current?.key === key) {

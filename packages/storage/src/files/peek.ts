@@ -5,8 +5,8 @@ import { checkTable } from './table-file.js';
 import { versionOf, versionsInTable, writesInLog } from './versions.js';
 
 /**
- * Some value that a key has had, which need not be its newest. It is quick only for a key that comes before most others.
- * Changes nothing. Throws `Damage` or `SynodError`.
+ * Returns some value that the key has had, not necessarily its newest. It reads tables from their start, so it is fast
+ * only for a key that sorts before most others. Changes no file. Throws `Damage` or `SynodError`.
  */
 export async function peek(directory: string, key: string): Promise<Uint8Array | undefined> {
   const manifest = await manifestOf(directory);

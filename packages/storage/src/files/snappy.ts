@@ -18,7 +18,7 @@ export function unsnappy(compressed: Uint8Array): Uint8Array {
     const distance =
       (tag & 3) === 1 ? ((tag >> 5) << 8) | input.byte() : littleEndian(input.take((tag & 3) === 2 ? 2 : 4));
     if (distance === 0 || distance > length) throw new Damage('a copy refers to data before the start');
-    // Byte by byte: what is copied may reach into what it makes.
+    // The copy goes byte by byte, because its source may overlap the bytes that it is producing.
     for (const end = length + copied; length < end; length++) output[length] = output[length - distance]!;
   }
   if (length !== output.length) throw new Damage('the uncompressed length does not match the header');

@@ -6,7 +6,7 @@ import { Damage, inFile } from './damage.js';
 import { readLogFile } from './log-file.js';
 import { readManifest, type Manifest } from './manifest.js';
 
-/** The name of the manifest in force. Every open of a LevelDB writes a new one. */
+/** The name of the active manifest, as given in `CURRENT`. Every open of a LevelDB writes a new manifest. */
 export async function manifestNameOf(directory: string): Promise<string> {
   const current = await read(directory, 'CURRENT');
   const name = /^(MANIFEST-\d+)\n$/.exec(current.toString('latin1'))?.[1];
@@ -45,7 +45,10 @@ export async function read(directory: string, file: string): Promise<Buffer> {
   return bytes;
 }
 
-/** Undefined if it is not there. */
+/**
+ * Runs a read of a file or directory. Returns undefined if that does not exist, and converts other failures into a
+ * `SynodError`.
+ */
 async function reading<T>(directory: string, what: string, attempt: () => Promise<T>): Promise<T | undefined> {
   try {
     return await attempt();

@@ -18,13 +18,13 @@ type TableFileEntry = readonly [key: Buffer, value: Uint8Array];
 
 interface BlockHandle {
   readonly offset: number;
-  /** Without its trailer. */
+  /** The block's size in bytes, without the compression type and checksum that follow it. */
   readonly size: number;
 }
 
 /**
- * Reads every block of a table, whose checksums LevelDB 1.20 ignores as classic-level opens it. Throws `Damage` unless
- * they are whole and cover the file from its first byte to its footer.
+ * Verifies the checksum of every block of a table, which LevelDB 1.20 does not do with classic-level's settings. Throws
+ * `Damage` unless all blocks are intact, and cover the file without gaps from its first byte to its footer.
  */
 export function checkTable(bytes: Uint8Array): void {
   const { footerAt, metaindex, index } = footerOf(bytes);
@@ -70,13 +70,16 @@ function checkBlock(bytes: Uint8Array, { offset, size }: BlockHandle): void {
   }
 }
 
-/** The handles that are the values of an index. */
+/** Verifies an index or metaindex block, and returns the offset and size of each block that it lists. */
 function handlesIn(bytes: Uint8Array, handle: BlockHandle): BlockHandle[] {
   checkBlock(bytes, handle);
   return Array.from(entriesOf(bytes, handle), ([, value]) => handleAt(new Cursor(value)));
 }
 
-/** Each entry of a block has the length that its key shares with the previous one, two more lengths, and its bytes. */
+/**
+ * Decodes the entries of a block. Each has three lengths: of the prefix that its key shares with the previous key, of
+ * the rest of the key, and of the value. The rest of the key and the value follow.
+ */
 function* entriesOf(bytes: Uint8Array, { offset, size }: BlockHandle): Generator<TableFileEntry> {
   const stored = bytes.subarray(offset, offset + size);
   const block = bytes[offset + size] === SNAPPY ? unsnappy(stored) : stored;

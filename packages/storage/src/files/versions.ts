@@ -5,9 +5,9 @@ import { readLogFile } from './log-file.js';
 import { readTableFile } from './table-file.js';
 
 export interface Version {
-  /** One character for each byte, so that keys compare as they do in LevelDB. */
+  /** The key as a Latin-1 string, with one character for each byte, so that keys compare as they do in LevelDB. */
   readonly key: string;
-  /** Counts all writes to the database, so the highest is the newest. */
+  /** LevelDB's sequence number, which rises with every write, so that the newest version has the highest. */
   readonly sequence: number;
   /** Undefined if the write removed the key. */
   readonly value: Uint8Array | undefined;
@@ -21,12 +21,15 @@ const KEY_SUFFIX = 8;
 /** A record of a log begins with the sequence number of its first write (8 bytes) and their count (4 bytes). */
 const BATCH_HEADER = 12;
 
-/** In the order of their keys, and the newest of a key first. */
+/** Yields the versions in a table file in key order, with the newest version of each key first. */
 export function* versionsInTable(bytes: Uint8Array): Generator<Version> {
   for (const [key, value] of readTableFile(bytes)) yield versionOf(key, value);
 }
 
-/** The version that a key of a table or a manifest names. */
+/**
+ * Decodes one of LevelDB's internal keys, as found in a table or a manifest, which ends with a type and a sequence
+ * number.
+ */
 export function versionOf(suffixedKey: Uint8Array, value?: Uint8Array): Version {
   const bytes = asBuffer(suffixedKey);
   const keyLength = bytes.length - KEY_SUFFIX;

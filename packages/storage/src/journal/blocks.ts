@@ -1,11 +1,13 @@
+// The format of a journal file, and the rule that tells a torn write from damage (`readFrames`). `journal.ts` describes
+// the whole recovery.
 import { randomBytes } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { Damage } from '../files/damage.js';
 import { numberOf, type JournalPosition } from './entry.js';
 
 /**
- * The bytes of a journal file. Everything begins at a multiple of a block, so that no write touches what an earlier one
- * made durable:
+ * The block size of a journal file. The header and every frame begin on a block boundary, so a torn write cannot damage
+ * a block that an earlier write made durable. Each frame holds one entry:
  *
  * ```
  * block 0   header: magic (8 bytes), salt (8), number of the entry before the first one here (8), its checksum (4),
@@ -13,9 +15,9 @@ import { numberOf, type JournalPosition } from './entry.js';
  * block 1…  frames: length of the content (4), CRC-32 of salt, length and content (4), content, zeros to the end of a block
  * ```
  *
- * Numbers are big-endian. A file is used again and again from its beginning: each use has a salt of its own, so that no
- * frame of an earlier one passes for one of this, nor do bytes that a caller has stored. A header lies in one sector of a
- * disk, which is written wholly or not at all.
+ * Numbers are big-endian. A file is overwritten from its start again and again, and each such *use* has a new random
+ * salt. So neither a frame left from an earlier use, nor a stored value that imitates a frame, has a valid checksum.
+ * The header's fields cannot be torn, because they fit into one sector, which a disk writes wholly or not at all.
  */
 export const BLOCK = 4096;
 
@@ -34,10 +36,13 @@ const NUMBER_BYTES = 8;
 /** Holds the salt and the length together, because a second call to `crc32` costs more than copying them. */
 const saltAndLength = Buffer.allocUnsafeSlow(SALT_BYTES + 4);
 
-/** One use of a journal file, from its beginning on. */
+/**
+ * One pass of writing through a journal file, from its header on. Each use overwrites the previous one, and has a new
+ * random salt.
+ */
 export interface Use {
   readonly salt: Uint8Array;
-  /** The entry that the first one here follows. */
+  /** The last journal entry before this use. The first frame of the file continues from it. */
   readonly after: JournalPosition;
 }
 
@@ -45,7 +50,7 @@ export function newUse(after: JournalPosition): Use {
   return { salt: randomBytes(SALT_BYTES), after };
 }
 
-/** Returns one whole block. */
+/** Encodes the header of a journal file, padded with zeros to one block. */
 export function encodeHeader({ salt, after }: Use): Buffer {
   const header = Buffer.alloc(BLOCK);
   MAGIC.copy(header);
@@ -73,12 +78,15 @@ export function decodeHeader(file: Buffer): Use {
 }
 
 export interface Frame {
-  /** Whole blocks. */
+  /** The encoded frame, padded with zeros to a whole number of blocks. */
   readonly bytes: Buffer;
   readonly checksum: number;
 }
 
-/** `memory`: where the frame is made if it fits there. */
+/**
+ * Frames an entry with its length and a salted checksum. The frame is built in `memory` if it fits, and otherwise in a
+ * new buffer.
+ */
 export function encodeFrame({ salt }: Use, content: Uint8Array, memory?: Buffer): Frame {
   const length = wholeBlocks(FRAME_HEAD + content.length);
   const bytes = memory && length <= memory.length ? memory.subarray(0, length) : Buffer.allocUnsafe(length);
@@ -107,8 +115,9 @@ export function readFrames(file: Buffer, use: Use): ReadFrame[] {
     frames.push(frame);
     at += wholeBlocks(FRAME_HEAD + frame.content.length);
   }
-  // The rest of the file holds data of earlier uses, in which any four bytes may look like a length. The entry number
-  // rules most blocks out at once, while a checksum would read that many bytes for each block.
+  // Search the rest of the file for a valid frame, which would prove damage. The rest holds data of earlier uses, in
+  // which any four bytes may look like a huge length, so a checksum for every block would be slow. It is computed only
+  // where the entry number could follow that of the broken frame.
   const broken = use.after.number + frames.length + 1;
   for (let later = at + BLOCK; later < file.length; later += BLOCK) {
     const number = numberOf(file.subarray(later + FRAME_HEAD, later + FRAME_HEAD + NUMBER_BYTES)) ?? 0;

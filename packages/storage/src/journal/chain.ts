@@ -8,7 +8,7 @@ export interface NamedContent extends FileContent {
 
 export interface Chain {
   readonly entries: readonly Entry[];
-  /** Where it ends. */
+  /** The position of the last entry, or that of the checkpoint if there are no entries. */
   readonly last: JournalPosition;
 }
 
@@ -41,7 +41,7 @@ export function chainBehind(covered: JournalPosition, files: readonly NamedConte
   return { entries, last };
 }
 
-/** The one that has something and begins where the chain ends. */
+/** Finds the file that has frames, and whose header says that they continue from the entry `last`. */
 function nextOf(files: Iterable<NamedContent>, last: JournalPosition): NamedContent | undefined {
   for (const file of files) if (file.frames.length > 0 && isSame(file.after, last)) return file;
   return undefined;

@@ -21,10 +21,10 @@ export interface Entry {
 }
 
 /**
- * Encodes all keys as one text, which takes a third of the time of encoding them separately.
+ * Encodes an entry. All its keys are joined into one text, which takes a third of the time of encoding them separately.
  *
- * @param size about how many bytes the puts take, to reserve memory once
- * @param writer a writer to use again, in whose memory the result then lies
+ * @param size The approximate size of the puts in bytes, so that memory is reserved only once.
+ * @param writer A writer to reuse. The result is a view of its buffer, and is valid until its next use.
  */
 export function encodeEntry({ number, previous, puts }: Entry, size: number, writer = new ByteWriter()): Uint8Array {
   writer
@@ -40,7 +40,9 @@ export function encodeEntry({ number, previous, puts }: Entry, size: number, wri
   return writer.finish();
 }
 
-/** The number of the entry that begins here; undefined if none does. */
+/**
+ * Reads the entry number with which an encoded entry begins. Undefined if the bytes do not begin with a valid number.
+ */
 export function numberOf(content: Uint8Array): number | undefined {
   try {
     return new ByteReader(content).number();

@@ -11,22 +11,28 @@ import {
 } from './blocks.js';
 import type { SyncedFile } from './synced-file.js';
 
-/** A file grows by so much at a time, bytes: to write into what is there already takes a disk less than to make room. */
+/**
+ * A journal file grows in steps of this many bytes, filled with zeros. Overwriting allocated space syncs faster than
+ * extending a file.
+ */
 export const growth = 1 << 18;
 
-/** The memory of a larger entry is not kept for the next one. */
+/** The largest buffer that is kept for encoding the next entry. A larger entry gets a buffer of its own. */
 export const mostReusedBytes = 4 << 20;
 
-/** What a file holds of its present use. */
+/** The valid frames of a journal file, and the position of the entry that precedes them. */
 export interface FileContent {
   readonly after: JournalPosition;
   readonly frames: readonly ReadFrame[];
 }
 
-/** One of the files of a journal. Each use of it begins at its beginning, over what the one before has left. */
+/**
+ * One of the journal's two files. Each time the journal switches to it, a new *use* begins, which overwrites it from
+ * the start.
+ */
 export class JournalFile {
   readonly #file: SyncedFile;
-  /** For one frame after the other: one write is in flight at a time. */
+  /** The buffer in which frames are built. One is enough, because only one write is in flight at a time. */
   #memory: Buffer = Buffer.allocUnsafe(16 * BLOCK);
   #use: Use | undefined;
   /** Where the next write begins. */
@@ -36,7 +42,7 @@ export class JournalFile {
     this.#file = file;
   }
 
-  /** How much of the present use there is, bytes. */
+  /** How many bytes have been written since the journal last switched to this file. */
   get used(): number {
     return this.#end;
   }
@@ -45,37 +51,50 @@ export class JournalFile {
     return this.#file.size;
   }
 
-  /** Nothing was ever written to it: a crash came between its making and its first header. */
+  /**
+   * Whether the header block is absent or all zeros, as after a crash between creating the file and writing its first
+   * header.
+   */
   get isBlank(): boolean {
     return !this.#file.read(BLOCK).some((byte) => byte !== 0);
   }
 
   /**
-   * What it holds behind a checkpoint that covers the first `covered` entries. Of a use that began before it nothing is
-   * looked at: the next use writes header and first frame at once, and a power cut may keep the frame alone, in the middle
-   * of what the former one has left. Throws `Damage`.
+   * Reads the header and the valid frames. `covered` is the number of the last entry that the checkpoint holds. Throws
+   * `Damage`.
+   *
+   * If the header is from before that checkpoint, the frames are not read. They are not needed, and may look damaged:
+   * the next use writes its header and first frame together, and a power cut may keep only the frame. Under the old
+   * header, that is an invalid frame with valid ones after it.
    */
   read(covered = 0): FileContent {
     const use = decodeHeader(this.#file.read(BLOCK));
     return { after: use.after, frames: use.after.number < covered ? [] : readFrames(this.#file.read(), use) };
   }
 
-  /** Begins a use that follows `after`. Nothing is written before the first frame is: until then the former one is there. */
+  /**
+   * Starts a new use of the file, whose entries continue from `after`. The old contents stay until the first `append`
+   * writes the new header.
+   */
   begin(after: JournalPosition): void {
     this.#use = newUse(after);
     this.#end = 0;
   }
 
-  /** Writes the header of a use that has no frame. */
+  /** Makes the file empty by writing a new header, whose new salt invalidates any old frames. */
   async clear(after: JournalPosition): Promise<void> {
     this.begin(after);
     await this.#write(encodeHeader(this.#use!));
   }
 
-  /** Writes it behind what stands here. */
+  /**
+   * Writes an encoded entry as the next frame, together with the header if it is the first. `durable` resolves after
+   * the sync.
+   */
   append(content: Uint8Array): { readonly checksum: number; readonly durable: Promise<void> } {
     const { bytes, checksum } = encodeFrame(this.#use!, content, this.#memory);
-    // A frame that did not fit has got new memory, which serves the next ones.
+    // A frame that did not fit was built in a larger buffer. Keep that buffer for later frames, unless it is very
+    // large.
     if (bytes.length > this.#memory.length && bytes.length <= mostReusedBytes) this.#memory = bytes;
     const durable = this.#write(this.#end === 0 ? Buffer.concat([encodeHeader(this.#use!), bytes]) : bytes);
     return { checksum, durable };

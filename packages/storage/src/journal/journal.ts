@@ -1,3 +1,21 @@
+// The store's write-ahead log. A write is acknowledged only after its entry is synced here. A *checkpoint* later moves
+// the changes into LevelDB, together with the position of the last entry that it covers.
+//
+// A crash can tear the write that is in flight, so that only some of its sectors reach the disk. Recovery works like
+// this:
+//
+// 1. Each entry is a checksummed frame on blocks of its own (`blocks.ts`), and is written only after the previous one
+//    is durable (`CommitQueue`). So only the last entry can be torn, and that entry was never acknowledged.
+// 2. `read` takes the frames of each file up to the first invalid one, which drops a torn entry as a whole. Leftovers
+//    from the file's earlier use are invalid too, because each use puts a new random salt into the checksums.
+// 3. Whatever a crash cannot explain is reported as `Damage`, and the store does not open: a valid frame after an
+//    invalid one (`readFrames`), a gap in the entries since the checkpoint (`chainBehind`), or a file that has shrunk
+//    (`ReachedSizes`).
+// 4. `replay` in `../recovery.ts` writes the surviving entries to LevelDB as a new checkpoint, and calls `turn`.
+//    Writing thus resumes at the start of a file, under a new salt. The torn bytes are never repaired or truncated,
+//    only overwritten later.
+//
+// Later damage to the very last entry looks like a torn write, so the journal alone cannot detect it.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { ByteWriter, type StorageWrite } from '@synod/kernel';
@@ -9,7 +27,9 @@ import { JournalFile, mostReusedBytes } from './journal-file.js';
 import { ReachedSizes, SIZES_FILE } from './reached-sizes.js';
 import { SyncedFile, type SyncedFileOptions } from './synced-file.js';
 
-/** Beside those of LevelDB, which leaves alone what it does not know. */
+/**
+ * The journal's files. They are in LevelDB's directory, which is safe because LevelDB ignores files with unknown names.
+ */
 export const journalNames = ['journal-1', 'journal-2'] as const;
 
 export type OpenFile = (path: string, options: SyncedFileOptions) => SyncedFile;
@@ -17,16 +37,18 @@ export type OpenFile = (path: string, options: SyncedFileOptions) => SyncedFile;
 const openFile: OpenFile = (path, options) => new SyncedFile(path, options);
 
 /**
- * The groups of writes since the last checkpoint, in two files that take turns: when a checkpoint begins the journal goes
- * on in the other one, and when that checkpoint is durable nothing is needed of the first. So no entry is ever removed,
- * and files that have their size are written over, which a disk does sooner than to make them longer.
+ * Holds the writes since the last checkpoint, in two files that are used alternately. When a checkpoint begins, the
+ * journal switches to the other file. Once that checkpoint is durable, the first file may be overwritten. The files are
+ * reused and never truncated, because overwriting a file syncs faster than extending it.
  */
 export class Journal {
   readonly #files: readonly [JournalFile, JournalFile];
   readonly #sizes: ReachedSizes;
-  /** Encodes one entry after the other. Each is copied into its frame at once. */
+  /** The buffer for encoding entries. It can be reused, because each entry is copied into its frame at once. */
   readonly #writer = new ByteWriter();
-  /** Which of them is written, or was last. */
+  /**
+   * The index of the file that is being written. After `read`, it is the file that reaches the highest entry number.
+   */
   #present: 0 | 1 = 0;
   #last = JOURNAL_START;
 
@@ -35,7 +57,10 @@ export class Journal {
     this.#sizes = sizes;
   }
 
-  /** A journal with nothing in it. Throws `Damage` if there is one with entries already; else what `node:fs` throws. */
+  /**
+   * Creates the empty journal of a new store. Throws `Damage` if the directory has a journal with entries, because
+   * LevelDB has then lost its contents. Errors of `node:fs` are passed on.
+   */
   static async create(directory: string, open = openFile): Promise<Journal> {
     for (const name of journalNames) {
       const path = join(directory, name);
@@ -48,10 +73,13 @@ export class Journal {
     return journal;
   }
 
-  /** Throws `Damage` if a file is missing; what `node:fs` throws. */
+  /**
+   * Opens an existing journal. Call `read` and then `turn` before appending. Throws `Damage` if a journal file is
+   * missing, and passes on errors of `node:fs`.
+   */
   static open(directory: string, open = openFile): Journal {
     for (const name of journalNames) if (!existsSync(join(directory, name))) throw new Damage(`${name}: is missing`);
-    // The stores of releases up to 0.4.0 have no file of sizes.
+    // Only `SIZES.synod` can be missing here. It is created, because the stores of releases up to 0.4.0 do not have it.
     return Journal.#over(directory, (path) => open(path, { create: !existsSync(path) }));
   }
 
@@ -65,12 +93,15 @@ export class Journal {
     return this.#last;
   }
 
-  /** What a checkpoint that began now would free, bytes. */
+  /** How many bytes have been written to the current file, that is, since the last checkpoint began. */
   get used(): number {
     return this.#files[this.#present].used;
   }
 
-  /** What it holds behind a checkpoint, which is where it goes on. Throws `Damage`. */
+  /**
+   * Returns the complete entries after the checkpoint at `covered`, and makes the last of them the journal's position.
+   * A torn last entry is left out. Throws `Damage` if the files show a loss that a crash cannot explain.
+   */
   read(covered: JournalPosition): Chain {
     for (const [i, file] of this.#files.entries()) inFile(journalNames[i]!, () => this.#sizes.check(i, file.size));
     const contents = this.#files.map((file, i) => ({
@@ -84,14 +115,20 @@ export class Journal {
     return chain;
   }
 
-  /** From the next entry on in the file whose use is older, of which nothing is needed. Returns where the journal stands. */
+  /**
+   * Switches to the other file, which the next entry overwrites from its start. A durable checkpoint must already cover
+   * all entries in that file. Returns the position of the last entry before the switch.
+   */
   turn(): JournalPosition {
     this.#present = this.#present === 0 ? 1 : 0;
     this.#files[this.#present].begin(this.#last);
     return this.#last;
   }
 
-  /** Makes a group durable, as the next entry. `size`: about how many bytes it takes. Rejects with what `node:fs` says. */
+  /**
+   * Writes `puts` as the next entry, and resolves when it is durable. `size` is their approximate size in bytes. Only
+   * one call may be in flight. Rejects with the errors of `node:fs`.
+   */
   async append(puts: readonly StorageWrite[], size: number): Promise<void> {
     const number = this.#last.number + 1;
     const writer = size <= mostReusedBytes ? this.#writer : new ByteWriter();
@@ -110,7 +147,7 @@ export class Journal {
   }
 }
 
-/** Throws `Damage` as `JournalFile` does. */
+/** Whether a journal file has any valid entry. Closes the file. Throws `Damage` if its header or frames are damaged. */
 function holdsEntries(file: SyncedFile): boolean {
   try {
     const journal = new JournalFile(file);

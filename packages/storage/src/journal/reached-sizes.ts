@@ -10,14 +10,15 @@ const CHECKSUM_AT = 2 * SIZE_BYTES;
 const RECORD_BYTES = CHECKSUM_AT + 4;
 
 /**
- * The sizes that the two files of a journal have durably reached. A file never shrinks, so a shorter one was cut. Its
- * contents cannot show that: they look like those after a crash, which may also leave a file half grown.
+ * Records the sizes that the two journal files have durably reached, in order to detect truncation. The journal never
+ * shrinks a file, so a shorter one has lost data. Its contents alone cannot show that, because a crash may also leave a
+ * file half grown.
  *
- * The record is only a lower bound. If it is absent, old or torn, less is detected, and no sound store is refused.
+ * The record is only a lower bound. If it is absent, old or torn, less is detected, but no intact store is refused.
  */
 export class ReachedSizes {
   readonly #file: SyncedFile;
-  /** A store exists only once both files have grown for the first time. */
+  /** Without a valid record, each file must still have one step of growth, which it got when the store was created. */
   readonly #sizes = [growth, growth];
 
   constructor(file: SyncedFile) {
@@ -39,7 +40,10 @@ export class ReachedSizes {
     return size > this.#sizes[place]!;
   }
 
-  /** The size must be durable. Never rejects: a full disk may lack room for the record while the journal still has some. */
+  /**
+   * Records the new size of journal file `place`, which must already be durable. A failure is ignored, because a full
+   * disk may have no room for this record while the journal still has preallocated space.
+   */
   async record(place: number, size: number): Promise<void> {
     this.#sizes[place] = size;
     const record = Buffer.alloc(RECORD_BYTES);

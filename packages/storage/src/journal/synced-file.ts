@@ -1,3 +1,9 @@
+// A file in which every write is followed by `fdatasync`, so that the write is durable when its promise resolves. The
+// journal relies on this to acknowledge writes.
+//
+// Most of the code only decides where the sync runs, which affects latency and never durability. On a fast disk it
+// blocks the event loop, which saves the round trip to Node's thread pool. It moves to that pool when the disk proves
+// slow, or when several files are written alternately.
 import {
   closeSync,
   fdatasync,
@@ -18,67 +24,80 @@ import { realTime } from '@synod/kernel/internal/real-time';
 import { diskTime } from '../disk-time.js';
 
 /**
- * A disk that takes less than this on average, milliseconds, is waited for at once: to hand its work to another thread and
- * to hear of its end takes as long as the work itself. Nothing else is done meanwhile, so a slower one is not.
+ * A disk whose syncs average less than this many milliseconds is synced on the event loop, because the round trip to
+ * another thread would take as long as the sync. A slower disk would block the loop for too long, and is synced in the
+ * thread pool.
  */
 const defaultQuickMs = 2;
-/** The weight of the last write in that average. */
+/** The weight of the latest write in the exponential moving average of sync times. */
 const share = 0.1;
-/** A single write that takes this many times as long makes the disk slow, whatever the average is. */
+/** A single write that takes this many times `quickMs` marks the disk as slow, whatever the average is. */
 const stallFactor = 5;
-/** A slow disk is trusted with the event loop again after this many writes without a sign of slowness. */
+/** After a disk was found slow, its syncs return to the event loop once this many writes in a row show no slowness. */
 const probationWrites = 250;
 
-/** How often it checks that the event loop gets a turn, and how long writes may then still run back to back, in ms. */
+/**
+ * The interval, in ms, at which blocking writes check that the event loop still gets a turn. See `#keepsOthersWaiting`.
+ */
 const turnMs = 5;
 
 /**
- * On a busy event loop, the end of a sync in another thread is heard only a whole turn later. So a sync may block for
- * `syncShare` of such a turn, and syncs may run back to back for `turnShare` of it. After a longer sync, the next ones stay
- * off the event loop for `restFactor` times as long as it took.
+ * Limits for an event loop whose turns are long. Such a loop notices the end of a sync in the thread pool only a whole
+ * turn later, so blocking can be better even on a slow disk.
+ *
+ * - `syncShare`: a sync may block if it is expected to take less than this share of a turn.
+ * - `turnShare`: consecutive syncs may block for this share of a turn before the writer yields.
+ * - `restFactor`: a long sync sets the expected duration for this many times as long as it took.
  */
 const busyLoop = { syncShare: 1 / 2, turnShare: 1 / 4, restFactor: 10 };
 
-/** The least interval between two checks that the file is still in its place, in milliseconds. */
+/** The least interval between two checks that the file has not been removed or replaced, in milliseconds. */
 const lookMs = 100;
 
 const syncElsewhere = promisify(fdatasync);
 const writeElsewhere = promisify(write);
 
 /**
- * The descriptor of the file that this thread wrote to last. Where several stores take turns, as replicas within one process do, one that waited
- * for its disk would keep the others from theirs, and from all else: they wait elsewhere, all at the same time.
+ * The descriptor of the file that this thread wrote to last. If it keeps changing, several stores share the thread, as
+ * replicas in one process do. Blocking syncs would make them wait for each other, so they sync in the thread pool, in
+ * parallel.
  */
 let lastWritten: number | undefined;
 
 export interface SyncedFileOptions {
-  /** Makes it, with nothing in it. Default false. */
+  /** Creates the file, or empties it if it exists. Default false. */
   readonly create?: boolean;
-  /** Up to where a disk is quick, milliseconds. 0: none is, and `write` never blocks; infinity: each. Default 2. */
+  /**
+   * The average sync time, in milliseconds, below which syncs may block the event loop. With 0, `write` never blocks.
+   * With infinity, the disk never counts as slow. Default 2.
+   */
   readonly quickMs?: number;
 }
 
-/** A file whose writes are durable when they have ended. One write is in flight at a time. */
+/** A file whose writes are durable once `write` has resolved. The caller must keep at most one write in flight. */
 export class SyncedFile {
   readonly #path: string;
   readonly #descriptor: number;
   readonly #quickMs: number;
   #size: number;
   readonly #identity: Stats;
-  /** What a write takes, milliseconds. */
+  /** The moving average of the time that a synced write takes, in milliseconds. */
   #mean = 0;
   /** How many more writes stay off the event loop because the disk was slow. */
   #probation = 0;
-  /** The longest recent sync. */
+  /** The duration of the longest recent sync. Until `restsUntil`, further syncs are expected to take as long. */
   #longSync = { tookMs: 0, restsUntil: -Infinity };
-  /** When it last began to watch for the end of a turn of the event loop, and whether that has come. */
+  /**
+   * When `#keepsOthersWaiting` last scheduled a `setImmediate` callback. `#turnEnded` says whether that callback has
+   * run.
+   */
   #watchedAt = -Infinity;
   #turnEnded = true;
-  /** How long writes have blocked the event loop since then. */
+  /** How long writes have blocked the event loop since `#watchedAt`. */
   #blockedMs = 0;
   #lookedAt = -Infinity;
 
-  /** Throws what `node:fs` throws. */
+  /** Opens the file for reading and writing. Errors of `node:fs` are passed on. */
   constructor(path: string, { create = false, quickMs = defaultQuickMs }: SyncedFileOptions = {}) {
     this.#path = path;
     this.#descriptor = openSync(path, create ? 'w+' : 'r+');
@@ -91,7 +110,7 @@ export class SyncedFile {
     return this.#size;
   }
 
-  /** Its first `length` bytes, or all of it. */
+  /** Reads the first `length` bytes of the file, or all of it by default. */
   read(length = Infinity): Buffer {
     const bytes = Buffer.alloc(Math.min(length, this.#size));
     for (let at = 0; at < bytes.length;) {
@@ -103,8 +122,9 @@ export class SyncedFile {
   }
 
   /**
-   * Rejects with what `node:fs` says; the bytes may be there all the same, or a part of them. Rejects also if the file was removed, or
-   * another one stands in its place: nobody would find them there.
+   * Writes `bytes` at offset `at`, and resolves when they are durable. Rejects with the errors of `node:fs`, in which
+   * case some or all of the bytes may still be in the file. Also rejects if a periodic check finds the file removed or
+   * replaced, because a restart would not find the bytes.
    */
   async write(bytes: Uint8Array, at: number): Promise<void> {
     const start = realTime.now();
@@ -123,7 +143,8 @@ export class SyncedFile {
     const mayBlock = this.#probation === 0 || expectedMs < busyLoop.syncShare * busyMs;
     if (!isAlone || !mayBlock) {
       diskTime.addBlocked(realTime.now() - start);
-      // The elapsed time would include whatever else this thread does. The time it spends idle is the disk's alone.
+      // The sync is measured by how long the event loop is idle meanwhile. Elapsed time would include this thread's
+      // other work, and make a fast disk look slow.
       const idleBefore = performance.nodeTiming.idleTime;
       await syncElsewhere(this.#descriptor);
       return this.#judge(start, performance.nodeTiming.idleTime - idleBefore);
@@ -145,6 +166,7 @@ export class SyncedFile {
     await syncElsewhere(this.#descriptor);
   }
 
+  /** Updates the estimates of the disk's speed with the duration of one sync. */
   #judge(start: number, tookMs: number): void {
     this.#mean += share * (tookMs - this.#mean);
     const isSlow = this.#mean >= this.#quickMs || tookMs >= stallFactor * this.#quickMs;
@@ -154,14 +176,21 @@ export class SyncedFile {
     if (isLongest) this.#longSync = { tookMs, restsUntil };
   }
 
-  /** `place`: what the path names now. */
+  /**
+   * Throws unless the path still leads to the open file. `place` is a fresh `stat` of the path, or undefined if nothing
+   * is there.
+   */
   #requireInPlace(place: Stats | undefined): void {
     const { ino, dev } = this.#identity;
     if (place?.ino === ino && place.dev === dev) return;
     throw new Error(`${this.#path} was ${place ? 'replaced' : 'removed'} while it was in use`);
   }
 
-  /** A caller that writes again as soon as a write has ended would starve the event loop. */
+  /**
+   * Whether `write` must yield to the event loop before it resolves. A caller that writes again as soon as a blocking
+   * write has ended would otherwise starve timers and IO. The sign of that is a `setImmediate` callback that has not
+   * run after `turnMs`.
+   */
   #keepsOthersWaiting(now: number, busyMs: number): boolean {
     if (now - this.#watchedAt < turnMs) return false;
     if (!this.#turnEnded) return this.#blockedMs >= busyLoop.turnShare * busyMs;
