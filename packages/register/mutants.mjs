@@ -596,7 +596,7 @@ const directed = [
     name: 'a question that is repeated as soon as ever',
     rule: 'ever more rarely where answers come late',
     file: 'src/coordinator/coordinator.ts',
-    find: '      this.#patienceIn(phase).exceeded(now - phase.sentAt);',
+    find: '      this.#timeoutFor(phase).exceeded(now - phase.sentAt);',
     replace: '',
     killedBy: { file: slowLinks, test: 'a question is sent once where answers always come late' },
   },

@@ -93,7 +93,7 @@ export class CommitQueue {
         job.done(this.#failure, this.#failure ? this.#journal.last : this.#journal.turn());
         continue;
       }
-      const { puts, bytes, done } = this.#withThoseBehind(job);
+      const { puts, bytes, done } = this.#mergeWithQueued(job);
       try {
         if (puts.length > 0 && !this.#failure) await this.#journal.append(puts, bytes);
       } catch (cause) {
@@ -107,7 +107,7 @@ export class CommitQueue {
   /**
    * Takes the writes that directly follow `first` out of the queue, up to about `GROUP_BYTES`, and merges them with it.
    */
-  #withThoseBehind(first: Puts): Puts {
+  #mergeWithQueued(first: Puts): Puts {
     if (this.#jobs.length === 0) return first;
     const group = [first];
     let { bytes } = first;

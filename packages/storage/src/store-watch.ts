@@ -143,21 +143,21 @@ export class StoreWatch {
       // An IO error does not show that the files are gone, so the last result stands.
       return;
     }
-    this.#judge(found, beganAt);
+    this.#updateDisplacement(found, beganAt);
   }
 
   async #update(): Promise<void> {
     const beganAt = realTime.now();
     const found = await Promise.all(this.#places.map(({ path }) => find(path))).catch(() => undefined);
     // An IO error does not show that the files are gone, so the last result stands.
-    if (found) this.#judge(found, beganAt);
+    if (found) this.#updateDisplacement(found, beganAt);
   }
 
   /**
    * Compares the files that were found with the expected ones, in the order of `#places`, and calls `onChange` if the
    * result has changed.
    */
-  #judge(found: readonly Found[], beganAt: number): void {
+  #updateDisplacement(found: readonly Found[], beganAt: number): void {
     let displacement: Displacement | undefined;
     for (const [i, { dev, ino, isAlias }] of this.#places.entries()) {
       const file = found[i];

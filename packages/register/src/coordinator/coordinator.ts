@@ -268,7 +268,7 @@ export abstract class Coordinator<O extends Operation> {
     if (!heard.add(from)) return;
     if (!imposed) round.learn(cell);
     if (!heard.reached) return;
-    if (!isRepeated) this.#patienceIn(phase).answered(now - sentAt);
+    if (!isRepeated) this.#timeoutFor(phase).answered(now - sentAt);
     if (imposed) this.imposed(round, effects);
     else this.consulted(round, effects, now);
   }
@@ -278,7 +278,7 @@ export abstract class Coordinator<O extends Operation> {
     const { asked, sentAt } = phase;
     const waitedMs = now - sentAt;
     if (asked !== set.replicas) return waitedMs >= this.parts.timing.tickMs;
-    const timeout = this.#patienceIn(phase);
+    const timeout = this.#timeoutFor(phase);
     // Most phases are younger than the base timeout, which saves looking up the size of their value.
     if (waitedMs < timeout.ms) return false;
     return waitedMs >= timeout.msFor(this.#valueBytesIn(phase, key));
@@ -291,7 +291,7 @@ export abstract class Coordinator<O extends Operation> {
     return this.parts.registers.cell(key)?.value?.length ?? 0;
   }
 
-  #patienceIn({ imposed }: Phase): RetransmitTimeout {
+  #timeoutFor({ imposed }: Phase): RetransmitTimeout {
     return imposed ? this.#retransmit.write : this.#retransmit.read;
   }
 
@@ -300,7 +300,7 @@ export abstract class Coordinator<O extends Operation> {
     const phase = round.phase!;
     const missing = replicas.filter((replica) => !phase.heard.has(replica));
     if (phase.asked === replicas) {
-      this.#patienceIn(phase).exceeded(now - phase.sentAt);
+      this.#timeoutFor(phase).exceeded(now - phase.sentAt);
       this.#ask(this.parts.questions.group(missing), round);
     } else {
       const { asked } = phase;

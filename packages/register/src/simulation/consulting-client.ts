@@ -4,7 +4,7 @@ import { QuorumReadVotes } from '../coordinator/quorum-read-votes.js';
 import type { RegisterProtocol, ReplicaReply } from '../protocol.js';
 import type { Place } from './place.js';
 
-export interface Reading {
+export interface DirectRead {
   readonly key: string;
   /** The replicas in the order in which they are asked. The client asks only as many as make a majority. */
   readonly replicas: readonly NodeId[];
@@ -19,7 +19,7 @@ export interface Reading {
  */
 export function readFromReplicas(
   simulation: Simulation<RegisterProtocol>,
-  { key, replicas, pauseMs, placeFor }: Reading,
+  { key, replicas, pauseMs, placeFor }: DirectRead,
   done: (agreed: ReplicaReply | undefined) => void,
 ): void {
   const votes = new QuorumReadVotes();

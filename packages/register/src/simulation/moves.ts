@@ -6,9 +6,9 @@ import { sparePlace, type Place } from './place.js';
 
 /** The operator's retry interval in virtual ms, and the number of tries on one node before the next. */
 const askMs = 500;
-const patience = 8;
+const triesPerNode = 8;
 
-interface Wish {
+interface ReplaceRequest {
   readonly node: NodeId;
   readonly by: readonly NodeId[];
   readonly done: () => void;
@@ -22,7 +22,7 @@ export class Moves {
   /** Where former disks may still run. */
   readonly #former = new Set<Place>();
   /** The replacement in progress. Late answers to an earlier one must not complete it. */
-  #current: Wish | undefined;
+  #current: ReplaceRequest | undefined;
   #clients = 0;
   #isHurried = false;
 
@@ -94,25 +94,25 @@ export class Moves {
   }
 
   /** Asks the running nodes of `by` in turn, until one confirms the replacement. */
-  #ask(wish: Wish, asked: number): void {
-    const { node, by, done } = wish;
-    if (this.#current !== wish) return;
+  #ask(request: ReplaceRequest, asked: number): void {
+    const { node, by, done } = request;
+    if (this.#current !== request) return;
     const [simulation, place] = [this.#simulation, this.placeOf(node)];
     const up = by.filter((other) => other !== node && simulation.isUp(this.placeOf(other)));
     const stored = simulation.durable(place).get(registerKeys.node);
     const record = stored && registerRecordCodec.decode(registerKeys.node, stored);
     let next = asked + 1;
     if (record?.kind === 'node' && up.length > 0) {
-      const other = up[Math.floor(asked / patience) % up.length]!;
+      const other = up[Math.floor(asked / triesPerNode) % up.length]!;
       const command = { type: 'replace', node, disk: record.identity, address: place } as const;
       simulation.invoke(this.placeOf(other), command, (result) => {
         if (this.#isHurried && result.type === 'error' && result.error.code === 'unknown_server')
-          next = asked - (asked % patience) + patience;
-        if (result.type !== 'replaced' || this.#current !== wish) return;
+          next = asked - (asked % triesPerNode) + triesPerNode;
+        if (result.type !== 'replaced' || this.#current !== request) return;
         this.#current = undefined;
         done();
       });
     }
-    simulation.after(askMs, () => this.#ask(wish, next));
+    simulation.after(askMs, () => this.#ask(request, next));
   }
 }

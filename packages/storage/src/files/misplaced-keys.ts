@@ -36,8 +36,8 @@ export async function findMisplacedKeys(directory: string): Promise<MisplacedKey
   for (let key = lowestKey(runs); key !== undefined; key = lowestKey(runs)) {
     const versionsByRun: Placed[][] = [];
     for (const run of runs) if (run.current?.key === key) versionsByRun.push(await run.take(key));
-    const finding = judge(versionsByRun);
-    if (finding) misplaced.set(key, finding);
+    const misplacedKey = misplacementOf(versionsByRun);
+    if (misplacedKey) misplaced.set(key, misplacedKey);
   }
   // A key that is also in a log needs no repair, because that version is newer than all in the tables, and is found
   // first.
@@ -52,7 +52,7 @@ export async function findMisplacedKeys(directory: string): Promise<MisplacedKey
  * Returns the key if a lookup misses its newest version, or could after a compaction. `versionsByRun` has all versions
  * of one key, in the order in which a lookup meets them.
  */
-function judge(versionsByRun: readonly Placed[][]): MisplacedKey | undefined {
+function misplacementOf(versionsByRun: readonly Placed[][]): MisplacedKey | undefined {
   const topmost = versionsByRun[0]!;
   const served = topmost[0]!;
   let newest = served;

@@ -18,7 +18,7 @@ export interface Chain {
  *
  * Throws `Damage` if some entries do not continue the chain, because those in between are lost.
  */
-export function chainBehind(covered: JournalPosition, files: readonly NamedContent[]): Chain {
+export function chainAfter(covered: JournalPosition, files: readonly NamedContent[]): Chain {
   const entries: Entry[] = [];
   const open = new Set(files.filter(({ after }) => after.number >= covered.number));
   let last = covered;

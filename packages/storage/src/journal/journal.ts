@@ -9,7 +9,7 @@
 // 2. `read` takes the frames of each file up to the first invalid one, which drops a torn entry as a whole. Leftovers
 //    from the file's earlier use are invalid too, because each use puts a new random salt into the checksums.
 // 3. Whatever a crash cannot explain is reported as `Damage`, and the store does not open: a valid frame after an
-//    invalid one (`readFrames`), a gap in the entries since the checkpoint (`chainBehind`), or a file that has shrunk
+//    invalid one (`readFrames`), a gap in the entries since the checkpoint (`chainAfter`), or a file that has shrunk
 //    (`ReachedSizes`).
 // 4. `replay` in `../recovery.ts` writes the surviving entries to LevelDB as a new checkpoint, and calls `turn`.
 //    Writing thus resumes at the start of a file, under a new salt. The torn bytes are never repaired or truncated,
@@ -21,7 +21,7 @@ import { join } from 'node:path';
 import { ByteWriter, type StorageWrite } from '@synod/kernel';
 import { Damage, inFile } from '../files/damage.js';
 import { syncPath } from '../sync-path.js';
-import { chainBehind, type Chain } from './chain.js';
+import { chainAfter, type Chain } from './chain.js';
 import { encodeEntry, JOURNAL_START, type JournalPosition } from './entry.js';
 import { JournalFile, mostReusedBytes } from './journal-file.js';
 import { ReachedSizes, SIZES_FILE } from './reached-sizes.js';
@@ -108,7 +108,7 @@ export class Journal {
       name: journalNames[i]!,
       ...inFile(journalNames[i]!, () => file.read(covered.number)),
     }));
-    const chain = chainBehind(covered, contents);
+    const chain = chainAfter(covered, contents);
     this.#last = chain.last;
     const [one, two] = contents.map(({ after, frames }) => after.number + frames.length);
     this.#present = one! >= two! ? 0 : 1;

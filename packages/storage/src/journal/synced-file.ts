@@ -37,7 +37,7 @@ const stallFactor = 5;
 const probationWrites = 250;
 
 /**
- * The interval, in ms, at which blocking writes check that the event loop still gets a turn. See `#keepsOthersWaiting`.
+ * The interval, in ms, at which blocking writes check that the event loop still gets a turn. See `#checkForStarvation`.
  */
 const turnMs = 5;
 
@@ -88,7 +88,7 @@ export class SyncedFile {
   /** The duration of the longest recent sync. Until `restsUntil`, further syncs are expected to take as long. */
   #longSync = { tookMs: 0, restsUntil: -Infinity };
   /**
-   * When `#keepsOthersWaiting` last scheduled a `setImmediate` callback. `#turnEnded` says whether that callback has
+   * When `#checkForStarvation` last scheduled a `setImmediate` callback. `#turnEnded` says whether that callback has
    * run.
    */
   #watchedAt = -Infinity;
@@ -147,14 +147,14 @@ export class SyncedFile {
       // other work, and make a fast disk look slow.
       const idleBefore = performance.nodeTiming.idleTime;
       await syncElsewhere(this.#descriptor);
-      return this.#judge(start, performance.nodeTiming.idleTime - idleBefore);
+      return this.#recordSyncTime(start, performance.nodeTiming.idleTime - idleBefore);
     }
     fdatasyncSync(this.#descriptor);
     const end = realTime.now();
-    this.#judge(start, end - start);
+    this.#recordSyncTime(start, end - start);
     this.#blockedMs += end - start;
     diskTime.addBlocked(end - start);
-    if (this.#keepsOthersWaiting(end, busyMs)) await realTime.endOfTurn();
+    if (this.#checkForStarvation(end, busyMs)) await realTime.endOfTurn();
   }
 
   async #writeOffLoop(bytes: Uint8Array, at: number, looks: boolean): Promise<void> {
@@ -167,7 +167,7 @@ export class SyncedFile {
   }
 
   /** Updates the estimates of the disk's speed with the duration of one sync. */
-  #judge(start: number, tookMs: number): void {
+  #recordSyncTime(start: number, tookMs: number): void {
     this.#mean += share * (tookMs - this.#mean);
     const isSlow = this.#mean >= this.#quickMs || tookMs >= stallFactor * this.#quickMs;
     this.#probation = isSlow ? probationWrites : Math.max(0, this.#probation - 1);
@@ -191,7 +191,7 @@ export class SyncedFile {
    * write has ended would otherwise starve timers and IO. The sign of that is a `setImmediate` callback that has not
    * run after `turnMs`.
    */
-  #keepsOthersWaiting(now: number, busyMs: number): boolean {
+  #checkForStarvation(now: number, busyMs: number): boolean {
     if (now - this.#watchedAt < turnMs) return false;
     if (!this.#turnEnded) return this.#blockedMs >= busyLoop.turnShare * busyMs;
     this.#watchedAt = now;
