@@ -203,7 +203,9 @@ export class Shortage {
     const { height } = this.#consensus;
     effects.answer(
       asker,
-      end && lacksRequiredServer(end, gather) ? { type: 'error', error: silent(end.missing) } : { type: 'queue', executed, height },
+      end && lacksRequiredServer(end, gather)
+        ? { type: 'error', error: silent(end.missing) }
+        : { type: 'queue', executed, height },
     );
   }
 
@@ -258,7 +260,10 @@ export class Shortage {
  * Whether the round that has ended proves that a request's money is missing. The round must have begun after the
  * request, and have collected logs without leaving entries over, including the logs of all servers in `gather`.
  */
-function provesShortage(end: RoundEnd, { asked, gather }: { readonly asked: number; readonly gather: GatherFrom }): boolean {
+function provesShortage(
+  end: RoundEnd,
+  { asked, gather }: { readonly asked: number; readonly gather: GatherFrom },
+): boolean {
   if ((end.kind !== 'empty' && end.kind !== 'fresh') || end.more) return false;
   return asked <= end.asked && (!gather || gather.every((server) => end.gathered.includes(server)));
 }

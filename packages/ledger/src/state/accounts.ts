@@ -110,7 +110,8 @@ export class Accounts {
   recovered(): void {
     const refuse = (why: string) =>
       new SynodError('config', `accounts: ${why}: this disk was written with different accounts`);
-    if (this.#unknownOnDisk !== undefined) throw refuse(`${this.#unknownOnDisk} is on disk but not in the configuration`);
+    if (this.#unknownOnDisk !== undefined)
+      throw refuse(`${this.#unknownOnDisk} is on disk but not in the configuration`);
     const sum = sumOf([...this.balances().values()]);
     if (sum !== this.total) throw refuse(`the balances on disk add up to ${sum}, the configured ones to ${this.total}`);
   }

@@ -66,7 +66,10 @@ export class Comparison {
   #witnesses: readonly Witness[];
   #matchedAt: number;
 
-  constructor(self: LocalServer, { own, witnesses, matchedAt, retractedUpTo, verdict, isFinal = false }: SavedComparison) {
+  constructor(
+    self: LocalServer,
+    { own, witnesses, matchedAt, retractedUpTo, verdict, isFinal = false }: SavedComparison,
+  ) {
     this.#self = self;
     this.#evidence = own;
     this.#height = own.to;
