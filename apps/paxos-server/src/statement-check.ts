@@ -1,7 +1,7 @@
 import { Accounts, ledgerRecordCodec as codec, type Account, type AccountId } from '@synod/ledger';
 import { indexKeys, lastPageKey } from '@synod/ledger/internal/statement-index';
 import { counted } from '@synod/kernel/internal/narrator';
-import { recordsIn, type Finding, type Image } from '@synod/server/internal/backup';
+import { recordsIn, type RepairableFault, type Image } from '@synod/server/internal/backup';
 
 /** How many movements an account has, and its balance after them. */
 interface Total {
@@ -10,7 +10,7 @@ interface Total {
 }
 
 /** Compares the statement index of a store with the blocks that it covers. */
-export async function checkStatementIndex(image: Image, configured: readonly Account[]): Promise<Finding[]> {
+export async function checkStatementIndex(image: Image, configured: readonly Account[]): Promise<RepairableFault[]> {
   const indexed = new Map<string, Total>();
   const positions = new Map<string, { height: number; entries: number }>();
   for await (const [key, record] of recordsIn(image, 'movement/', codec)) {
@@ -18,7 +18,7 @@ export async function checkStatementIndex(image: Image, configured: readonly Acc
     const isLastPage = key.split('/').length === 3;
     if (record.kind === 'movements' && isLastPage) indexed.set(key, { count: record.count, balance: record.balance });
   }
-  const findings: Finding[] = [];
+  const findings: RepairableFault[] = [];
   const cursor = positions.get(indexKeys.cursor) ?? { height: 0, entries: 0 };
   const wrong: AccountId[] = [];
   for (const [account, total] of await totalsUpTo(cursor, image, configured)) {

@@ -12,7 +12,7 @@ import type {
 } from '@synod/rpc/server';
 import type { StoreConfiguration } from './data-directory.js';
 import type { RequestGate } from './handlers/request-gate.js';
-import type { Findings, LogState } from './internal/discovery/model.js';
+import type { DiscoveryResult, LogState } from './internal/discovery/model.js';
 import type { Gauge } from './internal/gauges.js';
 import type { Instruments } from './observation/instruments.js';
 import type { ServedProtocol } from './served-protocol.js';
@@ -149,7 +149,7 @@ export interface Instances {
    * Receives the result of the discovery: the ids of the servers at all listed addresses, or a message that says what
    * is wrong.
    */
-  found(result: readonly NodeId[] | string, findings?: Findings): void;
+  found(result: readonly NodeId[] | string, findings?: DiscoveryResult): void;
   /** @internal */
   log?(): LogState;
 }

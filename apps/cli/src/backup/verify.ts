@@ -9,7 +9,14 @@ import { ledger } from '@synod/paxos-server/internal/backup';
 import { registers } from '@synod/register-server/internal/backup';
 import { replica } from '@synod/replica/internal/backup';
 import { counted } from '@synod/kernel/internal/narrator';
-import { allKeys, corrupt, type Contents, type Finding, type Image, type System } from '@synod/server/internal/backup';
+import {
+  allKeys,
+  corrupt,
+  type Contents,
+  type RepairableFault,
+  type Image,
+  type System,
+} from '@synod/server/internal/backup';
 import { withTemporaryDirectory } from '../files/undo.js';
 import { readBackup, type Backup } from './backup-file.js';
 
@@ -20,7 +27,7 @@ export interface Report extends Contents {
   /** Whose stores it holds. */
   readonly servers: readonly NodeId[];
   /** The faults of a data directory that need no operator. Absent if there are none. */
-  readonly findings?: readonly Finding[];
+  readonly findings?: readonly RepairableFault[];
 }
 
 /** The report on a backup file. */
@@ -56,7 +63,7 @@ export function adviseOnDamage(error: unknown): never {
   throw new SynodError('corrupt', `${error.message}. ${advice}`, { cause: error });
 }
 
-function oldValuesIn({ mended: { keys, isReported } }: Disk): Finding[] {
+function oldValuesIn({ mended: { keys, isReported } }: Disk): RepairableFault[] {
   if (keys.length === 0) return [];
   const records = counted(keys.length, 'record');
   const message = isReported

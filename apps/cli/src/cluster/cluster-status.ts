@@ -17,7 +17,7 @@ import {
 import { explainSplits } from './split-group.js';
 
 /** What is found at a member's address. */
-type Finding =
+type Occupant =
   | { readonly type: 'member'; readonly build: SeenBuild | undefined }
   | { readonly type: 'absent'; readonly problem: string | undefined };
 
@@ -40,7 +40,7 @@ export async function clusterStatus(named: NamedServers, timeoutMs: number): Pro
       const askedAt = reachedAt(id) ?? address;
       // The list also lacks an answer from a replica that runs, but is starting or has not joined.
       const hasAnswered = state !== 'down' && state !== 'unreachable';
-      const finding: Finding = hasAnswered
+      const finding: Occupant = hasAnswered
         ? { type: 'member', build: member.build }
         : await lookFor(found.id, id, askedAt, timeoutMs);
       if (finding.type === 'absent') return { id, address, role, state: 'down', problem: finding.problem };
@@ -88,7 +88,7 @@ async function membersOrWaiting(found: FoundCluster, timeoutMs: number): Promise
   }
 }
 
-async function lookFor(cluster: string, id: NodeId, address: string, timeoutMs: number): Promise<Finding> {
+async function lookFor(cluster: string, id: NodeId, address: string, timeoutMs: number): Promise<Occupant> {
   try {
     const own = await describe(address, timeoutMs);
     if (own.cluster === cluster && own.server === id) return { type: 'member', build: own.build ?? olderBuild };

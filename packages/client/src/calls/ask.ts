@@ -2,7 +2,7 @@ import { SynodError } from '@synod/kernel';
 import { Call } from './call.js';
 import type { ClientCore } from '../client-core.js';
 import type { ChangeOptions } from '../options.js';
-import type { Traffic } from './traffic.js';
+import type { CommandRouting } from './traffic.js';
 
 /** What a caller gets of an outcome. */
 type View<Outcome, Result> = (outcome: Outcome) => Result | SynodError;
@@ -10,7 +10,7 @@ type View<Outcome, Result> = (outcome: Outcome) => Result | SynodError;
 /** Rejects with `SynodError`. */
 export function ask<Command, Outcome, Result>(
   core: ClientCore,
-  traffic: Traffic<Command, Outcome>,
+  traffic: CommandRouting<Command, Outcome>,
   command: Command | SynodError,
   options: ChangeOptions,
   view: View<Outcome, Result>,
@@ -27,7 +27,7 @@ export function ask<Command, Outcome, Result>(
  */
 export function askMany<Command, Outcome, Result>(
   core: ClientCore,
-  traffic: Traffic<Command, Outcome>,
+  traffic: CommandRouting<Command, Outcome>,
   wanted: readonly (Command | SynodError)[],
   options: ChangeOptions,
   view: View<Outcome, Result>,
@@ -64,7 +64,7 @@ class SingleCall<Command, Outcome, Result> extends Call<Command, Outcome> {
 
   constructor(
     core: ClientCore,
-    traffic: Traffic<Command, Outcome>,
+    traffic: CommandRouting<Command, Outcome>,
     options: ChangeOptions,
     view: View<Outcome, Result>,
     resolve: (result: Result) => void,
@@ -90,7 +90,7 @@ class ManyCalls<Command, Outcome, Result> extends Call<Command, Outcome> {
 
   constructor(
     core: ClientCore,
-    traffic: Traffic<Command, Outcome>,
+    traffic: CommandRouting<Command, Outcome>,
     options: ChangeOptions,
     view: View<Outcome, Result>,
     onResult: (number: number, result: Result | SynodError) => void,

@@ -3,22 +3,22 @@ import type { ClientCore } from '../client-core.js';
 import type { Deadline } from './deadline.js';
 import { Operation } from './operation.js';
 import type { ChangeOptions } from '../options.js';
-import type { Circumstances, Running, Traffic } from './traffic.js';
+import type { OperationContext, Running, CommandRouting } from './traffic.js';
 
 /**
  * Operations that are requested together, and share a deadline and a signal. Thousands may be in flight, so each keeps
  * little for the garbage collector to copy.
  */
-export abstract class Call<Command, Outcome> implements Circumstances<Command, Outcome> {
+export abstract class Call<Command, Outcome> implements OperationContext<Command, Outcome> {
   readonly core: ClientCore;
-  readonly traffic: Traffic<Command, Outcome>;
+  readonly traffic: CommandRouting<Command, Outcome>;
   readonly deadline: Deadline;
   readonly retryIndefinite: boolean;
   #missing = 0;
   #abort: (() => void) | undefined;
 
   /** Throws `SynodError` `invalid_argument`. */
-  constructor(core: ClientCore, traffic: Traffic<Command, Outcome>, options: ChangeOptions) {
+  constructor(core: ClientCore, traffic: CommandRouting<Command, Outcome>, options: ChangeOptions) {
     this.core = core;
     this.traffic = traffic;
     this.deadline = core.deadline(options);

@@ -9,7 +9,7 @@ import type { ServerLink } from '../routing/server-link.js';
 import { isRefusal } from '../routing/server-health.js';
 import type { Timed } from './timer-wheel.js';
 import { tooLate } from './too-late.js';
-import type { Circumstances } from './traffic.js';
+import type { OperationContext } from './traffic.js';
 import { begin, end, noTries, withdraw, type Tries, type Try } from './tries.js';
 
 /** Limits the redirects of one operation, because servers that disagree on the layout would redirect it for ever. */
@@ -31,7 +31,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   before: Timed | undefined;
   after: Timed | undefined;
   replicas: readonly NodeId[] = noReplicas;
-  readonly #call: Circumstances<Command, Outcome>;
+  readonly #call: OperationContext<Command, Outcome>;
   readonly #command: Command;
   readonly #number: number;
   readonly #isRead: boolean;
@@ -56,7 +56,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   #settled = false;
 
   /** `number` is its index within its call. */
-  constructor(call: Circumstances<Command, Outcome>, command: Command, number: number) {
+  constructor(call: OperationContext<Command, Outcome>, command: Command, number: number) {
     this.#call = call;
     this.#command = command;
     this.#number = number;

@@ -15,7 +15,7 @@ export interface Running {
 }
 
 /** What is particular to the operations of one service. */
-export interface Traffic<Command, Outcome> {
+export interface CommandRouting<Command, Outcome> {
   session(link: ServerLink): ReconnectingSession<Command, Outcome>;
   /** It changes nothing. */
   isRead(command: Command): boolean;
@@ -32,7 +32,7 @@ export interface Traffic<Command, Outcome> {
   describe(command: Command): string;
   /** A read that needs no server to ask the others; undefined: there is no such way. */
   readonly readByQuorum:
-    | ((call: Circumstances<Command, Outcome>, command: Command, number: number) => Running)
+    | ((call: OperationContext<Command, Outcome>, command: Command, number: number) => Running)
     | undefined;
   /** Each of its reads is answered soon: one that is not may as well be asked anew. */
   readonly isBrief: boolean;
@@ -41,9 +41,9 @@ export interface Traffic<Command, Outcome> {
 }
 
 /** What the operations of one call have in common. */
-export interface Circumstances<Command, Outcome> {
+export interface OperationContext<Command, Outcome> {
   readonly core: ClientCore;
-  readonly traffic: Traffic<Command, Outcome>;
+  readonly traffic: CommandRouting<Command, Outcome>;
   readonly deadline: Deadline;
   /** A change is also sent again after a try whose outcome is unknown. */
   readonly retryIndefinite: boolean;

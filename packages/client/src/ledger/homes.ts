@@ -26,10 +26,10 @@ export class Homes {
   readonly #exactNames = new Map<string, AccountId>();
   /** The last lookup of a sender that is in flight, by the normal form of its name. */
   readonly #senderLookups = new Map<string, Promise<ServerLink>>();
-  readonly #patience = new LookupTimeout();
+  readonly #lookupTimeout = new LookupTimeout();
   readonly #known = new AccountBatches((accounts) => {
     const limit = this.#homes.size === 0 ? firstPage : undefined;
-    return this.#patience.within((options) => this.anyBalanceMap(options, { accounts, limit }));
+    return this.#lookupTimeout.within((options) => this.anyBalanceMap(options, { accounts, limit }));
   });
   readonly #caughtUp = new AccountBatches((accounts) =>
     this.anyBalanceMap({ timeoutMs: catchUpMs }, { accounts, catchUp: true }),
@@ -130,7 +130,7 @@ export class Homes {
   checkMemos(link: ServerLink): Promise<void> | undefined {
     const known = this.#memoChecks.get(link);
     if (known) return known === 'passed' ? undefined : known;
-    const check = this.#patience
+    const check = this.#lookupTimeout
       .within((options) =>
         firstAnswer([link], options, ({ calls }, rest) => calls.ledger.balanceMap(rest, { limit: 0 })),
       )
@@ -157,7 +157,7 @@ export class Homes {
   #find(home: NodeId): Promise<ServerLink> {
     let looking = this.#looking.get(home);
     if (!looking) {
-      looking = this.#patience
+      looking = this.#lookupTimeout
         .within(({ timeoutMs = 0 }) => this.#servers.named(home, new Deadline({ timeoutMs }, timeoutMs), timeoutMs))
         .finally(() => this.#looking.delete(home));
       this.#looking.set(home, looking);

@@ -5,14 +5,14 @@ import type { KeyOperation, OperationOutcome } from '@synod/transport/client';
 import type { Asked, QuorumReader, QuorumReadBatch } from './quorum-read-batch.js';
 import { Operation } from '../calls/operation.js';
 import { tooLate } from '../calls/too-late.js';
-import type { Circumstances } from '../calls/traffic.js';
+import type { OperationContext } from '../calls/traffic.js';
 
 /**
  * A read that queries a majority of the replicas directly, which takes half as long as going through a server. On any
  * problem, above all replies that differ, it falls back to an ordinary read through one replica.
  */
 export class QuorumRead implements QuorumReader {
-  readonly #call: Circumstances<KeyOperation, OperationOutcome>;
+  readonly #call: OperationContext<KeyOperation, OperationOutcome>;
   readonly #command: KeyOperation;
   readonly #number: number;
   readonly #votes = new QuorumReadVotes();
@@ -24,7 +24,7 @@ export class QuorumRead implements QuorumReader {
   #over = false;
 
   /** `number` is its index within its call. */
-  constructor(call: Circumstances<KeyOperation, OperationOutcome>, command: KeyOperation, number: number) {
+  constructor(call: OperationContext<KeyOperation, OperationOutcome>, command: KeyOperation, number: number) {
     this.#call = call;
     this.#command = command;
     this.#number = number;

@@ -2,10 +2,10 @@ import { SynodError } from '@synod/kernel';
 import { checkKey, type OperationOutcome, type KeyOperation } from '@synod/transport/client';
 import { validationError } from '../calls/validation-error.js';
 import { QuorumRead } from './quorum-read.js';
-import type { Traffic } from '../calls/traffic.js';
+import type { CommandRouting } from '../calls/traffic.js';
 
 /** Operations of registers. */
-export const registerTraffic: Traffic<KeyOperation, OperationOutcome> = {
+export const registerTraffic: CommandRouting<KeyOperation, OperationOutcome> = {
   session: (link) => link.registers,
   isRead: ({ type }) => type === 'read',
   asRead: ({ key }) => ({ type: 'read', key }),

@@ -11,7 +11,7 @@ const refreshMs = 1_000;
 /** The layout of registers and tokens: learned once when it is first needed, and anew when it misled somebody. */
 export class Layout {
   readonly #servers: Servers;
-  readonly #patience = new LookupTimeout();
+  readonly #lookupTimeout = new LookupTimeout();
   #routes: Routes | undefined;
   #refreshAt = 0;
   #waiting: ((problem: Error | undefined) => void)[] = [];
@@ -33,7 +33,7 @@ export class Layout {
     if (this.#routes !== outdated) return done();
     this.#waiting.push(done);
     if (this.#waiting.length > 1) return;
-    const learning = this.#patience.within((options) => this.learn(options, refusedBy));
+    const learning = this.#lookupTimeout.within((options) => this.learn(options, refusedBy));
     learning.then(
       () => this.#notify(undefined),
       (problem: Error) => this.#notify(problem),

@@ -24,7 +24,7 @@ export function numbersToSearch(value: Uint8Array | undefined): bigint {
   return token?.kind === 'written' ? token.domain.high - token.domain.low : 0n;
 }
 
-type Finding =
+type SearchState =
   /** The first question is open. It is a read, which also shows that the server has a majority. */
   | { readonly state: 'unknown' }
   | { readonly state: 'searching'; readonly numbers: bigint; readonly heardAt: number }
@@ -37,7 +37,7 @@ export class SearchWatch {
   readonly #key: string;
   readonly #onSearching: () => void;
   readonly #startedAt = performance.now();
-  #finding: Finding = { state: 'unknown' };
+  #finding: SearchState = { state: 'unknown' };
   /** It is never repeated. A silence that has swallowed it may have swallowed the read's answer too. */
   #question: Submission | undefined;
 

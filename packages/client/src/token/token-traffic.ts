@@ -2,12 +2,12 @@ import { tokenKey, unknownToken } from '@synod/tokens/internal/vocabulary';
 import { checkId } from '@synod/tokens/vocabulary';
 import type { KeyOperation, OperationOutcome, TokenOperation, TokenOutcome } from '@synod/transport/client';
 import { validationError } from '../calls/validation-error.js';
-import type { Traffic } from '../calls/traffic.js';
+import type { CommandRouting } from '../calls/traffic.js';
 import { registerTraffic } from '../register/register-traffic.js';
 import { SearchWatch } from './search-watch.js';
 
 /** Operations of tokens. */
-export const tokenTraffic: Traffic<TokenOperation, TokenOutcome> = {
+export const tokenTraffic: CommandRouting<TokenOperation, TokenOutcome> = {
   session: (link) => link.tokens,
   isRead: ({ type }) => type === 'read',
   asRead: ({ id }) => ({ type: 'read', id }),
@@ -23,7 +23,7 @@ export const tokenTraffic: Traffic<TokenOperation, TokenOutcome> = {
 };
 
 /** Reads of a token's register, which go where an operation of this type would go, and fail in its words. */
-export function storedTokenTraffic(id: string, type: 'read' | 'write'): Traffic<KeyOperation, OperationOutcome> {
+export function storedTokenTraffic(id: string, type: 'read' | 'write'): CommandRouting<KeyOperation, OperationOutcome> {
   return {
     ...registerTraffic,
     access(routes) {

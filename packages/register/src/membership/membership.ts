@@ -34,7 +34,7 @@ import { noDisk, type Incarnation } from './incarnation.js';
 import type { MembershipOptions } from './membership-options.js';
 import { Refill } from './refill.js';
 import { Replacements } from './replacements.js';
-import { Standing } from './standing.js';
+import { AdmissionState } from './standing.js';
 
 /**
  * The states that may follow each one. Every state may lead to `copying`, because a new replacement can name this disk
@@ -48,7 +48,7 @@ const successors: Readonly<Record<MemberState, readonly MemberState[]>> = {
 };
 
 /**
- * Moves this node from one `MemberState` to the next. `Standing` says what it may do in each.
+ * Moves this node from one `MemberState` to the next. `AdmissionState` says what it may do in each.
  *
  * - `member` or `copying` to `lost`: a peer has another disk on record for this node, or none, or another disk has
  *   claimed the node's place.
@@ -60,7 +60,7 @@ const successors: Readonly<Record<MemberState, readonly MemberState[]>> = {
  */
 export class Membership {
   readonly registration: DiskRegistration;
-  readonly standing: Standing;
+  readonly standing: AdmissionState;
   readonly #options: MembershipOptions;
   readonly #self: NodeId;
   readonly #identity: Incarnation;
@@ -77,7 +77,7 @@ export class Membership {
     this.#identity = identity;
     this.#configuration = options.configuration;
     this.registration = new DiskRegistration(others, identity);
-    this.standing = new Standing(options, others, this.registration);
+    this.standing = new AdmissionState(options, others, this.registration);
     this.#replacements = new Replacements({ ...options, standing: this.standing });
     this.#refill = new Refill(options, this.standing, this.registration);
   }

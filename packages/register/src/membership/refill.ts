@@ -5,7 +5,7 @@ import { copiesNeeded } from './copies-needed.js';
 import type { DiskRegistration } from './disk-registration.js';
 import type { MembershipOptions } from './membership-options.js';
 import { pageFor, Recovery } from './recovery.js';
-import type { Standing } from './standing.js';
+import type { AdmissionState } from './standing.js';
 
 /**
  * The rules for copying data onto a disk that takes the place of a lost or replaced one: which nodes may supply pages,
@@ -14,11 +14,11 @@ import type { Standing } from './standing.js';
  */
 export class Refill {
   readonly #options: MembershipOptions;
-  readonly #standing: Standing;
+  readonly #standing: AdmissionState;
   readonly #registration: DiskRegistration;
   #recovery: Recovery;
 
-  constructor(options: MembershipOptions, standing: Standing, registration: DiskRegistration) {
+  constructor(options: MembershipOptions, standing: AdmissionState, registration: DiskRegistration) {
     this.#options = options;
     this.#standing = standing;
     this.#registration = registration;

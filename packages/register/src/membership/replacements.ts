@@ -6,10 +6,10 @@ import type { Incarnation } from './incarnation.js';
 import type { RegisterOptions, Timing } from '../options.js';
 import type { RegisterProtocol, ReplaceCommand } from '../protocol.js';
 import { registerKeys } from '../replica/records.js';
-import type { Standing } from './standing.js';
+import type { AdmissionState } from './standing.js';
 
 interface ReplacementsOptions extends Pick<RegisterOptions, 'self' | 'onReplacements' | 'layouts'> {
-  readonly standing: Pick<Standing, 'others' | 'isInGroup'>;
+  readonly standing: Pick<AdmissionState, 'others' | 'isInGroup'>;
   readonly timing: Timing;
   readonly configuration: Configuration;
 }

@@ -59,7 +59,7 @@ export type ClusterIdSource = Parameters<NonNullable<Machine<Protocol>['useIdSou
  * Releases up to 0.4.0 admitted a recovered disk by confirmations alone. Such a disk counts as a founder, and `isHealed`,
  * `isSuperseded` and `counts` keep its predecessors out.
  */
-export class Standing {
+export class AdmissionState {
   state: MemberState;
   /** Whether this disk took a lost disk's place under a release up to 0.4.0, which stored no replacement for that. */
   isHealed = false;

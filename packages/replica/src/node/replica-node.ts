@@ -15,7 +15,7 @@ import type { Input, MachineDefinition, NodeId, Output } from '@synod/kernel';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import { multiPaxos } from '@synod/paxos/multi';
 import type { Change, MultiOptions, MultiOutput, MultiPaxos, MultiProtocol } from '@synod/paxos/multi';
-import type { Findings, LogState } from '@synod/server/internal/discovery/model';
+import type { DiscoveryResult, LogState } from '@synod/server/internal/discovery/model';
 import { Applier } from '../apply/applier.js';
 import { LibraryState } from '../apply/library-state.js';
 import { Provenance } from '../apply/provenance.js';
@@ -215,7 +215,7 @@ export class ReplicaNode<Command, Result> {
     return this.#log.isReady;
   }
 
-  /** False until an instance has checked that no other process serves from a copy of its disk (`Findings.mayServe`). */
+  /** False until an instance has checked that no other process serves from a copy of its disk (`DiscoveryResult.mayServe`). */
   get mayServe(): boolean {
     return this.#mayServe;
   }
@@ -366,7 +366,7 @@ export class ReplicaNode<Command, Result> {
   }
 
   /** Passes a round of discovery to the log. `result` lists the servers at all addresses, or describes the problem. */
-  discovered(result: readonly NodeId[] | string, findings?: Findings): void {
+  discovered(result: readonly NodeId[] | string, findings?: DiscoveryResult): void {
     const hasFailed = typeof result === 'string';
     const { mayServe = true, ...news } = findings ?? {};
     this.#mayServe = mayServe;

@@ -26,7 +26,7 @@ export class InboundStream {
   readonly #call: ServerDuplexStream<LinkRequest, LinkResponse>;
   readonly #greet: Greet;
   readonly #reassembly: Reassembly;
-  readonly #patience: NodeJS.Timeout;
+  readonly #helloTimer: NodeJS.Timeout;
   #receiver: Receiver | undefined;
   #ended = false;
 
@@ -34,7 +34,10 @@ export class InboundStream {
     this.#call = call;
     this.#greet = greet;
     this.#reassembly = new Reassembly(limits.messageBytes);
-    this.#patience = setTimeout(() => this.end(status.DEADLINE_EXCEEDED, 'no Hello was received'), limits.handshakeMs);
+    this.#helloTimer = setTimeout(
+      () => this.end(status.DEADLINE_EXCEEDED, 'no Hello was received'),
+      limits.handshakeMs,
+    );
     call.on('data', (request: LinkRequest) => this.#read(request));
     call.on('end', () => this.end(status.OK, ''));
     call.on('cancelled', () => this.end(status.CANCELLED, ''));
@@ -78,7 +81,7 @@ export class InboundStream {
   #end({ code, details, metadata }: StatusWithMetadata, error?: SynodError): void {
     if (this.#ended) return;
     this.#ended = true;
-    clearTimeout(this.#patience);
+    clearTimeout(this.#helloTimer);
     if (code === status.OK) this.#call.end();
     else this.#call.emit('error', { code, details: asHeader(details), metadata });
     this.#receiver?.ended(error);
@@ -98,7 +101,7 @@ export class InboundStream {
     const receiver = this.#receiver;
     if (receiver === undefined) {
       if (content?.$case !== 'hello') throw new SynodError('invalid_argument', 'a link must begin with Hello');
-      clearTimeout(this.#patience);
+      clearTimeout(this.#helloTimer);
       this.#receiver = this.#greet(this, content.value);
       return;
     }

@@ -59,7 +59,7 @@ export interface Contents {
 }
 
 /** A fault in a data directory that its server will repair by itself, or has already repaired (`isMended`). */
-export interface Finding {
+export interface RepairableFault {
   readonly kind: 'old-values' | 'statement-index' | 'diverged';
   readonly isMended: boolean;
   readonly message: string;
@@ -87,7 +87,7 @@ export interface System<R = unknown> {
    * Looks for faults in the data that a server derives from its records, such as an index. The records must have passed
    * `check`.
    */
-  findFaults?(image: Image): Promise<Finding[]>;
+  findFaults?(image: Image): Promise<RepairableFault[]>;
   /** Reads the configuration file. Rejects with `SynodError` `config` if it is invalid or does not suit the images. */
   plan(images: readonly Image[], configFile: string): Promise<NewCluster<R>>;
 }

@@ -36,7 +36,7 @@ export interface OwnState extends LogState, Pick<Profile, 'cluster' | 'server' |
 /**
  * The conclusions that discovery passes to the replication protocol, together with the list of servers (see `found`).
  */
-export interface Findings {
+export interface DiscoveryResult {
   /**
    * Whether the instance has passed the check for running copies of its disk. Until then it neither leads nor becomes
    * ready.
@@ -92,7 +92,7 @@ export interface DiscoveryPorts {
    * Reports the state of the discovery. `result` has the ids of the servers at all listed addresses, or else describes
    * a problem, in which case the instance must not bootstrap a cluster.
    */
-  found(result: readonly NodeId[] | string, findings: Findings): void;
+  found(result: readonly NodeId[] | string, findings: DiscoveryResult): void;
   /**
    * Reports a split brain: `peer` accepts writes under this cluster's name that this server will never see. Called
    * repeatedly while that lasts.
