@@ -241,7 +241,7 @@ const directed = [
   {
     name: 'a superseded disk that refuses a recovered one',
     rule: 'a disk that was superseded never counts again',
-    file: 'src/membership/standing.ts',
+    file: 'src/membership/admission-state.ts',
     find: '    if (knownAs !== undefined && knownAs !== this.#identity) return false;\n',
     replace: '',
     killedBy: { file: earlierRecovery, test: 'does not refuse a disk that knows a later disk' },
@@ -249,7 +249,7 @@ const directed = [
   {
     name: 'a recovered disk that is never refused',
     rule: 'a disk that was superseded never counts again',
-    file: 'src/membership/standing.ts',
+    file: 'src/membership/admission-state.ts',
     find: 'knownAs !== undefined && knownAs !== this.#identity',
     replace: 'knownAs !== undefined',
     killedBy: { file: earlierRecovery, test: 'refuses a former disk that had itself recovered' },
@@ -257,7 +257,7 @@ const directed = [
   {
     name: 'a superseded disk that counts where it was never met',
     rule: 'a disk that was superseded never counts again',
-    file: 'src/membership/standing.ts',
+    file: 'src/membership/admission-state.ts',
     find: 'return claimed === (this.#registration.identityOf(peer) ?? claimed);',
     replace: 'return true;',
     killedBy: { file: earlierRecovery, test: 'counts only the reply of its successor' },
@@ -281,7 +281,7 @@ const directed = [
   {
     name: 'a wiped voter',
     rule: 'it answers no quorum question … until it has copied the register from all other replicas',
-    file: 'src/membership/standing.ts',
+    file: 'src/membership/admission-state.ts',
     find: 'return this.isAdmitted && !set.isSealed && this.isKnownTo(set.others);',
     replace: 'return this.isKnownTo(set.others);',
     killedBy: { file: scenarios, test: '09-lost-disk' },
@@ -289,7 +289,7 @@ const directed = [
   {
     name: 'a wiped voter, among others',
     rule: 'it answers no quorum question … until it has copied the register from all other replicas',
-    file: 'src/membership/standing.ts',
+    file: 'src/membership/admission-state.ts',
     find: 'return this.isAdmitted && !set.isSealed && this.isKnownTo(set.others);',
     replace: 'return this.isKnownTo(set.others);',
     killedBy: { file: simulation, test: 'whole schedules on five nodes' },
@@ -409,7 +409,7 @@ const directed = [
   {
     name: 'a healed single writer that asks only once',
     rule: 'a single writer that lost its disk asks before every write',
-    file: 'src/membership/standing.ts',
+    file: 'src/membership/admission-state.ts',
     find: 'return this.isReplacement || this.isHealed;',
     replace: 'return this.isReplacement;',
     killedBy: { file: earlierRecovery, test: 'asks a quorum before every write' },
@@ -449,7 +449,7 @@ const directed = [
   {
     name: 'a voter that its peers do not know yet',
     rule: 'Before its first acknowledgement a node is durably known to all other replicas',
-    file: 'src/membership/standing.ts',
+    file: 'src/membership/admission-state.ts',
     find: 'return this.isAdmitted && !set.isSealed && this.isKnownTo(set.others);',
     replace: "return this.state === 'member';",
     killedBy: { file: scenarios, test: '08-stranger' },
@@ -748,7 +748,7 @@ const directed = [
   {
     name: 'keys that are served while they are sealed',
     rule: 'a change of layout loses no write',
-    file: 'src/membership/standing.ts',
+    file: 'src/membership/admission-state.ts',
     find: '!set.isSealed && this',
     replace: 'this',
     killedBy: { file: layouts, test: 'pause while they are sealed' },
@@ -788,7 +788,7 @@ const directed = [
   {
     name: 'an id from the disks of the peers alone',
     rule: 'one group has one cluster id',
-    file: 'src/membership/standing.ts',
+    file: 'src/membership/admission-state.ts',
     find: '!this.hasKeys ? undefined : this.#group;',
     replace: 'this.hasKeys ? undefined : this.#group;',
     killedBy: { file: stagedStarts, test: 'both ends of a chain' },
@@ -804,7 +804,7 @@ const directed = [
   {
     name: 'a replacement by a minority without an id',
     rule: 'one group has one cluster id',
-    file: 'src/membership/standing.ts',
+    file: 'src/membership/admission-state.ts',
     find: '    if (this.idSource?.isIdAvailable(true) === false) return false;\n',
     replace: '',
     killedBy: { file: stagedStarts, test: 'begins no replacement' },
@@ -812,7 +812,7 @@ const directed = [
   {
     name: 'an only replica that serves without an id',
     rule: 'nobody acknowledges a write without a cluster id',
-    file: 'src/membership/standing.ts',
+    file: 'src/membership/admission-state.ts',
     find: '    if (set.others.length === 0 && this.#group && !this.hasHistory) return false;\n',
     replace: '',
     killedBy: { file: stagedStarts, test: 'A/ABC/CD/D gets one id' },
@@ -868,7 +868,7 @@ const directed = [
   {
     name: 'an empty disk that begins a replacement',
     rule: 'the successor of a lost disk founds no cluster of its own',
-    file: 'src/membership/standing.ts',
+    file: 'src/membership/admission-state.ts',
     find: 'if (this.hasHistory) return true;',
     replace: 'return true;',
     killedBy: { file: replacement, test: 'does not replace another one before it has met its peers' },
@@ -924,7 +924,7 @@ const directed = [
   {
     name: 'a missing node that is admitted by a first meeting',
     rule: 'under a layout, a disk that is not named must claim its place',
-    file: 'src/membership/standing.ts',
+    file: 'src/membership/admission-state.ts',
     find: '    if (this.#configuration.layout) return false;\n',
     replace: '',
     killedBy: { file: diskPaths, test: 'helps no two replacements' },
@@ -932,7 +932,7 @@ const directed = [
   {
     name: 'a founder that follows another disk of a peer',
     rule: 'a founder takes a history only from a disk that has recorded it',
-    file: 'src/membership/standing.ts',
+    file: 'src/membership/admission-state.ts',
     find: 'return this.isBootstrapping && (isOtherDisk || ',
     replace: 'return this.isBootstrapping && (',
     killedBy: { file: scenarios, test: '27-confirmed-by-the-recorded-disk' },
@@ -940,7 +940,7 @@ const directed = [
   {
     name: 'a copying disk that confirms empty founders',
     rule: 'a disk that has yet to copy lets no disk into its history',
-    file: 'src/membership/standing.ts',
+    file: 'src/membership/admission-state.ts',
     find: "return this.state === 'member' || !this.hasHistory;",
     replace: "return this.state !== 'lost' || !this.hasHistory;",
     killedBy: { file: scenarios, test: '25-recovering-admits-no-stranger' },

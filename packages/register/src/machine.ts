@@ -15,7 +15,7 @@ import { Vote } from './layout/vote.js';
 import { Configuration } from './membership/configuration.js';
 import { newIncarnation, type Incarnation } from './membership/incarnation.js';
 import { Membership } from './membership/membership.js';
-import type { ClusterIdSource, AdmissionState } from './membership/standing.js';
+import type { ClusterIdSource, AdmissionState } from './membership/admission-state.js';
 import type { RegisterMessage, RequestId } from './messages.js';
 import { checkOptions, defaultLimits, defaultTiming, type RegisterOptions, type Timing } from './options.js';
 import type { RegisterProtocol } from './protocol.js';

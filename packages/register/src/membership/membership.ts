@@ -34,7 +34,7 @@ import { noDisk, type Incarnation } from './incarnation.js';
 import type { MembershipOptions } from './membership-options.js';
 import { Refill } from './refill.js';
 import { Replacements } from './replacements.js';
-import { AdmissionState } from './standing.js';
+import { AdmissionState } from './admission-state.js';
 
 /**
  * The states that may follow each one. Every state may lead to `copying`, because a new replacement can name this disk

@@ -5,7 +5,7 @@ import { copiesNeeded } from './copies-needed.js';
 import type { DiskRegistration } from './disk-registration.js';
 import type { MembershipOptions } from './membership-options.js';
 import { pageFor, Recovery } from './recovery.js';
-import type { AdmissionState } from './standing.js';
+import type { AdmissionState } from './admission-state.js';
 
 /**
  * The rules for copying data onto a disk that takes the place of a lost or replaced one: which nodes may supply pages,

@@ -6,7 +6,7 @@ import type { Incarnation } from './incarnation.js';
 import type { RegisterOptions, Timing } from '../options.js';
 import type { RegisterProtocol, ReplaceCommand } from '../protocol.js';
 import { registerKeys } from '../replica/records.js';
-import type { AdmissionState } from './standing.js';
+import type { AdmissionState } from './admission-state.js';
 
 interface ReplacementsOptions extends Pick<RegisterOptions, 'self' | 'onReplacements' | 'layouts'> {
   readonly standing: Pick<AdmissionState, 'others' | 'isInGroup'>;

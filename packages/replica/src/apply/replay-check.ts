@@ -8,7 +8,7 @@ import { SynodError } from '@synod/kernel';
 import { messageOf } from '../encoding/message-of.js';
 import type { Ports } from '../ports/ports.js';
 import type { Outcome } from '../ports/state-machine.js';
-import { ThrowLogger } from './thrown.js';
+import { ThrowLogger } from './throw-logger.js';
 
 /** How many characters of an error's message are stored. */
 const storedMessageLength = 200;

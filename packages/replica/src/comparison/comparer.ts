@@ -25,7 +25,7 @@ import type { StateMachine } from '../ports/state-machine.js';
 import type { Divergence } from '../status.js';
 import { Comparison, comparisonFrom, type LocalServer } from './comparison.js';
 import { hasCommandsIn, Periods } from './periods.js';
-import { DivergenceTracker } from './standing.js';
+import { DivergenceTracker } from './divergence-tracker.js';
 
 /** How long a server collects further evidence before it sends its next report. */
 const reportMs = 300;

@@ -24,7 +24,7 @@ export interface PlayerOptions {
 }
 
 /** Where the money is after a set, and why transfers are pending. */
-interface Standing {
+interface StateAfterSet {
   readonly money: Money;
   readonly waiting: readonly TransferRow[];
 }
@@ -44,7 +44,7 @@ export class Player {
   /** The transfers that an earlier, failed attempt at the next set has already decided. */
   readonly #earlier = new Map<string, PlayedTransfer>();
   #next = 0;
-  #standing: Standing | undefined;
+  #standing: StateAfterSet | undefined;
 
   constructor(cluster: LedgerCluster, file: TransactionFile, options: PlayerOptions) {
     this.#cluster = cluster;
@@ -78,7 +78,7 @@ export class Player {
   }
 
   /** @internal As of the end of the last set; undefined before the first. */
-  get standing(): Standing | undefined {
+  get standing(): StateAfterSet | undefined {
     return this.#standing;
   }
 
