@@ -5,6 +5,7 @@ test.each([
   ['insufficient funds: S1 holds 100, 150 needed', 'insufficient_funds'],
   ['insufficient funds: withdrawn holds 100, 150 needed', 'insufficient_funds'],
   ['insufficient funds: S1 holds 100, 150 needed; the round did not hear from S3, S5', 'incomplete_round'],
+  ['insufficient funds: x; the round did not hear from holds 1, 2 needed', 'insufficient_funds'],
   ['no majority answered: 1 of 3 servers connected, 2 needed', 'no_quorum'],
   ['no majority: too few servers to gather from, 3 of 5 needed', 'no_quorum'],
   ['executed, but not committed yet: no majority answered: 1 of 3 servers connected, 2 needed', 'no_quorum'],

@@ -35,5 +35,7 @@ export function reasonCodeOf(reason: string): ReasonCode | undefined {
   if (reason.startsWith(reasonPhrases.notCommitted)) return 'no_quorum';
   if (behindPending.test(reason)) return 'behind_pending';
   if (!reason.startsWith(reasonPhrases.insufficientFunds)) return undefined;
+  // The name of the account may contain any phrase, so the end of the text is looked at first.
+  if (/, \d+ needed$/.test(reason)) return 'insufficient_funds';
   return reason.includes(reasonPhrases.notHeardFrom) ? 'incomplete_round' : 'insufficient_funds';
 }
