@@ -25,7 +25,7 @@ export function encodeToken(value: TokenValue): Uint8Array {
   return writer.finish();
 }
 
-/** Throws `SynodError` `corrupt` on anything that `encodeToken` does not write. */
+/** Reads a token's value from the bytes of its register. Throws `SynodError` `corrupt` on anything that `encodeToken` does not write. */
 export function decodeToken(bytes: Uint8Array): TokenValue {
   const reader = new ByteReader(bytes);
   const form = reader.number();

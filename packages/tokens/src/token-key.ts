@@ -6,7 +6,7 @@ export function tokenKey(id: string): string {
   return `${prefix}${id}`;
 }
 
-/** The id of the only token whose register could have that key; undefined: no token's. */
+/** Returns the id of the token that is stored under a register key, or undefined if the key belongs to no token. */
 export function tokenIn(key: string): string | undefined {
   return key.startsWith(prefix) ? key.slice(prefix.length) : undefined;
 }

@@ -69,7 +69,7 @@ export class TokenManager {
     this.#finals = new FinalStates(pool);
   }
 
-  /** This disk has taken the place of another: what was dropped there, without an answer, may come to light at any time. */
+  /** Records that this disk has replaced another. A drop that the old disk began and never answered may then appear at any time. */
   succeeds(): void {
     this.#isSuccessor = true;
   }
