@@ -61,7 +61,7 @@ export function explainAbsence(id: NodeId, state: PortState, servers: readonly S
   const reaching = witnessesOf('reached');
   if (reaching) {
     const finding = `it runs, and is still reached by ${reaching}, but from here ${findings[state]}`;
-    return `${finding}: check the firewall, and whether the address is right for this host`;
+    return `${finding}: check the firewall, and whether the address is right from here`;
   }
   const hearing = witnessesOf('one way');
   if (hearing) {

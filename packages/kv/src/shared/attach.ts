@@ -43,7 +43,8 @@ export async function attachShared({ dataDirectory, timeoutMs }: AttachOptions):
     const peers = await peersAt(address, timeoutMs).catch((cause: unknown) => {
       if (!isTransient(cause)) throw cause;
       const finding = `a process listens for the shared store in ${dataDirectory}, but does not answer`;
-      const advice = 'It may be frozen, busy, or blocked by its disk; server.log names the process';
+      const advice =
+        'It may be frozen, busy, or blocked by its disk; the last `store-shared` line of server.log names it';
       throw new SynodError((cause as SynodError).code, `${finding}. ${advice}`, { cause });
     });
     if (peers.length === 0) await ownStore.bind();
