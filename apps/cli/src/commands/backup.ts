@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline/promises';
 import { Option, type Command } from 'commander';
 import { SynodError } from '@synod/kernel';
 import { alone } from '@synod/server/internal/alone';
-import type { Finding } from '@synod/server/internal/backup';
+import type { RepairableFault } from '@synod/server/internal/backup';
 import { refusePlaceInStore } from '@synod/server/internal/backup-file';
 import { remoteTls } from '@synod/transport/internal/client-tls';
 import { backUpDirectory } from '../backup/directory-backup.js';
@@ -176,7 +176,7 @@ function describeChanges({ cluster, restoredAs, generation, revision, warnings }
 /** How many keys or accounts a line names. `--json` has all. */
 const namesShown = 5;
 
-function describeFinding({ message, names }: Finding): string {
+function describeFinding({ message, names }: RepairableFault): string {
   if (names.length === 0) return message;
   const shown = names.slice(0, namesShown).map((name) => JSON.stringify(name));
   return `${message} (${shown.join(', ')}${names.length > namesShown ? ', …' : ''})`;

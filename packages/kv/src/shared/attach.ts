@@ -45,7 +45,7 @@ export async function attachShared({ dataDirectory, timeoutMs }: AttachOptions):
       const finding = `a process listens for the shared store in ${dataDirectory}, but does not answer`;
       const advice =
         'It may be frozen, busy, or blocked by its disk; the last `store-shared` line of server.log names it';
-      throw new SynodError((cause as SynodError).code, `${finding}. ${advice}`, { cause });
+      throw new SynodError(cause.code, `${finding}. ${advice}`, { cause });
     });
     if (peers.length === 0) await ownStore.bind();
     const backend = new SocketBackend({ socket: directory.socket, ownStore, leave });

@@ -11,7 +11,7 @@ import type { BackendOptions } from '../../protocol/protocol.js';
 import type { ClientContext } from '../context.js';
 import { msSince, now, requestGrant, type Grant, type Moment } from './grant.js';
 import { ownLeases } from '../../common/own-leases.js';
-import { checkTtl, invalid } from '../../protocol/requests.js';
+import { checkTtl } from '../../protocol/requests.js';
 import { follow, LazyController } from '../../common/signals.js';
 
 /** The holder gives up after this share of the TTL. The rest covers clocks that differ in speed, and late timers. */

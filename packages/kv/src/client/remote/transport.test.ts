@@ -36,7 +36,7 @@ async function transportTo(behaviours: readonly Behaviour[]) {
   const remaining = [...behaviours];
   server.on('stream', (stream) => {
     stream.on('error', () => {});
-    remaining.shift()!(stream as ServerHttp2Stream, server);
+    remaining.shift()!(stream, server);
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   opened({ close: () => void server.close() });
