@@ -18,6 +18,10 @@ test(
   60_000 + seeds * 2000,
 );
 
+test('a command that spoils a state changes its outcome, also if the wrong state would refuse it', () => {
+  expect(() => execute(replicaSystem, replicaSystem.plan(333_900_262))).not.toThrow();
+}, 60_000);
+
 test('every message that the servers send survives its encoding', () => {
   const seen = new Set<string>();
   const plain = (message: Message): unknown => JSON.parse(JSON.stringify(message, bytesAsList));

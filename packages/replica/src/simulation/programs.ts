@@ -135,8 +135,10 @@ export class Programs {
       const place = list.apply(word, position) as number;
       index = position.index;
       if (position.last) this.#keep(node, process, place, position);
-      const isRefused = numberIn(word) % 7 === 0 || (process.isWrong && numberIn(word) % 5 === 0);
-      if (isRefused !== isSpoilt) throw Object.assign(new Error(`${word} is refused`), { place });
+      const isRightlyRefused = numberIn(word) % 7 === 0;
+      const isWronglyRefused = process.isWrong && numberIn(word) % 5 === 0;
+      const isRefused = isSpoilt ? !isRightlyRefused : isRightlyRefused || isWronglyRefused;
+      if (isRefused) throw Object.assign(new Error(`${word} is refused`), { place });
       return place;
     };
     const snapshotOf = (by: Release) => () => {
