@@ -17,7 +17,10 @@ export async function sourceInDirectory(dataDirectory: string, timeoutMs: number
     const isOnlyVoter = voters.length === 1 && voters[0] === disks[0]!.server;
     if (isOnlyVoter) return backendOfCopy(disks, true);
     const problem = `${dataDirectory} is one server of a cluster, and may lack its latest writes`;
-    throw new SynodError('refused', `${problem}: start the cluster, and name its client ports with --from`);
+    throw new SynodError(
+      'refused',
+      `${problem}: start the cluster, and name its client ports with --from, or run it as a shared store (docs/operating/moving.md)`,
+    );
   }).catch(adviseOnDamage);
   return {
     async call(method, request, options) {

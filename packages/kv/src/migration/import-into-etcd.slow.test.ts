@@ -111,6 +111,20 @@ test('the revision exceeds the last one of the source, however many keys have ex
   expect(revision).toBeGreaterThan(await source.revision());
 });
 
+test('a step is not repeated while its leases end one after another', async () => {
+  const { source, run, advance } = await setUp();
+  for (let i = 0; i < 10; i++) await source.put(`record/${i}`, '', { ttl: 2 + 2 * i });
+  let largeSteps = 0;
+  await run(async (send, _, method, request) => {
+    if (method === 'txn' && (request as { success: unknown[] }).success.length > 5) {
+      largeSteps++;
+      await advance(3_000);
+    }
+    return send();
+  });
+  expect(largeSteps).toBe(1);
+});
+
 test('a user who may not compact is refused before anything is written, and learns the role', async () => {
   const { target, run } = await setUp();
   const denied = new EtcdError('permissionDenied');

@@ -200,23 +200,18 @@ export class ImportIntoEtcd {
     try {
       await this.#write(kvs.map(({ key, value, lease }) => ({ put: key, value, lease })));
     } catch (error) {
-      if (refusalIn(error) === 'tooLarge') return this.#putOneByOne(kvs, error);
-      if (!hasCode(error, 'unknown_lease')) throw error;
-      const left = await withoutExpired(this.#target, kvs);
-      if (left.length === kvs.length) throw error;
-      await this.#putUnexpired(left);
+      const isTooLarge = refusalIn(error) === 'tooLarge';
+      if (!isTooLarge && !hasCode(error, 'unknown_lease')) throw error;
+      // etcd does not say which key it has refused, so each is tried alone. A repeat of the whole step could fail again and
+      // again, while further leases end.
+      if (kvs.length > 1) {
+        for (const kv of kvs) await this.#putUnexpired([kv]);
+      } else if (isTooLarge) {
+        const problem = `the value of ${JSON.stringify(kvs[0]!.key.toString())} is too large`;
+        const advice = "shorten it, or raise etcd's --max-request-bytes";
+        throw new SynodError('invalid_argument', `${problem}: ${advice}`, { cause: error });
+      }
     }
-  }
-
-  /** Writes keys separately after etcd has refused their transaction as too large. Each key may still fit by itself. */
-  async #putOneByOne(kvs: readonly KeyValue[], cause: unknown): Promise<void> {
-    if (kvs.length === 1) {
-      const problem = `the value of ${JSON.stringify(kvs[0]!.key.toString())} is too large`;
-      throw new SynodError('invalid_argument', `${problem}: shorten it, or raise etcd's --max-request-bytes`, {
-        cause,
-      });
-    }
-    for (const kv of kvs) await this.#putUnexpired([kv]);
   }
 
   /** Reads the copy back. Returns the number of its keys. */
