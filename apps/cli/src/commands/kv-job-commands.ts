@@ -4,7 +4,7 @@ import { counted } from '@synod/kernel/internal/narrator';
 import { commandLine } from '@synod/kernel/internal/command-line';
 import type { Kv } from '@synod/kv';
 import { idMeantBy, pauseJob, queueRun, resumeJob, retireJob, retryRun } from '@synod/kv/internal/job-commands';
-import { idOfTick, keysOfJob, pauseOf, scheduleOf, turnOf } from '@synod/kv/internal/job-history';
+import { idOfTick, keysOfJob, pauseOf, scheduleOf, tickInId, turnOf } from '@synod/kv/internal/job-history';
 import { shownName } from '@synod/lab/internal/text';
 import { timeOf, waitingRunsOf } from './kv-job-checks.js';
 import type { StoreChoices } from './kv-store.js';
@@ -51,9 +51,13 @@ function kvCommand(
 
 async function run(kv: Kv, job: string, given: string | undefined, choices: StoreChoices): Promise<Report> {
   const next = await nextStepOf(kv, job, choices);
+  const hasSchedule = (await scheduleOf(kv, job, Date.now())) !== undefined;
   const id = await queueRun(kv, job, given, Date.now);
-  const line = `the run ${shownName(id)} of ${shownName(job)} is queued; ${next}`;
-  return { found: { job, id, queued: true }, lines: [line] };
+  const lines = [`the run ${shownName(id)} of ${shownName(job)} is queued; ${next}`];
+  if (hasSchedule && given !== undefined && tickInId(id) === undefined) {
+    lines.push('that id is no tick, so the check counts the run as the newest; to make up a night, give YYYY-MM-DD');
+  }
+  return { found: { job, id, queued: true }, lines };
 }
 
 async function retry(kv: Kv, job: string, given: string, choices: StoreChoices): Promise<Report> {

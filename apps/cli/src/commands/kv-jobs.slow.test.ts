@@ -124,6 +124,7 @@ describe('on call', () => {
     await defineJob(kv, 'invoices', () => {}).run(id);
     expect((await jobs('run', 'invoices', '2020-01-04')).stderr).toContain('use `retry`');
     expect(await json('retry', 'invoices', '2020-01-04T05:00Z')).toEqual({ job: 'invoices', id, queued: true });
+    expect((await jobs('run', 'invoices', 'Dec 24')).stdout).toContain('that id is no tick');
     expect(await json('run', 'invoices')).toMatchObject({ id: expect.stringMatching(/^manual-\w+$/) });
   });
 

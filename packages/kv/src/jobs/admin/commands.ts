@@ -119,10 +119,11 @@ function idIn(given: string, stored: StoredSchedule, now: number): string {
   const [tick, other] = times.filter((time) => ticks.after(time - 1) === time || time === first || time === last);
   const schedule = `'${ticks.pattern}' in ${ticks.timeZone}`;
   if (tick === undefined) {
+    const spelling = times.length === 0 ? ', or is not written as YYYY-MM-DD with an optional HH:MM' : '';
     const nearest = ticksNear(given, ticks, now).map(idOfTick).join(' and ');
     throw new SynodError(
       'invalid_argument',
-      `${given} is no tick of ${schedule}. Name one; the nearest are ${nearest}`,
+      `${given} is no tick of ${schedule}${spelling}; the nearest are ${nearest}`,
     );
   }
   if (other !== undefined) {

@@ -16,7 +16,7 @@ import { parsePause, type Pause } from '../pause.js';
 export { describeAttempt, keptAttempts } from '../attempts.js';
 export { keysOfJob } from '../../protocol/job-keys.js';
 export { supersedes, timeOfRun } from '../run-time.js';
-export { idOfTick } from '../schedule/ticks.js';
+export { idOfTick, tickInId } from '../schedule/ticks.js';
 export { scheduleOf, type ScheduleStatus } from '../schedule/schedule-status.js';
 
 /** A run, and the revision at which it was first queued. */

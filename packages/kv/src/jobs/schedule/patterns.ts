@@ -47,7 +47,9 @@ export interface Reading {
  */
 export function readPattern(pattern: string, timeZone: string): Reading {
   const fields = fieldsOf(pattern);
-  refuseFieldsOfAws(fields, pattern);
+  // AWS shows its patterns as `cron(...)`.
+  const unwrapped = fields.map((field) => field.replace(/^cron\(|\)$/, ''));
+  refuseFieldsOfAws(unwrapped, pattern);
   const asWritten = new Ticks(typeof pattern === 'string' ? fields.join(' ') : pattern, timeZone);
   const doubts = doubtsAboutWeekday(fields);
   const day = fields.at(-3)!;
