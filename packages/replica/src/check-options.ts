@@ -88,7 +88,7 @@ export interface CheckedOptions {
 
 /**
  * Copies the options into a plain object. An option that was added after the first release is dropped with a warning if
- * its value is invalid, because an older program may use the same name for a setting of its own.
+ * it breaks its rule in `laterOptions`, because an older program may use the same name for a setting of its own.
  */
 export function usableOptions<Command, Result>(
   given: GivenReplicaOptions<Command, Result>,

@@ -74,8 +74,8 @@ export function fromReplica1(self: NodeId, founders: Founders, onDone: (height: 
 }
 
 /**
- * Converts a store to the new format in several writes. Each write deletes the old records that it replaces, and the
- * record `multi/log` holds the progress, so an interrupted migration resumes at the next start.
+ * Converts a store to the new format in several writes. An old block is deleted in the write that stores its new form,
+ * and the record `multi/log` holds the progress, so an interrupted migration resumes at the next start.
  */
 class Migration {
   readonly #storage: Storage;

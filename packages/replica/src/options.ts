@@ -11,7 +11,10 @@ import type { GivenRunOptions, RunOptions } from '@synod/server/embed';
 export interface Position extends Partial<Readonly<Record<'index' | 'origin' | 'time', any>>> {
   /** The height of the command's block, starting at 1. */
   readonly height: number;
-  /** True for the last command of its block. State saved at this point can be resumed with `after: height`. */
+  /**
+   * True for the last command of its block that reaches `apply`. State saved at this point can be resumed with
+   * `after: height`.
+   */
   readonly last: boolean;
 }
 
@@ -32,7 +35,10 @@ export interface FullPosition extends Position {
 export interface Codec<Command> {
   /** Converts a command to bytes. If this throws, `submit` rejects with `invalid_argument`. */
   encode(command: Command): Uint8Array;
-  /** Converts the bytes back to a command. If this throws, the command counts as one for which `apply` threw. */
+  /**
+   * Converts the bytes back to a command. If this throws, the command counts as one for which `apply` threw. A
+   * `HaltError`, or bytes that only another runtime can deserialize, stop the server instead.
+   */
   decode(bytes: Uint8Array): Command;
   /** @internal Neither `decode` nor `apply` changes or keeps the bytes, so they need not be copied out of their block. */
   readonly decodesInPlace?: boolean;
@@ -53,14 +59,16 @@ export interface CallOptions {
 export interface SubmitOptions extends CallOptions {
   /**
    * Makes a retry safe: of all commands with this id only the first is applied, and the others get a copy of its
-   * result, on any server. The cluster remembers the last 100,000 ids. At most 256 characters. Default: no id, so a
-   * retry may apply the command twice.
+   * result, on any server. A server that lacks the result, for example because it cannot be copied, rejects with
+   * `wasApplied`. The cluster remembers the last 100,000 ids. At most 256 characters. Default: no id, so a retry may
+   * apply the command twice.
    */
   readonly id?: string | undefined;
   /**
-   * The oldest version that applies this command correctly, or null for the one without a version. During a rolling
-   * deploy the command is then sent at once, ahead of those that wait until this server's `version` is active. It may
-   * name a version that has since been dropped from `earlierVersions`. Default: this server's `version`.
+   * The oldest version that applies this command correctly, or null for the one without a version. If that version or a
+   * later one is active during a rolling deploy, the command is sent ahead of those that wait until this server's
+   * `version` is active. It may name a version that has since been dropped from `earlierVersions`. Default: this
+   * server's `version`.
    */
   readonly sufficientVersion?: string | number | null | undefined;
 }
@@ -128,8 +136,9 @@ export interface ReplicaOptions<Command, Result>
   /** The id of this server. */
   readonly id: NodeId;
   /**
-   * Applies a committed command to your state. It receives every command in the same order on every server, and
-   * receives those since the last snapshot again after a restart (see also `after`).
+   * Applies a committed command to your state. It receives the commands in the same order on every server, except those
+   * that a restored snapshot covers or that repeat an id. It receives those since the last snapshot again after a
+   * restart (see also `after`).
    *
    * It must be deterministic and synchronous: no clock but `position.time`, no random numbers, no promise. On the server where the command
    * was submitted, `submit` resolves to its return value or rejects with what it throws. After a throw, the next
@@ -181,8 +190,8 @@ export interface ReplicaOptions<Command, Result>
   })[];
   /**
    * Returns a checksum of the state, so that servers can compare it. Equal states must give equal values, also after a
-   * `restore`. It is called between blocks, about once a second while commands arrive. By default there is none, and
-   * servers compare only which commands threw.
+   * `restore`. It is called between blocks, about once a second while commands arrive, if the cluster has several
+   * members. By default there is none, and servers compare only which commands threw.
    */
   readonly digest?: () => string | number | bigint | Uint8Array;
   /**
@@ -206,8 +215,8 @@ export interface ReplicaOptions<Command, Result>
    */
   readonly replacement?: boolean;
   /**
-   * How long `submit` and `sync` wait for a majority, in milliseconds. This includes the wait for a new cluster to
-   * form. Default 60,000; minimum 2,000.
+   * How long `submit`, `sync` and changes of membership wait for a majority, in milliseconds. This includes the wait
+   * for a new cluster to form. Default 60,000; minimum 2,000.
    */
   readonly quorumTimeoutMs?: number;
   /** @deprecated Use `quorumTimeoutMs`. */

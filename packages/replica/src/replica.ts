@@ -132,8 +132,8 @@ export class Replica<Command, Result> {
 
   /**
    * Commits a command and applies it. When this resolves, the command is durable on a majority, and every server
-   * applies it at the same position. Any server takes commands, and those of one server keep their order. Concurrent
-   * commands share a block.
+   * applies it at the same position. Any server takes commands, and those of one server keep their order, except that
+   * one with `sufficientVersion` may overtake those that wait for their version. Concurrent commands may share a block.
    *
    * @param command - Any value that JSON, or the `codec`, can represent in up to 1.5 MiB.
    * @param options - An `id` that makes a retry safe, a time limit or a signal: see {@link SubmitOptions}.
@@ -191,7 +191,8 @@ export class Replica<Command, Result> {
 
   /**
    * Takes a snapshot of this server's state, and resolves when it is stored. It needs no majority, and has no time
-   * limit unless you give one. The log before it is then deleted, as after any snapshot.
+   * limit unless you give one. As after any snapshot, the log before it is then deleted, except for the last blocks,
+   * which lagging peers may need.
    *
    * @throws {@link SynodError} `config` without the option `snapshot` for the active version; `diverged` if a majority
    *   has contradicted this server's state; `unavailable` if the replica stops.
@@ -205,8 +206,8 @@ export class Replica<Command, Result> {
   /**
    * Adds a server, which starts with `join`. It catches up without a vote and then gets one. If the new server is
    * running, this call waits until it has its vote, for as long as `timeoutMs` or `quorumTimeoutMs` allows; otherwise
-   * it resolves once the server is a member. A repeat changes nothing, and concurrent changes take effect one after
-   * another.
+   * it resolves once the server is a member. The wait for the vote also ends, without an error, if the signal aborts or
+   * the majority is lost. A repeat changes nothing, and concurrent changes take effect one after another.
    *
    * @throws {@link SynodError} `invalid_argument` if the id or the address belongs to another server; `no_quorum` if no
    *   majority answers in time.
@@ -234,7 +235,7 @@ export class Replica<Command, Result> {
 
   /**
    * Removes a server, which may be this one or the leader. If it is running, it ends with `removed`, or with `discover`
-   * joins again with an empty store.
+   * joins again with an empty store, unless its state may be wrong.
    *
    * @throws {@link SynodError} `unknown_server` if no member has this id; `invalid_argument` for the last voter;
    *   `no_quorum` if the remaining voters would have no majority in reach.
@@ -286,8 +287,8 @@ export class Replica<Command, Result> {
   }
 
   /**
-   * Calls `listener` with the new status whenever the part of the status that `event` names changes. An unknown event
-   * name causes a process warning.
+   * Calls `listener` with the new status when the part of the status that `event` names has changed. Quick changes, as
+   * of `lag`, may be merged or missed. An unknown event name causes a process warning.
    *
    * @throws {@link SynodError} `invalid_argument` if `listener` is not a function.
    */
@@ -326,7 +327,8 @@ export class Replica<Command, Result> {
   /**
    * Stops this server, which remains a member of the cluster. It gives calls in flight a few seconds to finish, hands
    * the leadership over, and closes the connections and the store. New calls, and those that do not finish in time,
-   * reject with `unavailable`.
+   * reject with `unavailable`. The stop may also wait up to 20 seconds for an instance to hand over its vote, and as
+   * long for a last snapshot that keeps results for retries.
    */
   stop(): Promise<void> {
     return this.#host.stop();

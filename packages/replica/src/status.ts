@@ -54,7 +54,10 @@ export interface ReplicaStatus {
   readonly snapshot: { readonly height: number; readonly index: number; readonly bytes: number } | undefined;
   /** The `version` that is active in the cluster, as far as this replica has applied the log. */
   readonly version?: string | number | undefined;
-  /** This server's own `version`. While an earlier one is active, its commands wait. */
+  /**
+   * This server's own `version`. While an earlier one is active, its commands wait, unless their `sufficientVersion`
+   * allows that one.
+   */
   readonly ownVersion?: string | number | undefined;
   /** Set if the comparison of states has found that this server has diverged, or that servers are in dispute. */
   readonly divergence?: Divergence | undefined;

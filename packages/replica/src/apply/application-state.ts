@@ -46,7 +46,8 @@ export interface ApplicationStateParts<Command> {
 
 /**
  * Tracks how far the application's state has followed the log. `height` starts at 0 and only rises. The blocks up to
- * `after` are already in the state, so they are not applied, and only they may be left out altogether.
+ * `after` are already in the state, so they are not applied, and may be left out altogether. Later blocks are left out
+ * only if a snapshot covers them (`skipTo`).
  */
 export class ApplicationState<Command> {
   /** The last block that was applied, or skipped as already included, and the index of its last command. */

@@ -86,7 +86,10 @@ export class Applier<Command> implements Progress {
    * of its step are done, so the log's own head may be further ahead.
    */
   #head: Head;
-  /** Set while the server stops. `#head` then stays fixed, and later blocks are left for the next start. */
+  /**
+   * Set by `saveResults`, while the server stops. `#head` then stays fixed, and later blocks are left for the next
+   * start.
+   */
   #isHeadFinal = false;
   #activity: Activity = 'notStarted';
 
@@ -175,7 +178,10 @@ export class Applier<Command> implements Progress {
     this.#run();
   }
 
-  /** Takes the new head of the committed log, and applies the blocks up to it as soon as that is possible. */
+  /**
+   * Takes the new head of the committed log, and applies the blocks up to it as soon as that is possible. Does nothing
+   * once `saveResults` has fixed the head.
+   */
   advance(head: Head): void {
     invariant(head.height >= this.#head.height, 'the head never falls');
     if (this.#isHeadFinal) return;
@@ -220,7 +226,7 @@ export class Applier<Command> implements Progress {
    */
   saveResults(done: () => void): void {
     const { isLive, comparer } = this.#parts.library;
-    // A state that may be wrong must not be stored, where a peer could copy it.
+    // Do not store a state that is refused as diverged or has an undecided difference, because a peer could copy it.
     const isDisputed = comparer.whyDiverged !== undefined || comparer.hasOpenDifference;
     if (!isLive || !this.#isStateWhole || isDisputed) return done();
     this.#isHeadFinal = true;

@@ -1,8 +1,8 @@
 // The state that the library itself derives from the log: the active version, and the comparison of states.
 //
-// This state is saved in the store's metadata record (`StoreNote`) about once a second, and in every snapshot. So it
-// has a height of its own, and takes each block once, even if the application's state is replayed from further back or
-// starts further on.
+// This state is saved in the store's metadata record (`StoreNote`) about once a second while commands arrive, and in
+// the snapshots that a server takes. So it has a height of its own, and ignores the blocks up to that height, even if
+// the application's state is replayed from further back or starts further on.
 import type { Batch, Block } from '@synod/paxos/multi';
 import { Comparer, type ComparedMachine } from '../comparison/comparer.js';
 import type { Decoded } from '../encoding/commands.js';

@@ -1,7 +1,8 @@
 // Checks that the application's state and functions belong to this log.
 //
 // A state that claims more blocks than the whole log has comes from another cluster, or from before a backup was restored. And each command
-// must be applied by the version that submitted it, so that all servers switch at one height, whichever snapshot they start from.
+// must be applied by the version that its batch names, so that all servers switch at one height, whichever snapshot
+// they start from.
 import { SynodError } from '@synod/kernel';
 import { tagOf, type VersionTag } from '../encoding/version-tag.js';
 import type { Ports } from '../ports/ports.js';
@@ -31,8 +32,8 @@ export class Provenance<Command> {
       note.prepare({ unnamed: this.#oldest, skipped: log.applied === 0 && after > 0 ? after : undefined });
     const { height } = log.head;
     if (identity.isNew && height > 0 && after > height) {
-      // A disk that has blocks but is not admitted yet was just restored from a backup. It holds the cluster's whole
-      // log, so a state that claims more blocks cannot belong to it.
+      // An initial member's disk that has blocks but is not admitted yet was just restored from a backup. It holds the
+      // cluster's whole log, so a state that claims more blocks cannot belong to it.
       this.mismatch = this.#beyond(height);
     } else if (after === note.fields.foreignAfter) {
       // An earlier start has refused this state. The log may have grown past it since, which does not make it fit.
@@ -47,7 +48,11 @@ export class Provenance<Command> {
     return this.#note.fields.skipped ?? 0;
   }
 
-  /** The version of a command or a snapshot. Data from an earlier release names none, and gets the store's default. */
+  /**
+   * Returns the application's version for a command or a snapshot, given the version that is stored in it (`named`).
+   * Earlier releases of Synod stored none. Their data counts as the oldest version that the options listed when this
+   * store's metadata record was created.
+   */
   versionOf(named: VersionTag | undefined): VersionTag {
     return named === undefined ? (this.#note.fields.unnamed ?? null) : named;
   }

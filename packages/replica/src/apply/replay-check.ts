@@ -1,9 +1,10 @@
 // Detects a change of `apply` that gives already applied commands another outcome.
 //
 // Each server records which commands threw when it first applied them. If a command that first returned throws on a
-// replay, the new `apply` builds another state than the one that callers have seen, so the start is refused. The record
-// of a block is stored as its *note*, a text that the log keeps beside the block on this server only, and a block
-// without throws has none. `Log.applied` says up to which height the absence of a note can be trusted.
+// replay, the new `apply` builds another state than the one that callers have seen, so the start is refused, unless
+// `acceptChangedOutcomes` is set. The record of a block is stored as its *note*, a text that the log keeps beside the
+// block on this server only. A block that is known to have no throws needs none. `Log.applied` says up to which height
+// the absence of a note can be trusted.
 import { SynodError } from '@synod/kernel';
 import { messageOf } from '../encoding/message-of.js';
 import type { Ports } from '../ports/ports.js';

@@ -1,5 +1,5 @@
-// Computes and remembers the outcomes of commands. The outcome of a command with an id is kept, so that a repeat of
-// that id gets the same answer and is not applied again.
+// Computes and remembers the outcomes of commands. The outcomes of the latest commands with an id are kept, so that a
+// repeat of such an id gets the same answer and is not applied again.
 import { isNativeError } from 'node:util/types';
 import { Fifo, SynodError } from '@synod/kernel';
 import type { Decoded } from '../encoding/commands.js';

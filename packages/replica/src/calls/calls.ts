@@ -1,7 +1,8 @@
 // The open calls of a replica, from the caller's side.
 //
 // A call that fails must say whether it may have taken effect, because only then does its caller know whether a retry is safe. So
-// each call notes when it has left this server. Until then its failure is definite, and afterwards its outcome is unknown.
+// a command or a change of membership notes when it is handed to the log. Until then its failure is definite, and
+// afterwards its outcome is unknown.
 //
 // An open command is in one of four places: held for its version (`HeldCommands`), queued for a batch or sent in one
 // (`Submissions`), or applied, with an answer that waits for a write (`Answers`).
@@ -15,7 +16,10 @@ import type { CallOptions } from '../options.js';
 import type { Settle } from '../ports/ports.js';
 import type { Outcome } from '../ports/state-machine.js';
 
-/** Deadlines are checked at most this often, because a check looks at every open call. */
+/**
+ * One check of the deadlines schedules the next at least this much later, because a check looks at every open call. A
+ * new call with an earlier deadline can bring the next check forward.
+ */
 const sweepMs = 10;
 
 /** The operation that a call requests, with its arguments. */
@@ -34,7 +38,10 @@ export interface Call {
   /** The caller's own time limit, if it gave one. */
   readonly timeoutMs: number | undefined;
   readonly signal: AbortSignal | undefined;
-  /** Whether the request has left this server, and so may take effect even if the call fails. */
+  /**
+   * Whether the command or change was handed to the log, and so may take effect even if the call fails. It stays false
+   * for a `sync` or a `snapshot`.
+   */
   isSent: boolean;
   /** Cleans up if the call fails before its result arrives, for example at its deadline or by its signal. */
   onGiveUp: (() => void) | undefined;
@@ -52,7 +59,7 @@ export interface CallsOptions {
    */
   readonly whyWaiting: (call: Call) => string | undefined;
   readonly whyNoAnswer: () => string;
-  /** Called when a `submit` ends, however it does. */
+  /** Called when an open `submit` succeeds or fails, but not for one that is refused before it opens. */
   readonly onSubmitted: CallListener | undefined;
 }
 

@@ -10,7 +10,7 @@ import type { Submissions } from './submissions.js';
 
 /**
  * Commands normally wait a moment for their version during a rolling deploy. A warning is logged if the wait lasts for
- * `afterMs`, and is repeated every `againMs`.
+ * `afterMs`, and is repeated every `againMs` while commands wait.
  */
 const warning = { afterMs: 5_000, againMs: 60_000 };
 

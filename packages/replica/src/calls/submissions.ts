@@ -1,8 +1,9 @@
 // Passes calls to the Multi-Paxos state machine that runs the log.
 //
-// The commands of one turn of the event loop go in one batch, which the machine sends to the leader until it is
-// committed. The applier then finds the batch in a block, and asks here for its calls. While there is no leader, calls
-// wait here and not in the machine, so that one which ends meanwhile has certainly had no effect.
+// The commands of one turn of the event loop share a batch, as far as their size and versions allow. The machine sends
+// a batch to the leader until it is committed, or all its calls have given up. When the applier finds the batch in a
+// block, it asks here for its calls. While there is no leader, new calls wait here and not in the machine, so that one
+// which ends meanwhile has certainly had no effect.
 import { ChurnMap } from '@synod/kernel';
 import type { Batch, Change } from '@synod/paxos/multi';
 import { packBatch, packNotice, type Encoded } from '../encoding/commands.js';
@@ -54,7 +55,7 @@ export class Submissions implements NoticePort {
   readonly #sender: Sender;
   readonly #version: VersionTag;
   #queue: Submission[] = [];
-  /** How many calls in the queue have ended. */
+  /** How many queued calls have given up since the queue was last cleaned or empty. Some may have left it since. */
   #givenUp = 0;
   readonly #sent = new ChurnMap<number, readonly Submission[]>();
   #bytesInFlight = 0;

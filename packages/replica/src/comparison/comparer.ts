@@ -300,8 +300,9 @@ export class Comparer {
   }
 
   /**
-   * Whether this server was started with `acceptChangedOutcomes` and has not caught up yet. It adds no new evidence
-   * until then, because the blocks ahead may show that its peers have retracted their outcomes.
+   * Whether this server was started with `acceptChangedOutcomes` and has not caught up yet. Until then it takes no
+   * digests, and leaves the throws of new blocks out of its evidence, because the blocks ahead may show that its peers
+   * have retracted their outcomes.
    */
   get #awaitsRetractions(): boolean {
     return this.#machine.acceptChangedOutcomes === true && !this.#host.hasLatestLog;

@@ -1,8 +1,8 @@
 // Holds the data by which one server compares its state with those of its peers. This file has no clock and sends
 // nothing; `Comparer` drives it. The files of this folder use these terms:
 //
-// - A server's *evidence* is the commands that threw, and its last digests. The server keeps that until a majority has
-//   reported the same.
+// - A server's *evidence* is the commands that threw, and its last digests. The server keeps the throws until a
+//   majority has settled them, within the bounds of `limits`.
 // - A *gap* is a range of blocks in which `apply` may have skipped commands. A throw counts there, but the absence of
 //   one does not.
 // - A *witness* is a server with its latest report in the log.
@@ -22,8 +22,8 @@ import { judge } from './judge.js';
 /** How many blocks with throws, digests and servers' reports are kept at most. The oldest entry is dropped first. */
 const limits = { throws: 1_024, digests: 8, witnesses: 32 };
 /**
- * Once this many blocks with throws are unreported, a report is sent at once, so that `limits.throws` drops none of
- * them before it has been compared.
+ * Once this many blocks with throws are unreported, the next report does not wait for more evidence. Otherwise
+ * `limits.throws` might drop some of them before they have been compared.
  */
 const urgentThrows = limits.throws / 8;
 
@@ -83,7 +83,7 @@ export class Comparison {
 
   /**
    * Drops this server's digests and the differences that they have shown. This is for a server that starts without the
-   * option `digest`: only a later digest could end such a difference, so it would stay open forever.
+   * option `digest`: it takes no later digest that could end such a difference, so that might stay open forever.
    */
   #withdrawDigests(): void {
     this.#evidence = { ...this.#evidence, digests: [] };
@@ -158,8 +158,8 @@ export class Comparison {
     // An open difference with the sender ends if the sender admits that it has diverged, or if it has since replaced
     // its state with a copy, so that the state which differed is gone.
     const isOver = report.verdict !== undefined || report.copiedUpTo !== before?.report.copiedUpTo;
-    // A report always includes its sender's last digest. So a report without digests means that the sender has
-    // withdrawn them all, which ends a difference that they had shown.
+    // A report without a verdict includes the last digest that its sender holds. So such a report without digests means
+    // that the sender has withdrawn them all, which ends a difference that they had shown.
     const isWithdrawn = before?.difference?.kind === 'digest' && report.digests.length === 0;
     const witness = {
       server,

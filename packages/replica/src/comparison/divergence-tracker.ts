@@ -14,8 +14,8 @@ const disputeMs = 3_000;
  *
  * - `agreeing`: the server knows of no difference.
  * - `differing`: it differs from a member, or a member says that it differs from another, and no majority has decided
- *   that. The deciding reports are usually on their way, so nobody is alarmed yet. Automatic snapshots are put off from
- *   here on, so that the log is kept.
+ *   that. The deciding reports are usually on their way, so nobody is alarmed yet. Automatic snapshots are put off in
+ *   this state and in `disputed`, so that the log is kept.
  * - `disputed`: the difference has lasted for `disputeMs`. The server warns, and goes on serving.
  * - `suspected`: a majority has contradicted it, but it has not confirmed since its start that it has the latest
  *   blocks. A later one may retract that evidence, so it asks the leader, and does not show or report the verdict yet.
@@ -30,7 +30,8 @@ export type DivergenceState = 'agreeing' | 'differing' | 'disputed' | 'suspected
  * - `differing` to `disputed`: time has passed. There is no other way to a dispute, except that a restart remembers one.
  * - To `suspected` or `diverged`: a majority of the voters contradicts this server.
  * - From `differing` or `disputed` to `agreeing`: a majority has sided with this server, later digests are equal, or the member
- *   that differed has left or has withdrawn its evidence.
+ *   that differed has left, has admitted its divergence or has withdrawn its evidence. A retraction, or a snapshot that
+ *   replaces either server's state, can end a difference too.
  * - From `suspected` or `diverged` to any other: `acceptChangedOutcomes` has retracted the evidence, or a snapshot has replaced
  *   the state together with its comparison.
  */

@@ -190,8 +190,8 @@ function sharedBy(count: number, answers: readonly Answer[]): Observation | unde
 
 /**
  * Whether agreement on this question ends an open difference. Equal digests end a difference of digests at the same or
- * an earlier height. A difference of outcomes ends only by agreement on that very block, because a digest need not
- * cover the whole state.
+ * an earlier height. For a difference of outcomes, only agreement on the outcomes of that very block counts, because a
+ * digest need not cover the whole state.
  */
 function isEndedBy({ kind, height }: Question, difference: Difference | undefined): boolean {
   if (difference?.kind !== kind) return false;

@@ -10,8 +10,8 @@ import type { VersionTag } from './version-tag.js';
 const maxCommandBytes = 1.5 * 2 ** 20;
 
 /**
- * A codec that keeps all that `structuredClone` keeps: bytes, BigInt, Date, Map, Set, `undefined`, `Infinity` and `NaN`.
- * Instances of classes arrive as plain objects. It also suits a snapshot.
+ * A codec that keeps JavaScript's built-in types, as `structuredClone` does: bytes, BigInt, Date, Map, Set,
+ * `undefined`, `Infinity` and `NaN`. Instances of classes arrive as plain objects. It also suits a snapshot.
  *
  * Node and Deno read each other's bytes, for the types that both versions have. Bun has a format of its own, so `encode` warns
  * there, and `decode` throws a `HaltError` for the bytes of the other kind of runtime.

@@ -34,7 +34,7 @@ export type Notice = ReportNotice | SwitchNotice | SnapshotNotice;
 export interface NoticePort {
   /**
    * Appends a notice, and calls `done` once it is applied or has failed. Returns a function that stops the attempts, or
-   * undefined if the server has no leader now.
+   * undefined if the server cannot send now, as when it has no leader or is not ready. `done` is then not called.
    */
   announce(notice: Notice, version: VersionTag, done: () => void): (() => void) | undefined;
 }

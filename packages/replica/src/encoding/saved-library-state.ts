@@ -1,4 +1,4 @@
-// The stored form of `LibraryState`, which is kept in the store's metadata record and in every snapshot.
+// The stored form of `LibraryState`, which is kept in the store's metadata record and in snapshots.
 import type { Block } from '@synod/paxos/multi';
 import type { Difference, Evidence, Witness } from './report.js';
 import type { VersionTag } from './version-tag.js';

@@ -7,8 +7,8 @@ import type { MemoryServerOptions } from './memory-server.js';
 type GivenLogger = ReplicaOptions<never, never>['logger'];
 
 /**
- * Timeouts are short, because there is no real network. Only one block is kept behind a snapshot, so that a server
- * which lags in a test soon needs `restore`.
+ * Timeouts are short, because there is no real network. Only one block is kept behind a snapshot, unless a live peer
+ * needs more, so that a server which lags in a test soon needs `restore`.
  */
 export const tuning = { heartbeatMs: 25, electionMs: 150, keptBlocks: 1 } as const;
 

@@ -9,9 +9,10 @@
 //
 // A stop: the host calls `beginStop` and `finishWork`, stops its loop, and calls `serverEnded`.
 //
-// A failure: the host calls `serverEnded` with the cause. If that is the removal of an instance, the driver asks the host to
-// `rejoin`, and the start begins again on an empty disk. The application's state stays in memory, so the next node skips the blocks
-// that it includes. The program keeps its replica, and the calls that had not been sent go on.
+// A failure: the host calls `serverEnded` with the cause. If that is the removal of an instance, the driver normally
+// asks the host to `rejoin` (`#rejoinsAfter` has the exceptions), and the start begins again on an empty disk. The
+// application's state stays in memory, so the next node skips the blocks that it includes. The program keeps its
+// replica, and the calls that had not been sent go on.
 import { SynodError, type Input, type MachineDefinition, type Output } from '@synod/kernel';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import type { MultiProtocol } from '@synod/paxos/multi';
@@ -40,7 +41,7 @@ export interface ServerHost {
   rejoin?(): void;
   /** Called when a server has replayed the log on its disk. */
   onReplayed?(): void;
-  /** Called when the replica has ended permanently. `error` is undefined if the program asked it to stop or leave. */
+  /** Called when the replica has ended permanently. `error` is undefined after an orderly stop or leave. */
   onEnded?(error: Error | undefined): void;
 }
 

@@ -1,6 +1,9 @@
 import type { Context } from '@synod/paxos/multi';
 
-/** Returns a warning for each option that has no effect, because the membership stored on this disk overrides it. */
+/**
+ * Returns a warning for each option that has no effect, because the membership stored on this disk overrides it. The
+ * options of an instance are not checked.
+ */
 export function overridden({ self, options, identity }: Context): string[] {
   const { founders, join, replacement } = options;
   if (options.instance) return [];

@@ -78,7 +78,8 @@ export function neededVoteWarning({ self, options, roles, identity }: Context): 
 /** Whether this server is the only voter, and so commits blocks without any peer. */
 export function isSoleVoter({ self, log, identity }: Context): boolean {
   const { config } = log.head;
-  // An initial member that was restored from a backup is admitted only in its first step, so a new disk counts too.
+  // `isNew` marks an initial member whose disk is not admitted yet, as just after a restore from a backup. It counts as
+  // a member here, because if it is the only voter, it is admitted in the protocol's first step.
   const isMember = identity.isNew || identity.selfIn(config) !== undefined;
   return isMember && isMajority(config.members, (id) => id === self);
 }

@@ -3,7 +3,7 @@
 // A command takes this way:
 //
 // 1. `Calls` opens a call for it, with a deadline.
-// 2. `HeldCommands` holds it back while its `version` is not active.
+// 2. `HeldCommands` holds it back while its `version` is not active, unless an older one is sufficient.
 // 3. `Submissions` packs it into a batch, and passes that to the log's machine, which gets it committed.
 // 4. The loop releases the step that has committed its block, and `released` gives the new head to the `Applier`.
 // 5. The applier applies the block, and settles the call with what `apply` returned or threw.
@@ -50,7 +50,7 @@ export interface ReplicaNodeOptions<Command> extends Pick<StatusOwner, 'clock' |
   readonly refusals?: () => string[];
   /** Turns a refusal of the application's state into the error that the recovery throws. */
   readonly startError?: (error: SynodError) => Error;
-  /** Called when a `submit` ends. */
+  /** Called when a `submit` ends, unless it was refused at once. */
   readonly onSubmitted?: CallListener;
   /** Tells whether a linked peer can run a version of the application. Default: every peer can run every version. */
   readonly peerVersions?: PeerVersions;
@@ -331,7 +331,7 @@ export class ReplicaNode<Command, Result> {
     this.#call({ type: 'snapshot' }, settle, { signal, timeoutMs });
   }
 
-  /** Requests a change of membership. Resolves to the height at which the server that it names was admitted. */
+  /** Requests a change of membership. An addition or a replacement resolves to the height of that admission. */
   change(change: Change, options: CallOptions, settle: Settle<number>): void {
     this.#call({ type: 'change', change }, settle, options);
   }

@@ -5,9 +5,9 @@ import type { Ports } from '../ports/ports.js';
 import type { ReplicaStatus } from '../status.js';
 import { whyNoMajority } from './problems.js';
 
-/** A warning is logged if a server has found no majority this long after its start. */
+/** A warning is logged if a server without `discover` has found no majority this long after its start. */
 const awaitedMs = 3_000;
-/** A replica that lacks more blocks than this is not ready. Under load a healthy one lacks a few. */
+/** A replica that lacks more blocks than this fails the probe `/readyz`. Under load a healthy one lacks a few. */
 export const maxReadyLag = 100;
 /**
  * The lag at which `caught-up` is logged. It is far below `maxReadyLag`, so that a server whose lag hovers around that

@@ -1,5 +1,6 @@
-// Computes a replica's status from the log's machine and the applier. After each step that can have changed it, it compares the
-// status with the last one, and turns the differences into events, log lines and counts.
+// Computes a replica's status from the log's machine and the applier. After a timer step, and after changes such as
+// those of a link, the leader or the members, it compares the status with the last one, and turns the differences into
+// events, log lines and counts.
 import type { Input, Time } from '@synod/kernel';
 import { isMajority, type Config, type Head, type MultiPaxos, type MultiProtocol } from '@synod/paxos/multi';
 import type { LibraryState } from '../apply/library-state.js';

@@ -25,8 +25,9 @@ interface Call {
 }
 
 /**
- * The clients of simulated replicas. Every call must end, and may fail only if a fault or an action of the operator
- * explains it. That is judged from the simulation's events and the committed members, never from the call's error.
+ * The clients of simulated replicas. A call must end unless its process ends first, and may fail only if a fault or an
+ * action of the operator explains it. That is judged from the simulation's events and the state of the cluster, and not
+ * from the error's code.
  */
 export class Clients {
   readonly #cluster: Cluster;
@@ -69,7 +70,10 @@ export class Clients {
     this.#history.sync(node, this.#cluster.replica(node)!, end, end);
   }
 
-  /** After healing: each kind of call succeeds at each of these nodes, and no earlier call is left open. */
+  /**
+   * Checks after healing that each kind of call succeeds at those of the nodes that have not diverged, and that no call
+   * of a process that still runs is left open.
+   */
   callAll(nodes: readonly NodeId[], wait: Wait): void {
     const kinds: Record<string, (node: NodeId, done: (isAnswered: boolean) => void) => void> = {
       commands: (node, done) => this.submit(node, `last${++this.#lastWord}`, undefined, done),
@@ -81,7 +85,7 @@ export class Clients {
     };
     for (const [kind, call] of Object.entries(kinds)) {
       const served = new Set<NodeId>();
-      // Retry until every node has answered, because a call may still fail shortly after the last fault.
+      // Retry until every serving node has answered, because a call may still fail shortly after the last fault.
       wait(`every member takes ${kind}`, () => {
         const isWaiting = (node: NodeId): boolean => this.#openCalls.some((open) => open.node === node);
         // Skip the nodes that have diverged. That can still happen here, when a change of voters decides a dispute.

@@ -46,7 +46,7 @@ interface Host extends Server {
 }
 
 /**
- * Simulates the networking of instances. Each runs the production discovery code, and two of them have a link only if
+ * Simulates the networking of instances. Each runs the production discovery code, and two of them open a link only if
  * one dials the other's address, they run one version, and both discoveries accept it.
  */
 export class Datacenter implements Topology {

@@ -12,7 +12,10 @@ import { isOutdated, isRollbackExposed } from './operator.js';
 import { programOperations, Programs } from './programs.js';
 import { replicaSystem } from './replica-system.js';
 
-/** Every `discover` lists this node, because groups that share no server may bootstrap two clusters. */
+/**
+ * In the cluster under test, each successful `discover` lists this node, because groups that share no server may
+ * bootstrap two clusters.
+ */
 const shared = 'S1';
 
 /** The member with a slow link, and its extra delay each way. A round trip takes more than two heartbeat intervals. */
@@ -29,7 +32,8 @@ const undecidedFounding = 'a founding whose deciding vote is lost';
  * Identical instances that start in any order, with a `discover` that is stale, partial or failing, and that come and
  * go without an operator. In all runs: the guarantees of {@link Fleet} and {@link History}. After healing, exactly the
  * running instances are members at their addresses, enough of them vote, and all are ready and hold the same state.
- * That still holds after a voter has stopped permanently, if another instance could take its vote.
+ * That still holds after a voter has stopped permanently, if another instance could take its vote. A run whose
+ * bootstrap has lost its deciding vote is only counted, without the checks after healing.
  *
  * Some runs begin with a single-node store, or have a distant member, an {@link OtherDeployment} or an
  * {@link OtherVersion}.
@@ -341,7 +345,7 @@ class Run implements RunningSystem<Operation> {
 
   /**
    * Returns whether this node may lose its disk now, and if so records the loss. Only one disk is lost at a time, and
-   * the next only after the cluster has recovered from that.
+   * that of another node only after the cluster has recovered from that.
    */
   #takeLoss(node: NodeId): boolean {
     const { cluster, voters, started } = this.#fleet;

@@ -131,7 +131,7 @@ export class OperatedCluster<Command> {
     ];
   }
 
-  /** @internal Whether a node stores only its snapshot and the log after it. */
+  /** @internal Whether a node stores no stale chunks, and at most 16 of the blocks that its snapshot covers. */
   isTidy(node: NodeId): boolean {
     const { first = 1, current } = this.servers.stored(node, 'snapshots') ?? {};
     const keys = [...this.simulation.durable(node).keys()];

@@ -55,8 +55,9 @@ const probe = 'probe5';
 /**
  * The program around the word list of a {@link History}: its releases, its way to keep the state, and its failures.
  *
- * In all runs, only a server whose state was ever wrong is taken for diverged, nothing is applied after a halt, and each
- * command and snapshot is read by the release that it was written for. After healing, every wrong state is reported.
+ * In all runs, only a server whose state was ever wrong is taken for diverged (unless such a server was once the only
+ * voter), nothing is applied after a halt, and each command and snapshot is read by the release that it was written
+ * for. After healing, every wrong state is reported, provided that a voter runs whose state was never wrong.
  */
 export class Programs {
   readonly #history: History;
@@ -98,7 +99,10 @@ export class Programs {
     return this.#tainted.has(node);
   }
 
-  /** The `sufficientVersion` of a word that is about to be submitted. A quarter of the words need the release of their server. */
+  /**
+   * The `sufficientVersion` of a word that is about to be submitted. On a server of release 2, a quarter of the words
+   * without an id need that release.
+   */
   sufficientVersion(node: NodeId, word: string, id: string | undefined): number | undefined {
     const isNew = this.#processes.get(node)!.release === 2 && id === undefined && numberIn(word) % 4 === 0;
     if (!isNew) return 1;

@@ -141,6 +141,7 @@ export function decode(records: Records, key: string): MultiRecord | undefined {
 
 /**
  * Simulates `synod restore`: copies the log and the snapshot, without changes of membership, sessions or disk identity.
+ * Unlike a real restore, it drops a last block that was only accepted.
  */
 export function restore(records: Records, founders: readonly NodeId[]): Records | undefined {
   const log = stored(records, 'log');
@@ -184,8 +185,9 @@ export function wordsIn(records: Records): string[] {
 function serverAmong(disks: ReadonlyMap<NodeId, Records>): NodeId | undefined {
   const logs = [...disks.values()].flatMap((records) => stored(records, 'log') ?? []);
   const { height, config } = logs.sort((a, b) => b.head.height - a.head.height)[0]?.head ?? firstHead([]);
-  // A cluster that still consists of its only initial member need not serve, because a server of another cluster that
-  // lists this member may stop it.
+  // Do not require service from a cluster that began with one server and has never changed its members. Say that S1 has
+  // bootstrapped alone, and a voter of another cluster still lists S1 as a member. When they meet, S1 may rightly
+  // conclude that it runs on the wrong disk, and stop.
   if (config.height === 0 && config.members.length === 1) return undefined;
   const isPresent = ({ id, disk, since }: Member): boolean => {
     const identity = disks.has(id) ? stored(disks.get(id)!, 'identity') : undefined;

@@ -13,7 +13,10 @@ import type { SimulatedCluster } from './simulated-cluster.js';
  * An action of a simulated client or of the operator. `pick`, from 0 to 1, selects one of the servers that are running.
  */
 export type ReplicaOperation =
-  /** With `once`, the command has an id, and is submitted repeatedly until it has been answered twice. */
+  /**
+   * With `once`, the command has an id, and is submitted repeatedly until it has been answered twice. The system
+   * `instances` ignores `once`.
+   */
   | { readonly type: 'submit'; readonly pick: number; readonly word: string; readonly once: boolean }
   | { readonly type: 'sync'; readonly pick: number }
   | { readonly type: 'join'; readonly server: NodeId; readonly learner: boolean; readonly addFirst: boolean }
@@ -23,8 +26,9 @@ export type ReplicaOperation =
 
 /**
  * Replicas with snapshots and a changing membership. In all runs: one block at each height, and the guarantees of
- * {@link History}, {@link Clients} and {@link Programs}. After healing, every intact member has its role, takes each kind of call, holds the same state, and stores
- * nothing that its snapshot has replaced.
+ * {@link History}, {@link Clients} and {@link Programs}. After healing, every intact member that has not diverged has
+ * its role, takes each kind of call, holds the same state, and has deleted all but a few of the blocks that its
+ * snapshot covers.
  */
 export const replicaSystem: System<ReplicaOperation> = {
   name: 'replica',

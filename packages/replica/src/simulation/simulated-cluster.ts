@@ -78,8 +78,9 @@ interface ReplicaProcess<Command, Result> {
 }
 
 /**
- * Replicas in the simulator. This class checks that they commit the same blocks, that only former members end, and that
- * no healthy one reports a divergence.
+ * Replicas in the simulator. This class checks that they commit the same blocks, that a server ends only for an
+ * expected cause, such as its removal, lost writes or a halt, and that none reports a divergence unless `mayFind`
+ * allows it.
  */
 export class SimulatedCluster<Command, Result> {
   readonly simulation: Simulation<MultiProtocol>;

@@ -1,7 +1,8 @@
 // Decides when a snapshot is taken, and by which version's function. `SnapshotWriter` takes it.
 //
-// By default a snapshot is due when the log has grown by the size of the last one. Taking snapshots then costs no more than
-// writing the log, and the log is never much larger than the state.
+// By default a snapshot is due when the log has grown by the size of the last one, and by at least
+// `defaultLeastLogBytes`. That keeps the cost of snapshots in proportion to that of writing the log, and the size of
+// the log in proportion to that of the state. The log grows further while a snapshot is put off or fails.
 import { Alarm, invariant, SynodError } from '@synod/kernel';
 import type { Head } from '@synod/paxos/multi';
 import type { Comparer } from '../comparison/comparer.js';
@@ -22,9 +23,9 @@ const turnWaitLimit = { ms: 60_000, logs: 4 };
 /** A warning is logged if a snapshot takes longer than this. */
 const slowMs = 60_000;
 /**
- * While servers' states differ, automatic snapshots are put off until the log has grown by this much. A peer that was
- * down can then catch up from the log and keep its own state, which may be the only right one. Otherwise it would have
- * to replace that state with a snapshot.
+ * While servers' states differ and no majority has decided which is right, automatic snapshots are put off until the
+ * log has grown by this much. A peer that was down can then catch up from the log and keep its own state, which may be
+ * the only right one. Otherwise it would have to replace that state with a snapshot.
  */
 const disputedLogBytes = 256 << 20;
 

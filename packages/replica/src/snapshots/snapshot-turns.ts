@@ -13,17 +13,19 @@ const silenceMs = 10_000;
 
 interface Place {
   /**
-   * The height at which the server joined the queue; the lowest goes first. Each repeated notice includes it, so that a
-   * server which has missed the first notice computes the same order.
+   * The height at which the server joined the queue; the lowest goes first. Once the server has seen its own notice in
+   * the log, it includes this height when it repeats the notice. So a peer that has missed the first notice computes
+   * the same order.
    */
   readonly since: number;
   readonly heardAt: Time;
 }
 
 /**
- * Keeps a majority of the voters from taking snapshots at once, so that the other voters can keep committing at full
- * speed. The voters queue through notices in the log. No safety depends on the queue: a server that has just started
- * does not know the queue, and a server of 0.4.0 does not wait.
+ * Tries to keep a majority of the voters from taking snapshots at once, so that the other voters can keep committing at
+ * full speed. The voters queue through notices in the log. No safety depends on the queue: a server that has just
+ * started does not know the queue, and a server of 0.4.0 does not wait. Snapshots caused by `snapshotEvery` or
+ * `takeSnapshot` do not wait either.
  */
 export class SnapshotTurns {
   readonly #ports: Ports;

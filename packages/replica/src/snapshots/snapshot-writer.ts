@@ -27,7 +27,7 @@ interface Job {
 const readAheadBytes = 64 << 20;
 /**
  * While blocks are being committed, the writer pauses after each chunk: `factor` times as long as the chunk took, but
- * at most `mostMs`.
+ * at most `mostMs`. It does not pause while it still reads a synchronous source.
  */
 const rest = { factor: 3, mostMs: 50 };
 

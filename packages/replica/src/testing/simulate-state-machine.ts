@@ -31,7 +31,8 @@ export interface SimulationOptions<M extends StateMachine> extends Pick<
   readonly command: (random: () => number, number: number) => CommandOf<M>;
   /**
    * Returns the whole state, which is then compared after every command. The order of keys in objects, maps and sets
-   * does not matter, and private `#fields` are not seen. Without it, states are compared by the bytes of their snapshots.
+   * does not matter, and private `#fields` are not seen. Without it, states are compared by the bytes of their
+   * snapshots, if the machine takes any.
    */
   readonly state?: (machine: M) => unknown;
   /** The seeds, or their number: 5, the default, gives 1 to 5. Each seed is one run. */

@@ -93,8 +93,8 @@ export async function startTestCluster<M extends StateMachine>(
 type Role = Pick<MultiOptions, 'founders' | 'join'>;
 
 /**
- * Servers in memory, which a test can crash, restart and partition. {@link startTestCluster} creates it. A method that
- * gets the id of no server throws `SynodError` `unknown_server`.
+ * Servers in memory, which a test can crash, restart and partition. {@link startTestCluster} creates it. Except for
+ * `add`, a method that gets the id of no server throws `SynodError` `unknown_server`.
  */
 export class TestCluster<M extends StateMachine> {
   readonly #options: TestClusterOptions<M>;

@@ -1,8 +1,8 @@
 // Follows which `version` of the application is active, and switches to this server's own.
 //
 // Each command is applied by the version that it names. So servers of two versions keep the same state for as long as no command
-// names the newer one, and a new server holds its own commands back. The leader ends that with a switch in the log, once no member
-// that it is linked to lacks the new version.
+// names the newer one, and a new server holds back the commands that need its own version. The leader ends that with a
+// switch in the log, once no member that it is linked to lacks the new version.
 import { Alarm, type NodeId, type Time } from '@synod/kernel';
 import { isMajority } from '@synod/paxos/multi';
 import type { Progress } from '@synod/server/embed';
