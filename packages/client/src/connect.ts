@@ -10,7 +10,7 @@ import { SynodClient } from './synod-client.js';
  *
  * @param options - The servers to contact, and defaults for calls. Or only the servers: one `host:port`, several
  *   separated by commas, or a list.
- * @throws {@link SynodError} `invalid_argument` if an option is invalid.
+ * @throws {@link SynodError} `invalid_argument` if an option is invalid. A bad `timeoutMs` fails the calls instead.
  *
  * @example
  * ```ts

@@ -21,18 +21,23 @@ export type ReadSource = (typeof readSources)[number];
 export interface ConnectOptions {
   /** Servers to contact first. One is enough, because the client learns of the rest; more help when some are down. */
   readonly servers: readonly (string | ServerAddress)[];
-  /** The expected cluster id. Servers of a different cluster refuse the client. By default any cluster is accepted. */
+  /**
+   * The cluster's configured name. Servers of a cluster with another name refuse the client's calls. By default no name
+   * is sent or checked.
+   */
   readonly cluster?: string;
   /** The time limit of calls that do not set their own, in milliseconds. Default 10,000. */
   readonly timeoutMs?: number;
   /**
    * If a read of a register or token has no answer after this many milliseconds, it is also sent to the next eligible
-   * server, unless the first shows that it is searching the token's domain. Default 200; 0 turns this off.
+   * server, unless the first is busy with earlier requests or searching the token's domain, or too many reads are
+   * duplicated already. Default 200; 0 turns this off, but a read can still move on after 3 s.
    */
   readonly hedgeMs?: number;
   /**
    * The server to use for registers and tokens whenever it is eligible, such as the nearest one. Other servers are used
-   * while it does not answer. By default each client picks one at random.
+   * while it does not answer or has no majority. Watches ignore this option. By default each client picks one at
+   * random.
    */
   readonly prefer?: NodeId;
   /**
@@ -41,8 +46,9 @@ export interface ConnectOptions {
    */
   readonly readFrom?: ReadSource;
   /**
-   * If a server sends nothing for this many milliseconds while a call or stream is open, it is considered down and
-   * those calls and streams end. Default 15,000. A low value can mistake a busy server for a dead one.
+   * If a server does not even answer a ping within this many milliseconds while a call or stream is open, its
+   * connection is dropped, and those calls and streams fail or are retried. Default 15,000. A low value can mistake a
+   * busy server for a dead one.
    */
   readonly lifeSignMs?: number;
   /**
@@ -62,7 +68,10 @@ export interface ConnectOptions {
 export interface CallOptions {
   /** The time limit in milliseconds, retries included. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number;
-  /** Aborts the call with the code `cancelled`. A change that was already sent may still take effect. */
+  /**
+   * Aborts the call with the code `cancelled`; a statement with `follow` just ends. A change that was already sent may
+   * still take effect.
+   */
   readonly signal?: AbortSignal;
 }
 
@@ -101,10 +110,10 @@ export interface TransferOptions extends CallOptions {
   readonly short?: ShortPolicy;
   /**
    * When the call resolves: once the transfer is durable on the sender's home server (`local`, the default), or once it
-   * is in a block on a majority (`committed`).
+   * is in a block on a majority (`committed`). A pending or rejected transfer does not wait for a block.
    *
    * If no majority is reachable, a `committed` transfer still resolves, with `committed: false`: it was executed, but
-   * only its home server has it. Check that field, and repeat the transfer with the same id to wait again.
+   * is not known to be in a block. Check that field, and repeat the transfer with the same id to wait again.
    */
   readonly durability?: Durability;
   /** Servers whose logs a round must collect. Default: a majority, plus any others that answer within 500 ms. */
@@ -114,7 +123,7 @@ export interface TransferOptions extends CallOptions {
 /** Options of a call that reads an account. */
 export interface AccountReadOptions extends CallOptions {
   /**
-   * Fails with `no_quorum` unless a majority confirms that the account's home holds every transfer that was committed
+   * Fails with `no_quorum` unless a majority confirms that the answering server holds every transfer that was committed
    * before the call. If it is false, a statement warns instead, and other calls show what the server knows. It is false
    * by default, except for `committedBalance`.
    */
@@ -150,8 +159,8 @@ export interface StatementOptions extends AccountReadOptions {
    */
   readonly onWarning?: (warning: StatementWarning) => void;
   /**
-   * Gets the committed balance before the first movement, even if there is none. It is not called if the home runs a
-   * release up to 0.3.0.
+   * Gets the committed balance at the start of the statement, even if the statement has no movements. It is not called
+   * if the home runs a release up to 0.3.0.
    */
   readonly onOpeningBalance?: (balance: bigint) => void;
   /** Gets what is known about the statement as a whole, after its last movement. */

@@ -1,6 +1,6 @@
 /**
- * The rules for the names of accounts. They decide only which openings a server logs and proposes. A block opens exactly the names
- * that it holds, so that every release, with any version of Unicode, gives it the same effect.
+ * The rules for the names of accounts. They apply to requests and to proposals, but not to committed blocks. A block
+ * opens exactly the names that it holds, so that every release, with any version of Unicode, gives it the same effect.
  */
 
 /**

@@ -76,8 +76,8 @@ export class AccountRequests {
   }
 
   /**
-   * Logs the openings, and makes the command wait for their block. `AccountWaiters` then runs the command again, and
-   * this second run answers it, because all accounts exist.
+   * Unless all accounts exist, logs the openings and makes the command wait for their block. `AccountWaiters` then runs
+   * the command again, and this second run answers it, because all accounts exist.
    */
   #open(id: OperationId, command: Command<'open'>, effects: LedgerEffects, now: Time): SynodError | undefined {
     const { self, members, pendingEntries, state, waiters, upgrade, linked, unready } = this.#context;

@@ -13,7 +13,7 @@ export const maxAmount = 0xffff_ffff_ffff_ffffn;
 const maxMemoBytes = 256;
 
 /**
- * Returns an error if this server could never execute the transfer, whatever the balances become, and otherwise
+ * Returns an error if this server cannot execute the transfer, whatever the balances are, and otherwise
  * undefined. A transfer that fails here is not logged, and gets no stored outcome.
  */
 export function validate(transfer: Transfer, accounts: Accounts, self: NodeId): SynodError | undefined {

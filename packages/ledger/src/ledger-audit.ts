@@ -44,7 +44,10 @@ export class LedgerAudit {
    */
   readonly #places = new Map<string, string>();
   #acknowledged: LoggedTransfer[] = [];
-  /** The transfers that a client saw rejected. Maps the `transferKey` of each to its sending account. */
+  /**
+   * The transfers that a client saw rejected, unless their home was replaced since. Maps the `transferKey` of each to
+   * its sending account.
+   */
   readonly #refused = new Map<string, AccountId>();
 
   constructor(accounts: readonly Account[]) {

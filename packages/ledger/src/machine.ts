@@ -199,7 +199,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer>, L
   }
 
   apply(block: LedgerBlock): void {
-    // A block with a memo or an opening proves that another server has seen all members support that format.
+    // A block with a memo or an opening proves that some server has seen all members support that format.
     const provesUpgrade = !this.#upgrade.isDone && block.entries.some(({ value }) => isExtended(value));
     if (provesUpgrade) this.#upgrade.record(this.#effects);
     const executed = this.#state.apply(block, this.#effects);

@@ -21,8 +21,9 @@ export interface LedgerOptions {
    */
   readonly queueRounds?: 'automatic' | 'on-request';
   /**
-   * A server starts a round when its local log has this many entries, so that memory stays bounded even if no account
-   * is ever short of money. At least 1; default 1,048,576. Ignored with `queueRounds: 'on-request'`.
+   * A server starts a round when its local log has this many entries, to free memory even if no account is ever short
+   * of money. Without a majority the log still grows. At least 1; default 1,048,576. Ignored with
+   * `queueRounds: 'on-request'`.
    */
   readonly logEntries?: number;
   /**
@@ -31,16 +32,21 @@ export interface LedgerOptions {
    */
   readonly commitIntervalMs?: number;
   /**
-   * Limits the transfers that wait for money at one server. At the limit, a transfer that would queue behind another of
-   * its account is refused with `resource_exhausted`. Default 262,144.
+   * Limits the transfers that wait for money or for a round at one server. At the limit, a transfer that would queue
+   * behind another of its account is refused with `resource_exhausted`. So are new accounts while this many openings
+   * wait for a block. Default 262,144.
    */
   readonly pendingEntries?: number;
   /**
    * Returns whether every member is known to run a release that reads memos and account openings. The server refuses
-   * both until this function has returned true once, which is recorded on disk. By default they are always allowed.
+   * both until this function has returned true once, or it has applied a block with either. That is recorded on disk.
+   * By default they are always allowed.
    */
   readonly allUpgraded?: () => boolean;
-  /** The time of day in Unix milliseconds, such as `Date.now`, which only dates blocks. Default: blocks get no time. */
+  /**
+   * The time of day in Unix milliseconds, such as `Date.now`, for the times of blocks and the warnings of statements.
+   * Default: blocks get no time.
+   */
   readonly wallClock?: () => number;
   /**
    * Returns whether every member is known to run a release that reads blocks with a time. The server proposes such
@@ -52,9 +58,11 @@ export interface LedgerOptions {
   readonly limits?: Partial<Limits>;
   /** Makes an empty disk wait until a block names it as the disk of `self`. It has no effect on an admitted disk. */
   readonly replacement?: boolean;
-  /** Called for every replaced server: at the start, and when a block replaces it, before that block is durable. */
+  /**
+   * Called for every replaced server: at the start, and when a block or snapshot replaces it, before that is durable.
+   */
   readonly onMember?: (server: NodeId, member: Member) => void;
-  /** Called with this server's disk: at the start, and when a block names it. */
+  /** Called with this server's disk: at the start, after a block that replaces any server, and after a snapshot. */
   readonly onDisk?: (disk: OwnDisk) => void;
 }
 

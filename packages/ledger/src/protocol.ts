@@ -74,7 +74,7 @@ export interface AccountSelection {
 export interface MajorityOptions {
   /**
    * Makes the read fail with `no_quorum` unless a majority confirms that the server lacks no committed block. Without
-   * this option, only a statement asks a majority.
+   * this option, a majority is asked only for the first page of a statement, or about an unknown account name.
    */
   readonly requireMajority?: boolean | undefined;
   /** The longest wait for the majority and the missing blocks. It ends sooner after 2 s without a block. Default 5,000. */
@@ -166,8 +166,8 @@ export interface TransferCommand {
 
 /**
  * Runs rounds to fund one account's pending transfers, and executes them in order. The command ends when the queue is
- * empty, or when a round brings too little money for its first transfer. Playing a transaction file needs this command,
- * because the servers then start no such rounds by themselves.
+ * empty, when a round brings too little money for its first transfer, or when too few servers answer. Playing a
+ * transaction file needs this command, because the servers then start no such rounds by themselves.
  */
 export interface AttemptQueueCommand {
   readonly type: 'attempt-queue';
@@ -213,9 +213,9 @@ export type LedgerResult =
 
 /**
  * - `local`: executed at once, without a round of consensus.
- * - `consensus`: executed after a round, or after waiting in the queue.
+ * - `consensus`: executed after a round or a wait in the queue, or by a server that was replaced since.
  * - `pending`: waiting in the sender's queue.
- * - `rejected`: never to be executed.
+ * - `rejected`: not executed. A repeat is rejected too, unless the sender's home was replaced since.
  */
 export type TransferStatus = 'local' | 'consensus' | 'pending' | 'rejected';
 
@@ -232,6 +232,8 @@ export interface TransferOutcome {
   readonly reason: string;
   /**
    * The reason for programs, if there is one. A rejection uses up its id whatever the code, so try again with a new id.
+   * When a pending transfer is repeated or looked up, the code reflects its place in the queue and the servers that are
+   * connected then, and not a round.
    *
    * - `insufficient_funds`: a round heard from all servers, and the money is not there.
    * - `incomplete_round`: the round did not hear from some servers, so the money may exist.
@@ -256,11 +258,11 @@ export interface AccountBalance {
    * servers report the same value as `committed`.
    */
   readonly spendable: bigint;
-  /** The number of the account's transfers that wait in its queue. */
+  /** The number of the account's transfers that wait in its queue. Servers other than the home report 0. */
   readonly pending: number;
 }
 
-/** Every account as one server knows it, in natural order. */
+/** The accounts as one server knows them: by default all, in natural order. */
 export interface BalanceMap {
   readonly server: NodeId;
   readonly height: number;
@@ -294,7 +296,7 @@ export interface LedgerStatus {
   readonly round: { readonly ballot: Ballot; readonly phase: 'prepare' | 'accept' } | undefined;
   readonly logLength: number;
   readonly pending: number;
-  /** Transfers waiting for a round right now. */
+  /** The number of transfers that wait for a round to execute, queue or reject them. */
   readonly undecided: number;
   /** Peers whose links are up, in natural order. */
   readonly connected: readonly NodeId[];

@@ -18,7 +18,10 @@ type Finality = Pick<StatementPage, 'final' | 'chainTime' | 'serverTime' | 'unco
 interface Request {
   readonly id: OperationId;
   readonly command: StatementCommand;
-  /** The committed height when the request arrived. The answer must cover the blocks up to this height. */
+  /**
+   * The committed height when the request was queued, after any wait for a majority. The answer must cover the blocks
+   * up to this height.
+   */
   readonly height: number;
   /** A majority has confirmed that no higher block was committed before the call. */
   readonly confirmed: boolean;

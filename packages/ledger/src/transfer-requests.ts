@@ -17,7 +17,7 @@ type LedgerEffects = Effects<LedgerProtocol>;
 interface TransferContext {
   readonly self: NodeId;
   readonly members: readonly NodeId[];
-  /** No more transfers join a queue while this many wait. */
+  /** While this many transfers are pending or undecided, a new one that would queue behind another is refused. */
   readonly pendingEntries: number;
   readonly consensus: Consensus<Transfer>;
   readonly state: LedgerState;

@@ -40,7 +40,10 @@ export function isExtended({ memo, opensAt }: Transfer): boolean {
   return Boolean(memo) || opensAt !== undefined;
 }
 
-/** A transfer in a local log or block: its owner is the home of the sending account. */
+/**
+ * A transfer in a local log or block: its owner is the home of the sending account. The owner of an opening is the
+ * server that logged it.
+ */
 export type LoggedTransfer = Entry<Transfer>;
 
 export function sameTransfer(a: Transfer, b: Transfer): boolean {
@@ -94,7 +97,8 @@ export const transferCodec: ValueCodec<Transfer> = {
 export type ShortPolicy = 'queue' | 'reject';
 
 /**
- * Says when a transfer is answered: once it is on the home's disk (`local`), or in a block on a majority (`committed`).
+ * Says when an executed transfer is answered: once it is on the home's disk (`local`), or in a block on a majority
+ * (`committed`). If no majority answers, a `committed` transfer is answered with `committed: false`.
  */
 export type Durability = 'local' | 'committed';
 

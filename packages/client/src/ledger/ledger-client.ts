@@ -225,9 +225,9 @@ export class LedgerClient {
 
   /**
    * Streams an account's committed debits and credits (its movements) from its home server, in block order. The
-   * statement holds every transfer that was committed before the call, or warns that it may be incomplete. It also
-   * warns if its period has ended but can still change. The time limit applies to each page separately. With
-   * {@link StatementOptions.follow}, the stream goes on with new movements.
+   * statement holds every transfer in the requested range that was committed before the call, or warns that it may be
+   * incomplete. It also warns if its period has ended but can still change. The time limit applies to each page
+   * separately. With {@link StatementOptions.follow}, the stream goes on with new movements.
    *
    * @throws {@link SynodError} `unknown_account` if the account does not exist, or `unavailable` if its home server
    *   cannot be reached. `not_ready` if the home caught up by a snapshot and still lacks the earlier blocks. With
@@ -301,7 +301,8 @@ export class LedgerClient {
   }
 
   /**
-   * Returns a server's uncommitted transfers with a sequence number above `options.after` (default 0).
+   * Returns a server's uncommitted transfers and openings with a sequence number above `options.after` (default 0), and
+   * all its pending transfers.
    *
    * @throws {@link SynodError} `unknown_server` if the cluster has no such server, or `unavailable` if it cannot be
    *   reached.
@@ -412,7 +413,8 @@ export class LedgerClient {
   }
 
   /**
-   * Streams a server's status: the current report, then one after each change, until `signal` aborts.
+   * Streams a server's status: the current report, then newer ones as it changes, until `signal` aborts. A slow reader
+   * gets only the latest.
    *
    * @throws {@link SynodError} if the connection to the server is lost.
    */

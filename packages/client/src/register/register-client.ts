@@ -130,7 +130,8 @@ export class RegistersClient {
   }
 
   /**
-   * Streams a server's status: the current report, then one after each change, until `signal` aborts.
+   * Streams a server's status: the current report, then newer ones as it changes, until `signal` aborts. A slow reader
+   * gets only the latest.
    *
    * @throws {@link SynodError} if the connection to the server is lost.
    */

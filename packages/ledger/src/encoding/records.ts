@@ -77,8 +77,8 @@ export const ledgerKeys = {
   balances: (number: number) => `state/balances/${hex(number)}`,
   pending: (number: number) => `state/queue/${hex(number)}`,
   /**
-   * The key of a list of opened accounts. `before` is the number of accounts opened earlier. These keys sort before all
-   * other loaded keys whose records name an account, so recovery knows an account before it restores its balance.
+   * The key of a list of opened accounts. `before` is the number of accounts opened earlier. These keys sort before
+   * those of balances, log entries and pending transfers, so recovery knows an account before it restores its balance.
    */
   opened: (before: number) => `state/account-list/${hex(before)}`,
 };

@@ -55,8 +55,7 @@ export class Columns {
     if (this.#allowsPositions && !this.#isValid(arranged) && this.#isValid(record)) return record;
 
     // 3. Stray transfer: a transfer in an ignored column would be silently lost, so the row is refused. The exception
-    // is
-    //    a note that quotes a transfer, in a row that also has a real one.
+    //    is a note that quotes a transfer, in a row that also has a real one.
     //    `,,,"(S1, S2, 5)"`
     const suspects = cells.filter(({ role }) => role === 'unknown' || (role === 'note' && transfers === ''));
     const stray = suspects.find(({ text }) => transferPattern.test(text));

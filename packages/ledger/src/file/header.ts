@@ -6,7 +6,7 @@
 // 3. `readingOf` decides from these roles whether rows are read by position or by name, or whether the header is refused.
 // 4. If they are read by name, `columns.ts` puts each row into the default order. If they are read by position, no row above
 //    them may name the receiver first (`refuseReversedParties`).
-// 5. If anything was refused, the header included, `transaction-file.ts` tries once more. It skips the first row, and reads the
+// 5. If a row was invalid, or step 3 has refused, `transaction-file.ts` tries once more. It skips the first row, and reads the
 //    others by position. That counts only if all are valid, and the first row allows it (`mayBeHeader`, `contradictsPositions`).
 //
 // "By position" means the default order: set, transactions (or sender, receiver, amount), live servers. The user gets a note

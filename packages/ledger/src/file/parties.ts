@@ -1,7 +1,6 @@
 // Detects headings that put the receiver before the sender, under which money would move the wrong way. A match can
-// only
-// refuse a file, so this module can safely know many more words than `column-names.ts`, which decides how columns are
-// read.
+// only refuse a file, so this module can safely know many more words than `column-names.ts`, which decides how columns
+// are read.
 
 type Party = 'sender' | 'receiver';
 

@@ -3,7 +3,7 @@ import { fileErrors } from '../internal/error-fields.js';
 
 const listedAtMost = 20;
 
-/** Everything that is wrong with one file, by line, so that its author corrects it in one go. */
+/** Collects the problems of one file by line, so that its author can correct several in one go. */
 export class Problems {
   #count = 0;
   #found: { readonly line: number; readonly what: string }[] = [];

@@ -38,7 +38,7 @@ export interface TransactionFileOptions {
  * Reads a transaction file as a whole. Names are found whatever their case, an exact match first, and are returned
  * as configured; senders and receivers are accounts, live lists name servers.
  *
- * Throws `SynodError` `invalid_argument` if anything in the file is wrong, with every problem, its line and what
+ * Throws `SynodError` `invalid_argument` if anything in the file is wrong, with up to 20 problems, their lines and what
  * would be right.
  */
 export function readTransactionFile(text: string, options: TransactionFileOptions): TransactionFile {

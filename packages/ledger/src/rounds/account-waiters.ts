@@ -28,7 +28,8 @@ interface WaitersContext {
 /**
  * Holds the commands that name an account which this server does not know. Say that S1 has committed the opening of an
  * account, and a client then names it at S2, which lacks that block. S2 must not answer `unknown_account`. So the
- * command waits until the account appears, or until a later round has brought S2 up to date.
+ * command waits until the account appears, or until a later round has brought S2 up to date. It fails if no majority
+ * answers.
  *
  * An `open` command also waits here, until blocks have opened all of its accounts.
  */

@@ -3,7 +3,8 @@ import type { Outcome } from '../encoding/records.js';
 import type { AccountId, GatherFrom } from '../transfer.js';
 
 /**
- * An `attempt-queue` command in progress. It ends when the queue is empty, or a round fails to fund its first transfer.
+ * An `attempt-queue` command in progress. It ends when the queue is empty, a round fails to fund its first transfer, or
+ * too few servers answer.
  */
 export interface QueueAttempt {
   readonly asker: OperationId;

@@ -3,13 +3,15 @@ import type { Random, Time } from '@synod/kernel';
 /** The backoff between rounds for pending transfers starts at `firstRetryMs`, and doubles up to `lastRetryMs`. */
 const firstRetryMs = 1000;
 const lastRetryMs = 10_000;
-/** The shortest time between two rounds, so that a burst of newly queued transfers shares a round. */
+/**
+ * The shortest time between two rounds for pending transfers, so that a burst of newly queued transfers shares a round.
+ */
 const closestMs = 50;
 
 /**
- * Schedules the rounds that a server starts for its pending transfers: when a transfer is queued, when a majority is
- * reachable again, and periodically with backoff. Without these rounds, a transfer at S1 could wait for ever for money
- * that was already paid to its account, but is only in the local log of S2.
+ * Schedules the rounds that a server starts for its pending transfers: when a transfer joins others in a queue, when a
+ * link comes up and a majority is connected, and periodically with backoff. Without these rounds, a transfer at S1
+ * could wait for ever for money that was already paid to its account, but is only in the local log of S2.
  */
 export class QueueRounds {
   readonly #automatic: boolean;
@@ -28,7 +30,8 @@ export class QueueRounds {
   }
 
   /**
-   * Schedules a round as soon as allowed, and resets the backoff. Called when a transfer is queued or a link comes up.
+   * Schedules a round as soon as allowed, and resets the backoff. Called when a transfer is queued on arrival, behind
+   * others, or when a new link may bring in money.
    */
   hurry(now: Time): void {
     if (!this.#automatic) return;

@@ -98,7 +98,7 @@ export class Shortage {
     this.#consensus.requestRound(undefined, effects, now);
   }
 
-  /** Answers `asker` when a block holds the executed transfer; a round is started for it. */
+  /** Requests a round, and answers `asker` when a block holds the executed transfer or no majority has answered. */
   awaitCommit(outcome: Outcome, asker: OperationId, gather: GatherFrom, effects: LedgerEffects, now: Time): void {
     this.#commits.add(outcome, [asker]);
     this.#consensus.requestRound(this.#allowsQuorum(gather) ? gather : undefined, effects, now);

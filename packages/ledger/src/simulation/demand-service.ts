@@ -5,8 +5,9 @@ import type { Excuse } from './excuses.js';
 import type { SimulatedBank } from './simulated-bank.js';
 
 /**
- * Checks liveness after all faults have ended: makes each kind of call once, and throws unless it succeeds. The calls
- * use two new accounts, so that no earlier pending transfer blocks them.
+ * Checks liveness after all faults have ended: opens accounts, makes, withdraws and looks up transfers, reads balances,
+ * and throws unless each call succeeds. The calls use two new accounts, so that no earlier pending transfer blocks
+ * them.
  */
 export function demandService(bank: SimulatedBank, excuse: (reason: Excuse) => void): void {
   const homes = bank.surviving;

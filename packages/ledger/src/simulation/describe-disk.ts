@@ -2,7 +2,7 @@ import { entriesOf, liveKeys, showBallot } from '@synod/paxos';
 import { ledgerRecordCodec, type LedgerRecord } from '../encoding/records.js';
 import { showTransfer } from '../transfer.js';
 
-/** Describes the records on a server's disk, apart from its blocks, as lines of readable text. */
+/** Describes the Paxos state, local log, queues and accounts on a server's disk, as lines of readable text. */
 export function describeDisk(disk: ReadonlyMap<string, Uint8Array>): string[] {
   const lines: string[] = [];
   const records = [...disk].filter(([key]) => key >= liveKeys.from && key < liveKeys.to);

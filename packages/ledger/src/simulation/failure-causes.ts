@@ -27,7 +27,8 @@ interface Call {
 }
 
 /**
- * Sends the simulated clients' calls. Checks that each is answered, and fails only if an injected fault explains it.
+ * Sends the simulated clients' calls. Checks that each call is answered unless its server stops, and that a failed call
+ * has a cause, such as an injected fault.
  */
 export class FailureCauses {
   onExcuse: (reason: Excuse) => void = () => {};

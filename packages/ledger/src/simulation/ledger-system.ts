@@ -60,7 +60,8 @@ const reads = 12;
 const judgeMs = 5000;
 
 /**
- * The ledger as a system for the simulator. Every run checks these properties:
+ * The ledger as a system for the simulator. Every run checks these properties, except for uncommitted transfers and
+ * outcomes that are lost with their home's disk:
  *
  * - There is one chain, without gaps, which holds each (owner, sequence) once.
  * - No balance is ever negative, and the sum of the balances is constant.
@@ -309,7 +310,9 @@ function drawUpgrades({ nodes, moment }: OperationDraw): Timed<LedgerOperation>[
   return nodes.map((server) => ({ at: moment(), type: 'upgrade', server }));
 }
 
-/** Draws the replacements of a run: one in four seeds of six, two in one seed of six, and otherwise none. */
+/**
+ * Draws the replacements of a run. Of six consecutive seeds, four have one replacement, one has two, and one has none.
+ */
 function drawReplacements({ random, nodes, moment }: OperationDraw, seed: number): Timed<LedgerOperation>[] {
   const count = seed % 6 === 0 ? 2 : seed % 3 === 0 ? 0 : 1;
   return Array.from({ length: count }, () => ({

@@ -26,7 +26,7 @@ interface Issued {
 }
 
 /**
- * Clients that read statements, balances and transfers, and compare each answer with the audit's chain. An answer that
+ * Clients that read statements and balances, and compare each answer with the audit's chain. An answer that
  * a majority has confirmed must cover every block that any server had committed before the call. A final statement
  * must never change, any other of an ended period must warn, and no statement may hide a payment.
  */

@@ -4,9 +4,9 @@ import type { LedgerStatus } from '../protocol.js';
 import type { SimulatedBank } from './simulated-bank.js';
 
 /**
- * Runs the simulation until the ledger is at rest: all surviving servers have the last committed block, and no pending
- * transfer could be paid even if all local logs were committed. Then checks each server's state against the audit.
- * Throws if settling takes longer than `within` ms, or if the audit finds a problem.
+ * Runs the simulation until the ledger is at rest: all surviving servers have the last committed block, and no queue's
+ * first transfer could be paid even if all local logs were committed. Then checks each server's state against the
+ * audit. Throws if settling takes longer than `within` ms, or if the audit finds a problem.
  */
 export function settle(bank: SimulatedBank, within: number): void {
   const { simulation, audit } = bank;

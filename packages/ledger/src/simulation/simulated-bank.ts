@@ -41,7 +41,7 @@ export interface Payment {
   readonly chainTime: number | undefined;
 }
 
-/** A simulated ledger with an audit. The first event that breaks an invariant ends the run. */
+/** A simulated ledger with an audit. A broken invariant ends the run as soon as it is noticed. */
 export class SimulatedBank {
   readonly servers: readonly NodeId[];
   readonly accounts: readonly Account[];

@@ -32,7 +32,10 @@ interface Holding extends Account {
   committed: bigint;
   /** The sum of the account's payments that are in this server's local log, and in no block yet. */
   outgoing: bigint;
-  /** The height of the last block that debited or credited the account; 0 if none has since this process started. */
+  /**
+   * The height of the last block that debited or credited the account; 0 if this process has applied no such block.
+   * Snapshots do not count.
+   */
   changedAt: number;
   readonly ofHome: HomeAccounts;
 }

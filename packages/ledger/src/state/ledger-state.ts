@@ -49,7 +49,7 @@ export class LedgerState {
   readonly #self: NodeId;
   readonly #consensus: Consensus<Transfer>;
 
-  /** `reader` reads stored outcomes. All other stored records are passed to `recover`. */
+  /** `reader` reads stored outcomes. The rest of the state is restored through `recover`. */
   constructor(options: {
     readonly self: NodeId;
     readonly accounts: readonly Account[];
@@ -160,7 +160,7 @@ export class LedgerState {
     const { openedCount } = this.accounts;
     const changed = this.accounts.apply(block, waits ? undefined : this.#self);
     this.#storeOpened(openedCount, effects);
-    // A pending transfer becomes payable only through a credit, so check only the accounts that the block changed.
+    // A block makes a pending transfer payable only by a credit, so check only the accounts that it changed.
     const waiting = this.queues.isEmpty ? [] : this.queues.accounts(changed.map(({ account }) => account));
     return this.#committed(changed, waiting, effects);
   }

@@ -78,8 +78,8 @@ function isFull(bucket: OutcomeRecord | undefined): boolean {
 }
 
 /**
- * The last key that `bucketKey` built for a numbered id. Consecutive ids reuse the string, which is so hashed only
- * once.
+ * The last key that `bucketKey` built for a numbered id. Consecutive ids reuse the string, so that map lookups need not
+ * hash it again.
  */
 let last = { stem: '', part: -1, key: '' };
 

@@ -20,8 +20,8 @@ export class Uncommitted {
   readonly #accounts: Accounts;
   readonly #consensus: Consensus<Transfer>;
   /**
-   * The marks, ordered by sequence number. Only the first may refer to an entry that has left the local log, so the
-   * length of the log bounds their number.
+   * The marks, ordered by sequence number. Whenever the chain's time changes, `update` drops those that no entry of the
+   * local log needs, so they do not pile up.
    */
   #marks: Mark[] = [];
 

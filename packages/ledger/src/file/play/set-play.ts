@@ -52,7 +52,10 @@ export class SetPlay {
     this.crashed = set.live.filter((server) => !cluster.isRunning(server));
   }
 
-  /** Links the live servers, retries the pending transfers, then sends the set's transfers in file order. */
+  /**
+   * Links the live servers, retries the pending transfers, then sends the set's transfers, each account's in file
+   * order.
+   */
   async play(): Promise<void> {
     const listed = this.#set.live;
     await this.#cluster.setLinks((server) => (listed.includes(server) ? listed : []));
