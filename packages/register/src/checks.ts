@@ -98,8 +98,8 @@ export function validateReplacement(
     if (other.node === node) continue;
     const hasAddress = other.address === address && !other.isClaim;
     if (hasAddress) return new SynodError('invalid_argument', `address: ${other.node} is at ${address}`);
-    // A node that is still copying may always be replaced again, because that takes no further node out of service. Two
-    // unfinished replacements would otherwise block each other forever.
+    // A node that is still copying may be replaced again even while another is unfinished, because that takes no
+    // further node out of service. Two unfinished replacements would otherwise block each other forever.
     if (isUnfinished) continue;
     // Only an unfinished replacement in this node's group blocks the command. A node that a layout left without keys
     // while it copied never finishes, and the news that a node of another group has finished may never arrive.

@@ -231,8 +231,8 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     // While no cluster id is available, only introductions are handled, because any other message could tie this disk
     // to a cluster. Dropping the others is safe, because they are retried.
     if (message.type !== 'introduce' && standing.awaitsGroup) return;
-    // Reads, writes and their replies are ignored unless they come from the sender's recorded disk. Any other may be
-    // superseded.
+    // Reads, writes and their replies are ignored if the sender's disk differs from the one on record, because it may
+    // be superseded. `counts` has the exceptions.
     if (isOfQuorum(message) && !standing.counts(from, disk)) return;
     // Only an answer shows that the peer hears this node, too.
     if (message.type === 'value' || message.type === 'ack') this.#reach.heard(from);

@@ -7,7 +7,8 @@ export type { ConfigurationMessage };
 
 /**
  * The messages between nodes. The first four are those of the algorithm (Cachin, Guerraoui, Rodrigues, algorithms 4.6
- * and 4.7: READ, VALUE, WRITE, ACK). The others detect and heal a lost disk, or replace a node's disk permanently.
+ * and 4.7: READ, VALUE, WRITE, ACK). The others detect and refill a lost disk, replace a node's disk, or spread a
+ * layout and copy its keys.
  */
 export type RegisterMessage =
   | ReadMessage
@@ -101,7 +102,7 @@ export interface Acquainted {
   readonly sender?: Incarnation | undefined;
 }
 
-/** A node that lost its disk, or has a new one, asks for a page of what its peer holds. */
+/** Asks for a page of the receiver's cells. The sender has a new disk, or must copy keys for a new layout. */
 export interface Copy {
   readonly type: 'copy';
   readonly request: RequestId;
@@ -109,7 +110,7 @@ export interface Copy {
   readonly mark: ConfigId;
   /** The position in the peer's list of keys at which the page begins, counted from 0. */
   readonly from: number;
-  /** All nodes that share a register with the sender. */
+  /** The members of the replica sets from which the sender copies. */
   readonly members: readonly NodeId[];
   /** Asks only for the keys that move in a sealed layout. */
   readonly onlySealed?: boolean | undefined;

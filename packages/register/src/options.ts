@@ -10,9 +10,12 @@ export type { Replication };
 
 /** All in milliseconds. */
 export interface Timing {
-  /** The interval after which a phase is resent to replicas that have not answered. */
+  /** The least interval after which a request is resent to a node that has not answered. Backoff may lengthen it. */
   readonly resendMs: number;
-  /** An operation that found no quorum for this long is answered `no_quorum`. */
+  /**
+   * An operation that found no quorum for this long fails with `no_quorum`, or with `not_ready` if it is still waiting
+   * for this node to become ready.
+   */
   readonly noQuorumMs: number;
   /**
    * After this long, a `replace` command fails with `deadline` and an unknown outcome. The replacement itself
@@ -30,8 +33,9 @@ export interface Limits {
   /** The largest value, in bytes. */
   readonly valueBytes: number;
   /**
-   * The size of a page of cells, and of a message about several registers: in cells examined, and in bytes of values.
-   * Each holds at least one cell, whatever its size.
+   * `pageCells` and `pageBytes` limit a page of cells, and a message about several registers: the number of cells
+   * examined, and the bytes of their values. The first value may exceed `pageBytes`. A page is empty if none of the
+   * examined cells is wanted.
    */
   readonly pageCells: number;
   readonly pageBytes: number;
@@ -80,7 +84,7 @@ export interface RegisterOptions {
   readonly onConfirmed?: (key: string, cell: Cell) => void;
   /** Receives all of the operator's replacements: at the start if there are any, and after each change, before it is durable. */
   readonly onReplacements?: (replacements: readonly Replacement[]) => void;
-  /** Called with this node's disk: at the start, and when it is admitted. */
+  /** Called with this node's disk: at the start, and whenever the disk enters a `MemberState`. */
   readonly onDisk?: (disk: OwnDisk) => void;
   /** @internal An observer that is told of each peer's reply that counts towards a quorum. */
   readonly witness?: ReplyWitness;
@@ -95,7 +99,7 @@ export interface OwnDisk {
   readonly waits: boolean;
 }
 
-/** Throws `SynodError` `config` for the first option that no register can run with; the message begins with its name. */
+/** Throws `SynodError` `config` if `members` or `self` is invalid. The message begins with the option's name. */
 export function checkOptions({ self, members }: RegisterOptions): void {
   const seen = new Set(members);
   if (seen.has('any')) throw new SynodError('config', 'members: no node can be called "any"');

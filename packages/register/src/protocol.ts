@@ -21,7 +21,10 @@ export interface RegisterProtocol {
 export type RegisterCommand =
   | KeyCommand
   | ConsultCommand
-  /** The cells that this node itself holds, tombstones included, from a position on: 0, or the `next` of a page. */
+  /**
+   * This node's own cells of the keys that it is a replica of, tombstones included, from a position on: 0, or the
+   * `next` of a page.
+   */
   | { readonly type: 'cells'; readonly from: number; readonly limit: number }
   | ReplaceCommand
   | LayoutCommand
@@ -47,7 +50,8 @@ export interface ConsultCommand {
 
 /**
  * The operator's command to give a node a new disk at this address, and to shut out its former disk. It is answered
- * when the new disk has finished copying. Repeating the command waits for the same replacement, and begins no new one.
+ * when the new disk has finished copying, or fails with `deadline` after `replaceMs`. Repeating the command waits for
+ * the same replacement, and begins no new one.
  */
 export interface ReplaceCommand {
   readonly type: 'replace';
@@ -61,7 +65,7 @@ export interface ReplaceCommand {
 /** A step of a change of layout. Without any field it only asks for the report. */
 export interface LayoutCommand {
   readonly type: 'layout';
-  /** A layout that was chosen. The node takes it if it is later than its own. */
+  /** A layout that was chosen. The node takes it if it is later than its own, and belongs to its cluster. */
   readonly learn?: Layout | undefined;
   /**
    * A Paxos ballot for choosing the layout that follows `learn`. The node is asked to promise it, or to accept
@@ -161,7 +165,7 @@ export interface RegisterStatus {
   /** The identity of this node's disk. */
   readonly identity: Incarnation;
   readonly standing: MemberState;
-  /** Whether this node is ready to serve all its registers. */
+  /** Whether this node is admitted to all its replica sets. Even then, it does not serve keys that are moving. */
   readonly ready: boolean;
   /** Set while a change of layout is in progress, during which the keys that move are not served. */
   readonly isSealed?: true;
@@ -180,7 +184,7 @@ export interface RegisterStatus {
 export interface PeerStatus {
   readonly node: NodeId;
   readonly linked: boolean;
-  /** The identity of the peer's disk as this node knows it; undefined before they met. */
+  /** The identity of the peer's disk as this node knows it; undefined if none is on record. */
   readonly identity: Incarnation | undefined;
   /** Whether the peer has confirmed that it has stored the identity of this node's disk. */
   readonly knowsThis: boolean;

@@ -16,7 +16,10 @@ export interface ReplicaSet {
   readonly number: number;
   /** The only node that may write, or `any` if every replica may. */
   readonly writer: NodeId;
-  /** The replicas in natural order. All sets of the same nodes share one array, so it can be compared by identity. */
+  /**
+   * The replicas in natural order. On one node, all sets of the same replicas share one array, so it can be compared by
+   * identity.
+   */
   readonly replicas: readonly NodeId[];
   /** The replicas without this node. */
   readonly others: readonly NodeId[];

@@ -7,7 +7,9 @@ import type { Incarnation } from './membership/incarnation.js';
  * *Introduction to Reliable and Secure Distributed Programming*, section 4.4: the pair of timestamp and rank.)
  */
 export interface Timestamp {
-  /** Starts at 1, and rises with every write of the register. */
+  /**
+   * At least 1, and above those of the register's earlier completed writes. Concurrent writes may share a counter.
+   */
   readonly counter: number;
   readonly writer: NodeId;
   readonly incarnation: Incarnation;

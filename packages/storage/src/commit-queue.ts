@@ -2,7 +2,7 @@ import { SynodError, type StorageWrite } from '@synod/kernel';
 import type { JournalPosition } from './journal/entry.js';
 import type { Journal } from './journal/journal.js';
 
-/** Writes that wait share one synced write up to about this size, so that none waits for a much larger one. */
+/** Waiting writes are merged into one synced write until it reaches this size. The last one may take it far beyond. */
 const GROUP_BYTES = 1 << 20;
 
 type Done = (error?: Error) => void;

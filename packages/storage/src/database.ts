@@ -22,8 +22,8 @@ const FEW_OPEN_FILES = 74;
  * Checks, locks and opens the LevelDB database in a directory. With `create`, a missing directory and database are
  * created. Keys that an earlier release left with a stale value are repaired (mending.ts).
  *
- * Throws `SynodError`: `config` if the store is absent or locked, the path is not a directory, or the LevelDB addon is
- * missing; `corrupt` if the store is damaged; `storage_failed` otherwise.
+ * Throws `SynodError`: `config` if the store is absent or locked, the path is not an accessible directory, or the
+ * LevelDB addon is missing; `corrupt` if the store is damaged; `storage_failed` otherwise.
  */
 export async function openDatabase(directory: string, create: boolean, sequential = false): Promise<Database> {
   const exists = await checkFiles(directory);

@@ -24,8 +24,8 @@ export function openError(directory: string, error: unknown): SynodError {
 }
 
 /**
- * Converts a failed read into a `SynodError`: `corrupt` if LevelDB found damage, `unavailable` if the store is closed,
- * and otherwise `storage_failed`.
+ * Converts a failed read into a `SynodError`, unless it is one already: `corrupt` if LevelDB found damage,
+ * `unavailable` if the store is closed, and otherwise `storage_failed`.
  */
 export function readError(what: string, error: unknown): SynodError {
   if (error instanceof SynodError) return error;

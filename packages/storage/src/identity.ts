@@ -3,7 +3,10 @@ import { storeErrors } from './error-fields.js';
 import { IDENTITY_KEY, LAYOUT } from './layout.js';
 import { seal, unseal } from './seal.js';
 
-/** The owner of a store. It is fixed when the store is created, and checked at every later open. */
+/**
+ * The owner of a store. It is recorded when the store is created, and checked by `LevelStorage.open`. The node is
+ * permanent, while `setCluster` and `setFormat` can change the other fields.
+ */
 export interface StoreIdentity {
   readonly cluster: string;
   readonly node: NodeId;

@@ -19,8 +19,8 @@ import { unseal } from './seal.js';
 import { Table } from './table.js';
 
 /**
- * The fewest operations that a checkpoint adds to its batch in one turn of the event loop, which take about a
- * millisecond.
+ * How many operations `prepareCheckpoint` adds to its batch, at least, before it yields to the event loop. They take
+ * about a millisecond.
  */
 const FEWEST_PER_TURN = 500;
 /**
@@ -29,7 +29,10 @@ const FEWEST_PER_TURN = 500;
  */
 const SHARE_PER_TURN = 1 / 4;
 
-/** In a sequential store a checkpoint follows a removal within this time, so that an idle store frees its disk too. */
+/**
+ * In a sequential store a checkpoint is requested at most this long after a removal, so that an idle store frees its
+ * disk too.
+ */
 const RECLAIM_MS = 1_000;
 /**
  * Backpressure for a sequential store. When a checkpoint is running and the next is already due, each large write is
@@ -53,7 +56,8 @@ export const diskIoModes = ['auto', 'async-writes', 'async'] as const;
 /**
  * Which disk IO an open store may do on the event loop.
  *
- * - `auto`: reads, writes, and syncs for as long as the disk is quick. The lowest latency.
+ * - `auto`: reads and writes, and also syncs while they are quick, or short compared with a turn of the event loop. The
+ *   lowest latency.
  * - `async-writes`: only reads of values that are not cached.
  * - `async`: none. `get` is synchronous, so the store keeps a copy of all its values in memory.
  */
@@ -70,8 +74,9 @@ export interface LevelStorageOptions extends CheckpointLimits {
   /** Which disk IO may run on the event loop. Default `auto`. */
   readonly diskIo?: DiskIo;
   /**
-   * Tunes the store for large values that are written, read and removed in the order of their keys, as in a log. Removed values
-   * leave the disk promptly, few files stay mapped in memory, and writes wait when checkpoints fall behind. Default false.
+   * Tunes the store for large values that are written, read and removed in the order of their keys, as in a log.
+   * Removed values are compacted away once they take about 16 MiB, few files stay mapped in memory, and writes wait
+   * when checkpoints fall behind. Default false.
    */
   readonly sequential?: boolean;
 }
@@ -80,8 +85,9 @@ type Tuning = CheckpointLimits & Pick<LevelStorageOptions, 'sequential'>;
 
 /**
  * Durable storage in a LevelDB directory. A write is durable once its journal entry is synced. Writes that arrive
- * during a sync share the next entry. From time to time, a checkpoint moves the changes into LevelDB, called the
- * *table*. Values that have changed since the last checkpoint are read from memory, and all others from the table.
+ * during a sync share the next entry, up to a size limit. From time to time, a checkpoint moves the changes into
+ * LevelDB, called the *table*. Values that have changed since the last checkpoint are read from memory, and all others
+ * from the table.
  */
 export class LevelStorage implements Storage {
   /** The store held nothing when it was opened. */
@@ -232,7 +238,10 @@ export class LevelStorage implements Storage {
     return new PagedEntries(overlay(changesIn(range, layers), stored), () => stored.close());
   }
 
-  /** Moves all that was written so far into the table and trims the journal. Rejects with the store's failure. */
+  /**
+   * Moves all that was written so far into the table, so that the journal can reuse its space. The journal's files do
+   * not shrink. Rejects with the store's failure.
+   */
   async checkpoint(): Promise<void> {
     while (this.#checkpointing) await this.#checkpointing;
     if (this.#closed) throw this.#closedError();
@@ -266,7 +275,9 @@ export class LevelStorage implements Storage {
     return this.#closed;
   }
 
-  /** Bounds what a sequential store holds in memory, and how long removed values stay on its disk. */
+  /**
+   * Delays the writes of a sequential store whose checkpoints fall behind, and schedules a checkpoint after a removal.
+   */
   #pace(batch: readonly StorageWrite[], bytes: number): void {
     const due = this.#checkpointing ? this.#changedBytes / this.#checkpointBytes : 0;
     this.#changedBytes += bytes;

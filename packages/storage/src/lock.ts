@@ -55,7 +55,10 @@ export async function lockStore(directory: string): Promise<Unlock | undefined> 
   }
 }
 
-/** Whether a running process has the store of a directory open. Changes no file; false if the lock cannot be tested. */
+/**
+ * Whether a running process has the store of a directory open. Changes none of the store's files; false if the lock
+ * cannot be tested.
+ */
 export async function isLocked(directory: string): Promise<boolean> {
   if (!existsSync(join(directory, LOCK_FILE))) return false;
   try {

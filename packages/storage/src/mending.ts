@@ -13,8 +13,8 @@ import { seal, unseal } from './seal.js';
 import type { Operation, Table } from './table.js';
 
 /**
- * Names the manifest that the last open by this release or a later one wrote. An earlier release replaces the manifest
- * and leaves this file alone. It is not synced, because its loss costs only another search.
+ * Names the manifest that the last open by a release after 0.4.0 wrote. An earlier release replaces the manifest and
+ * leaves this file alone. It is not synced, because its loss costs only another search.
  */
 const CHECKED_FILE = 'CHECKED.synod';
 

@@ -5,7 +5,10 @@ import type { Table } from './table.js';
 /** Removed keys are compacted once their ranges take this much of the disk. */
 const LEAST_BYTES = 16 << 20;
 
-/** The compactions of all stores take turns: LevelDB has one thread for them, and each would block a thread of Node's pool. */
+/**
+ * The compactions of all stores in this thread take turns: LevelDB has one thread for them, and each would block a
+ * thread of Node's pool.
+ */
 let queue: Promise<void> = Promise.resolve();
 
 /**

@@ -59,7 +59,7 @@ export class StoreWatch {
   readonly #handles: FileHandle[] = [];
   #displacement: Displacement | undefined;
   #checking: Promise<void> | undefined;
-  /** The start time of the last completed check. */
+  /** The start time of the last check that had no IO error, or at first the time at which the watch was created. */
   #checkedAt = realTime.now();
   #stopPolls: (() => void) | undefined;
   #isClosed = false;
@@ -107,7 +107,7 @@ export class StoreWatch {
     }
   }
 
-  /** Brings `displacement` up to date. */
+  /** Updates `displacement`, or joins the check that is running. After an IO error the last result stands. */
   check(): Promise<void> {
     this.#checking ??= this.#update().finally(() => (this.#checking = undefined));
     return this.#checking;

@@ -6,7 +6,8 @@ import { unseal } from './seal.js';
 import { Spool, type SealedPage } from './spool.js';
 
 /**
- * How many entries are fetched from LevelDB in one call. Fetching them singly would cost more in calls than in reading.
+ * The most entries that are fetched from LevelDB in one call. Fetching them singly would cost more in calls than in
+ * reading.
  */
 const PAGE_ENTRIES = 1000;
 
@@ -26,7 +27,7 @@ type Source =
 /**
  * One scan of the table. It reads from a LevelDB snapshot until a write needs that snapshot closed (see `Table`). The
  * unread rest is then copied to a temporary file, the *spool*, and read from there. A scan that ends before the next
- * checkpoint needs no such file.
+ * write to LevelDB needs no such file.
  */
 export class TableScan implements AsyncIterable<Page> {
   readonly #directory: string;

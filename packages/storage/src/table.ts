@@ -12,7 +12,8 @@ export type Database = ClassicLevel<string, Uint8Array>;
 const PAGE_BYTES = 128 << 10;
 
 /**
- * The only way to an open LevelDB, because of one rule: LevelDB never gets a write while a snapshot is open.
+ * All reads and writes of a store's open LevelDB go through this class, because of one rule: LevelDB never gets a write
+ * while a snapshot is open.
  *
  * A compaction keeps the versions of a key that a snapshot can still see. LevelDB 1.20 may split these between two files,
  * and later move only the newer one down, after which it serves the older one (google/leveldb issues 320 and 887). A

@@ -8,7 +8,8 @@ const RESERVED_BYTES = 128 << 20;
 
 /**
  * A file for a copy of a store, which is written once and then read in order. It lies beside the store, because the
- * system's temporary directory may be memory or read-only. It has no name, so that no crash leaves it behind.
+ * system's temporary directory may be memory or read-only. It is unlinked before anything is written, so a crash can
+ * leave at most an empty file behind.
  */
 export class TemporaryFile {
   readonly #file: FileHandle;

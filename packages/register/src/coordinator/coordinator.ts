@@ -122,7 +122,8 @@ export abstract class Coordinator<O extends Operation> {
   }
 
   /**
-   * Restarts every phase after a disk was replaced, because the replies counted so far may come from the former one.
+   * Restarts every phase after a replacement or a change of layout, because the replies so far may come from disks that
+   * do not count any more.
    */
   restart(effects: Effects<RegisterProtocol>, now: Time): void {
     for (const round of this.#rounds.values()) {
@@ -172,8 +173,8 @@ export abstract class Coordinator<O extends Operation> {
   }
 
   /**
-   * Starts the write phase. The cell is stored on this node before it is sent, so no peer holds a write that this disk
-   * has not seen.
+   * Starts the write phase. This node stores the cell before it is sent, unless it holds a newer one. So this disk is
+   * not behind any cell that it has sent.
    */
   protected impose(round: Round<O>, cell: Cell, effects: Effects<RegisterProtocol>, now: Time): void {
     this.parts.registers.adopt(round.key, round.set, cell, effects);

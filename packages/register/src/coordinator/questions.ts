@@ -13,8 +13,8 @@ import type { RegisterProtocol } from '../protocol.js';
 type Asked = readonly NodeId[];
 
 /**
- * Batches one turn's requests to peers, because each message costs a step at both ends whatever its size. There is one
- * message for each kind of phase and each array of recipients.
+ * Batches one turn's requests to peers, because each message costs a step at both ends whatever its size. Requests of
+ * the same kind to the same array of recipients share a message, as far as the size limits allow.
  */
 export class Questions {
   readonly #self: NodeId;
@@ -45,8 +45,8 @@ export class Questions {
   }
 
   /**
-   * Sends the batches under the current configuration; phases of an earlier one have been restarted. Nothing is sent to
-   * this node, because a coordinator counts its own cell directly.
+   * Sends the batches under the current configuration id. Phases that began under an earlier one have been restarted.
+   * Nothing is sent to this node, because a coordinator counts its own cell directly.
    */
   ask(mark: ConfigId, effects: Effects<RegisterProtocol>): void {
     const incarnation = this.#incarnation;

@@ -1,8 +1,8 @@
 import type { NodeId } from '@synod/kernel';
 
 /**
- * Tracks which peers are connected, and which of them have let a request time out and not replied since. This only
- * guides the choice of replicas to ask first, so safety does not depend on it.
+ * Tracks which peers are connected, and which of them have let a request time out and have neither replied nor
+ * reconnected since. This only guides the choice of replicas to ask first, so safety does not depend on it.
  */
 export class Reach {
   readonly #linked = new Set<NodeId>();

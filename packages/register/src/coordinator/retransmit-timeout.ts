@@ -3,8 +3,8 @@ import type { Timing } from '../options.js';
 
 /**
  * How long a phase waits before it resends. A loaded link answers late, and every resend makes that worse. So the
- * timeout doubles whenever it expires, and is measured again only from requests that were sent once. (Karn and
- * Partridge, *Improving Round-Trip Time Estimates in Reliable Transport Protocols*, 1987.)
+ * timeout doubles when it expires, up to a limit, and is measured again only from requests that were sent once. (Karn
+ * and Partridge, *Improving Round-Trip Time Estimates in Reliable Transport Protocols*, 1987.)
  */
 export class RetransmitTimeout {
   readonly #least: number;
@@ -21,7 +21,10 @@ export class RetransmitTimeout {
     return this.#ms;
   }
 
-  /** The timeout of a phase that carries a value of this size. It leaves time for a resend before the operation fails. */
+  /**
+   * The timeout of a phase that carries a value of this size. It is capped at half of `noQuorumMs`, to leave time for a
+   * resend, unless `resendMs` is longer.
+   */
   msFor(valueBytes: number): number {
     return Math.min(this.#ms + transferMs(valueBytes), this.#most);
   }

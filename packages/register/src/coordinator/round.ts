@@ -31,8 +31,8 @@ export interface Phase {
 }
 
 /**
- * One run of the algorithm for one register and all operations that joined before it began: a read phase, a write
- * phase, or one after the other.
+ * One run of the algorithm for one register and a batch of operations that arrived before it began: a read phase, a
+ * write phase, or one after the other.
  */
 export class Round<O extends Operation> {
   readonly key: string;

@@ -12,8 +12,8 @@ const leapSize = 1_000_000_000;
 
 /**
  * Writes registers. A write needs a timestamp above those of all completed writes, which a read phase finds out. A
- * register's only writer normally needs that phase only for its first write after a start. With many writers, every
- * write needs it.
+ * register's only writer normally needs that phase only for its first write of that register after a start (see
+ * `#mustConsult`). With many writers, every write needs it.
  */
 export class Writer extends Coordinator<WriteOperation> {
   protected readonly needsTimestampOnly = true;

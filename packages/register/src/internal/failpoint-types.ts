@@ -1,6 +1,9 @@
 import type { RegisterProtocol } from '../protocol.js';
 
-/** Inputs that a failpoint can wait for: every message that arrives, and the commands that change or ask something. */
+/**
+ * Inputs that a failpoint can wait for: all messages except `configuration`, and the commands `read`, `write` and
+ * `delete`.
+ */
 export const failpointTypes = [
   'read',
   'value',

@@ -60,8 +60,9 @@ function withWrongAddresses(layout: Layout, target: Placement, reports: readonly
 }
 
 /**
- * Takes a cluster from its latest layout to the target, and returns the open layout once all its new roles are filled. It
- * first finishes a change that is in progress. Throws `SynodError` `refused` if another change was chosen instead.
+ * Takes a cluster from its latest layout to the target, and returns the open layout once its new roles are filled (see
+ * `awaitNewRoles`). It first finishes a change that is in progress. Throws `SynodError` `refused` if another change was
+ * chosen instead.
  *
  * @param nonce - Makes the ballots of this run unique.
  */
@@ -156,10 +157,10 @@ function lackOfMajority(
 }
 
 /**
- * Whether these promises or votes are a quorum. Unless all nodes agree, that takes a majority of every replica set, not
- * counting new disks that may have forgotten a vote. A majority of all nodes alone would not do, because only a node's
- * peers notice that it has lost its disk. Two quorums thus share a node that remembers, unless every group has lost all
- * its disks.
+ * Whether these promises or votes are a quorum. Unless all nodes agree, that takes a majority of all nodes and of every
+ * replica set, not counting new disks that may have forgotten a vote. A majority of all nodes alone would not do,
+ * because only a node's peers notice that it has lost its disk. Two quorums thus share a node that remembers, unless
+ * every group has lost all its disks.
  */
 function isQuorum(layout: Layout, votes: readonly LayoutReport[]): boolean {
   if (votes.length === layout.nodes.length) return true;
@@ -170,7 +171,10 @@ function isQuorum(layout: Layout, votes: readonly LayoutReport[]): boolean {
   return isMajorityOfNodes && setsIn(layout).every((set) => hasMajority(set, (node) => remembering.has(node)));
 }
 
-/** Describes the first new node that answers from a replaced disk. Peers refuse that disk, so it could never fill its role. */
+/**
+ * Describes the first node without keys that answers from a replaced disk which still holds cells. Peers refuse that
+ * disk, so it could never fill its role.
+ */
 function replacedDiskAmong(newcomers: readonly LayoutReport[], reports: readonly LayoutReport[]): string | undefined {
   for (const { node, disk, isEmpty, cells } of newcomers) {
     const replacement = lastReplacementOf(node, reports);

@@ -1,5 +1,6 @@
-// A group is a set of nodes that shared keys connect, directly or through other nodes. Each group bootstraps by itself, and so
-// has its own cluster id. Ids are therefore compared only within a group, and two groups never take one another's.
+// A group is a set of nodes that shared keys connect, directly or through other nodes. Each initial group bootstraps by
+// itself, and so has its own cluster id. Ids are therefore compared only within a group. A group that a later layout
+// adds or splits off shares an existing id.
 import { historyRecord, SynodError, type NodeId } from '@synod/kernel';
 import type { Peer } from '../messages.js';
 import type { LayoutReport } from '../protocol.js';

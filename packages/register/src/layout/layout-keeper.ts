@@ -118,9 +118,9 @@ export class LayoutKeeper {
   }
 
   /**
-   * Handles the layout in another node's configuration message. Adopts it if it is later than this node's, and answers
-   * with this node's if it is earlier. Returns whether this node has got a later layout, or has joined the cluster
-   * through this message.
+   * Handles the layout in another node's configuration message. Adopts a later layout, unless this node is
+   * bootstrapping and distrusts the sender. Answers an earlier one with its own, if this disk has the cluster id.
+   * Returns whether this node has got a later layout, or has joined the cluster through this message.
    */
   heard(from: NodeId, message: ConfigurationMessage, effects: Effects<RegisterProtocol>): boolean {
     const { configuration, membership, layouts } = this.#parts;
@@ -139,7 +139,8 @@ export class LayoutKeeper {
 
   /**
    * Handles a request of the proposer. Adopts the layout `learn` if it is later and belongs to this cluster. If there
-   * is a ballot, the node then promises it, or accepts the proposal for the next layout. Returns this node's report.
+   * is a ballot, and the node is ready and has that layout open, it then votes on the next layout (see `Vote.cast`).
+   * Returns this node's report.
    */
   invoke({ learn, ballot, proposal }: LayoutCommand, effects: Effects<RegisterProtocol>): RegisterResult {
     const { layouts, configuration, membership, vote } = this.#parts;
@@ -171,10 +172,10 @@ export class LayoutKeeper {
   }
 
   /**
-   * Whether this disk is empty, and the layout lists its node but gives it no keys. Such a layout is accepted even from
-   * a node that has not confirmed this disk. With an outdated cluster file, the disk would otherwise wait forever for
-   * confirmations from nodes that are not its peers any more. This is safe, because no replica set depends on a node
-   * without keys.
+   * Whether this disk is empty, and the layout lists its node but gives it no keys, not even ones to hand over. Such a
+   * layout is accepted even from a node that has not confirmed this disk. With an outdated cluster file, the disk would
+   * otherwise wait forever for confirmations from nodes that are not its peers any more. This is safe, because no
+   * replica set depends on a node without keys.
    */
   #isRelievedBy(layout: Layout): boolean {
     return this.#isEmpty && this.#belongsTo(layout) && !groupsOf(layout).has(this.#parts.self);
@@ -182,7 +183,8 @@ export class LayoutKeeper {
 
   /**
    * Whether this disk may take its cluster id from this sender of a layout. Each group of nodes that shared keys
-   * connect may have a cluster id of its own, so the sender must be in this node's group.
+   * connect may have a cluster id of its own, so the sender must be in this node's group, unless this node is alone in
+   * it.
    */
   #mayTakeIdFrom(peer: NodeId, layout: Layout): boolean {
     const group = groupsOf(layout).get(this.#parts.self);

@@ -25,7 +25,10 @@ export interface LayoutNode {
    * Set only together with `version`, and carried over from the node's previous replacement. See `Replacement.isClaim`.
    */
   readonly isClaim?: boolean | undefined;
-  /** Whether the node is new in this layout, has another address, or holds or writes keys that it did not before. */
+  /**
+   * Whether the node is new in this layout, has another address, or becomes a replica or the single writer of some
+   * keys.
+   */
   readonly gainsRole?: boolean | undefined;
 }
 

@@ -31,8 +31,8 @@ export function* locateScheme(known: Layout, servers: readonly LayoutNode[]): Po
 }
 
 /**
- * Finds the address at which a member's current disk answers, trying its id first. Falls back to its last known
- * address.
+ * A member's present address. If the operator has replaced it, this looks for the address at which the new disk
+ * answers, trying the id first, and falls back to the last known address.
  */
 function* presentAddress(member: LayoutNode, layout: Layout, reports: readonly LayoutReport[]): Polls<string> {
   const { id } = member;

@@ -34,7 +34,10 @@ export class Vote {
       : { promised: '', accepted: undefined, mayHaveForgotten: false };
   }
 
-  /** Promises a ballot, or accepts a proposal. Only a disk that has itself promised a ballot accepts under it. */
+  /**
+   * Without a proposal, promises the ballot if it is the highest so far. A proposal is accepted only under the ballot
+   * that this disk has promised last.
+   */
   cast(number: number, ballot: string, proposal: Layout | undefined): void {
     const { promised } = this.after(number);
     if (!proposal && ballot > promised) this.#change(number, { promised: ballot });

@@ -33,28 +33,30 @@ export type ClusterIdSource = Parameters<NonNullable<Machine<Protocol>['useIdSou
  *
  * - A disk serves a set only when a majority of that set knows the disk. An initial member waits for all other
  *   replicas.
- * - A replacement ends only when a majority of each of the node's sets has supplied copies, and so knows of it.
+ * - A replacement ends only when a majority of each of the node's sets, or the only peer in a set of two, has supplied
+ *   copies, and so knows of it.
  * - A layout is chosen and opened only by a majority of each set. Some node in it therefore knows of each finished
  *   replacement and of each earlier choice, and the layout is passed on together with those replacements.
  * - A node without keys is in no set, so nothing may depend on it. It is always ready and takes no cluster id. Its vote
- *   is never enough, and a replacement of it does not end.
+ *   is never enough, and a replacement of it does not end while it has no keys.
  *
  * The disk that counts for a node is the one that its latest replacement names. Without one, it is the one that the layout
  * names, or that all peers have confirmed at the bootstrap. Every other disk must become a replacement before it serves.
  *
- * | state | stored as | serves | supplies pages | claims in its hello |
+ * | state | stored as | serves | supplies pages | states in its hello |
  * | --- | --- | --- | --- | --- |
  * | founder | `member` | sets whose other replicas have all confirmed it | if all other shared peers have confirmed it | who has confirmed it |
- * | outside the history | `member`, with a layout that no peer has sent | nothing | no | as a founder, or as named |
- * | named | `member`, and the layout names it | all its sets | yes | also that it may serve with all nodes |
+ * | without a cluster id | `member`, with a layout that no peer has sent | nothing | no | the same as a founder or a named disk |
+ * | named | `member`, and the layout names it | all its sets | yes | who has confirmed it, and that it needs no confirmation |
  * | replacement | `member`, after `copying` | all its sets | yes | nothing: the mark names it |
  * | lost | `lost` | nothing | no | nothing |
  * | waiting | `waiting` | nothing | no | nothing |
  * | copying | `copying` | nothing | no | nothing |
  *
- * No state serves a set that is sealed. A state that serves counts a peer's vote only under its own mark, and only from the
- * disk that it has on record or that a replacement names. Every state but `waiting` counts a confirmation, and only from the
- * disk on record. `copying` counts all pages under its mark.
+ * No disk serves a set that is sealed. A disk that serves counts a peer's reply only under its own mark, and only if
+ * `counts` accepts the peer's disk. A confirmation counts in every state but `waiting`, unless it names another sender
+ * than the disk on record. A `copying` disk takes the pages that answer its requests, whichever disk of the peer sends
+ * them.
  *
  * Releases up to 0.4.0 admitted a recovered disk by confirmations alone. Such a disk counts as a founder, and `isHealed`,
  * `isSuperseded` and `counts` keep its predecessors out.
@@ -214,9 +216,9 @@ export class AdmissionState {
   }
 
   /**
-   * Whether this disk must meet more nodes of its group before it can get a cluster id. Until then it only answers
-   * introductions, because any other message could tie it to a cluster. The rule is in the kernel's
-   * `group-bootstrap.ts`.
+   * Whether this disk must meet more nodes of its group before it can get a cluster id. Until then it ignores all
+   * messages of peers except introductions, because any other message could tie it to a cluster. The rule is in the
+   * kernel's `group-bootstrap.ts`.
    */
   get awaitsGroup(): boolean {
     return this.idSource?.isIdAvailable() === false;
@@ -232,8 +234,8 @@ export class AdmissionState {
     if (this.#configuration.replacements.length > 0) return true;
     if (this.state !== 'member') return this.state === 'lost' && this.#registers.size > 0;
     const confirmations = this.#registration.knownTo.length;
-    // An empty disk needs the confirmations of all peers. A disk that was restored from a backup already has cells, and
-    // needs only enough peers to make a majority with it.
+    // Apart from the case below, an empty disk needs the confirmations of all peers. A disk that was restored from a
+    // backup already has cells, and needs only enough peers to make a majority with it.
     const needed = this.#registers.size > 0 ? quorumSize(this.others.length + 1) - 1 : this.others.length;
     if (confirmations >= needed) return true;
     // If the group is known, it is enough that one replica set has fully confirmed this disk. Confirmations are ignored

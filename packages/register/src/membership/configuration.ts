@@ -5,7 +5,7 @@ import type { Incarnation } from './incarnation.js';
 
 /**
  * Records that a node has a new disk, and that its former disk does not count any more. Either the operator has ordered
- * that, or the new disk has claimed the place itself.
+ * that, or the new disk has claimed the place itself, or a layout has added the node again (see `admissionsIn`).
  */
 export interface Replacement {
   readonly node: NodeId;
@@ -25,7 +25,10 @@ export interface Replacement {
   readonly isClaim?: boolean | undefined;
 }
 
-/** All replacements that the sender knows. Sent when nodes connect, when the list grows, and when two lists differ. */
+/**
+ * All replacements that the sender knows. Sent, for example, when the list or the layout changes, when two nodes find
+ * that theirs differ, and when nodes connect after any such change.
+ */
 export interface ConfigurationMessage {
   readonly type: 'configuration';
   readonly replacements: readonly Replacement[];

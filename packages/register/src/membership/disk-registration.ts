@@ -7,9 +7,11 @@ import type { PeerStatus, RegisterProtocol } from '../protocol.js';
 import { nameInKey, registerKeys } from '../replica/records.js';
 
 /**
- * Tracks which peers have confirmed this disk, and which disk is on record for each peer. Before a founder acknowledges
- * anything, *all* other replicas store its disk's identity. A node that starts with an empty disk therefore learns from any
- * of them that it had a former disk. An introduction never changes a record: only the configuration does.
+ * Tracks which peers have confirmed this disk, and which disk is on record for each peer. Before an initial member
+ * serves a replica set, *all* other replicas of that set store its disk's identity. A node that starts with an empty
+ * disk therefore learns from any of them that it had a former disk. An ordinary introduction does not overwrite a
+ * record. A replacement does, including one that a release up to 0.4.0 asks for in its introduction, and so do the
+ * pages that a recovering disk receives.
  */
 export class DiskRegistration {
   #others: ReadonlySet<NodeId>;
@@ -23,8 +25,8 @@ export class DiskRegistration {
   /** Caches the last list for which `isKnownTo` was true, because nearly every operation asks about the same one. */
   #allKnow: readonly NodeId[] | undefined;
   /**
-   * Peers that confirmed this disk, but may have got a new disk since. They are sent another introduction, and their
-   * earlier confirmation stays valid meanwhile.
+   * Peers whose confirmation of this disk may have come from a former disk of theirs. They are sent another
+   * introduction, and their earlier confirmation stays valid meanwhile.
    */
   readonly #renewed = new Set<NodeId>();
   readonly #linked = new Set<NodeId>();

@@ -14,8 +14,9 @@
 //    called the *mark*. Requests are answered only under the same mark, so this peer forms no further quorum with the
 //    former disk.
 // 5. When the claim comes back, S2 stores it and becomes `copying` (`#take`). It copies the registers of each of its
-//    replica sets from a majority of that set, not counting itself (`copiesNeeded`), all under the new mark. These
-//    peers overlap every quorum that the former disk was part of, so the copy has every completed write.
+//    replica sets from enough peers to make a majority of the whole set, or from the only peer in a set of two
+//    (`copiesNeeded`), all under the new mark. These peers overlap every quorum that the former disk was part of, so
+//    the copy has every completed write.
 // 6. S2 becomes a `member` again, tells its peers that the replacement is done, and serves (`#advance`).
 //
 // A disk that the operator starts as a replacement skips steps 1 to 4. It is `waiting` until a `replace` command, sent
@@ -50,10 +51,12 @@ const successors: Readonly<Record<MemberState, readonly MemberState[]>> = {
 /**
  * Moves this node from one `MemberState` to the next. `AdmissionState` says what it may do in each.
  *
- * - `member` or `copying` to `lost`: a peer has another disk on record for this node, or none, or another disk has
- *   claimed the node's place.
+ * - `member` to `lost`: a peer that has not confirmed this disk has another on record, or none. Or this disk has no
+ *   cells, and another has claimed the node's place.
+ * - `copying` to `lost`: another disk has claimed the node's place.
  * - Any state to `copying`: a replacement names this disk. A `lost` disk asks for that itself, and a `waiting` disk
  *   waits for the operator.
+ * - Any state to `member`: a layout adds a once replaced node again with this disk (`#isAddedWith`).
  * - `copying` to `member`: the `Refill` is complete.
  * - `lost` to `member`: a layout leaves the node without peers, so there is nothing to copy.
  * - `waiting` to `member`: a layout adds the node, so there is no former disk whose keys it must copy.
@@ -191,8 +194,9 @@ export class Membership {
   }
 
   /**
-   * Answers a peer's introduction with the disk that is on record for it. During the bootstrap, the first disk that a
-   * peer introduces is recorded. Returns whether the configuration id has changed, so that running phases must restart.
+   * Answers a peer's introduction with the disk that is on record for it, unless this node cannot trust its records
+   * yet. During the bootstrap, the first disk that a peer introduces is recorded. Returns whether the configuration id
+   * has changed, so that running phases must restart.
    */
   introduced(from: NodeId, { identity, replaces }: Introduce, effects: Effects<RegisterProtocol>): boolean {
     const { standing, registration } = this;
@@ -247,8 +251,9 @@ export class Membership {
   }
 
   /**
-   * Merges the replacements that another node has sent, and answers with this node's if the sender lacks some. Returns
-   * whether the configuration id has changed, so that running phases must restart.
+   * Merges the replacements that another node has sent, and answers with this node's if the sender lacks some. A node
+   * that is bootstrapping ignores some senders. Returns whether the configuration id has changed, so that running
+   * phases must restart.
    */
   configured(
     from: NodeId,

@@ -37,8 +37,9 @@ interface Source {
 const maxTimeoutMs = 10_000;
 
 /**
- * Copies the peers' cells to a new disk. All pages must come from one configuration, so copying restarts when that
- * changes. It also restarts with the node, because its progress is not durable.
+ * Requests the peers' cells page by page, for a new disk (`Refill`) or for a new layout (`Handover`). All pages must
+ * come from one configuration, so copying restarts when that changes. It also restarts with the node, because its
+ * progress is not durable.
  */
 export class Recovery {
   readonly #others: readonly NodeId[];
@@ -49,7 +50,7 @@ export class Recovery {
   readonly #scope: Pick<Copy, 'onlySealed'>;
   readonly #sources = new Map<NodeId, Source>();
   readonly #copied = new Set<NodeId>();
-  /** What each peer said in its last page about its own disk and those of the others. */
+  /** What each peer said in its most recent page about its own disk and those of the others. */
   readonly #disks = new Map<NodeId, Pick<Page, 'identity' | 'peers' | 'isVoting'>>();
 
   constructor({ self, members, nextRequest, configuration, resendMs, onlySealed }: RecoveryOptions) {
@@ -61,7 +62,7 @@ export class Recovery {
     this.#resendMs = resendMs;
   }
 
-  /** The peers whose last page has arrived. */
+  /** The peers from which all pages have arrived. */
   get copied(): ReadonlySet<NodeId> {
     return this.#copied;
   }
@@ -125,8 +126,8 @@ export class Recovery {
 
   /**
    * Requests the first page from each linked peer that has not been asked yet, and repeats the requests that have timed
-   * out. A repeated request keeps its id, so that a slow page still counts. The timeout doubles each time, because
-   * every repetition puts another page on a link that may already be slow.
+   * out. A repeated request keeps its id, so that a slow page still counts. The timeout doubles each time, up to
+   * `maxTimeoutMs`, because every repetition puts another page on a link that may already be slow.
    */
   ask(linked: ReadonlySet<NodeId>, effects: Effects<RegisterProtocol>, now: Time): void {
     for (const peer of this.#others) {
@@ -191,7 +192,7 @@ interface Supplier extends Pick<Page, 'incarnation' | 'identity'> {
 /** Builds the page of cells that answers a peer's `copy` request. */
 export function pageFor(peer: NodeId, { request, from, onlySealed }: Copy, supplier: Supplier, peers: Peer[]): Page {
   const { registers, limits, configuration, vote, incarnation, identity } = supplier;
-  // A replacement disk also gets the sealed keys that are moving away from its node, because their new replicas may
+  // A replacement disk also gets all sealed keys. Some may be moving away from its node, and their new replicas may
   // have to copy them from it.
   const page = registers.page(from, limits, ({ replicas, isSealed = false }) =>
     onlySealed ? isSealed && replicas.includes(peer) : isSealed || replicas.includes(peer),

@@ -84,8 +84,8 @@ export class Refill {
 
   /**
    * Whether this `lost` disk may claim its node's place. A claim shuts out the former disk, which could otherwise still
-   * return with its data, so it is made only when the copy can succeed. Every peer that is known to have had a disk
-   * must have sent a page, and the senders must be enough to copy from.
+   * return with its data, so it is made only when the copy can succeed. Every peer for which the received pages name a
+   * disk must have sent a page itself, and the senders must be enough to copy from.
    */
   get mayClaim(): boolean {
     const canSupply = (peer: NodeId): boolean => this.#recovery.hasAnswered(peer);
@@ -116,7 +116,7 @@ export class Refill {
     return state === 'lost' || state === 'copying';
   }
 
-  /** Whether the pages of these peers hold all that a former disk may have acknowledged. */
+  /** Whether the pages of these peers are sure to hold every completed write that a former disk took part in. */
   #areEnough(supplies: (peer: NodeId) => boolean): boolean {
     const { others, ownSets } = this.#standing;
     // If the sets are unknown, any peer may be needed for one of them.

@@ -104,7 +104,8 @@ export class Replacements {
 
   /**
    * Validates a `replace` command, and returns the replacement to store. The command is answered when the new disk has
-   * finished copying. An invalid command is answered with an error at once, and the result is undefined.
+   * finished copying, or fails if `replaceMs` passes or another disk takes the place first. An invalid command is
+   * answered with an error at once, and the result is undefined.
    */
   begin(
     id: OperationId,

@@ -22,7 +22,7 @@ export type RegisterRecord =
 /**
  * The durable admission state of a node. `member`: ready once its peers know it. `lost`: a disk that does not count, and
  * has yet to claim its node's place. `waiting`: a new disk that no configuration names yet. `copying`: a disk that a
- * configuration names, and that is still copying its data.
+ * replacement names, and that is still copying its data.
  */
 export type MemberState = (typeof memberStates)[number];
 
@@ -35,7 +35,7 @@ export interface NodeRecord {
   /** The random id of the current process run. It is stored at every start, before anything is sent. */
   readonly incarnation: Incarnation;
   readonly standing: MemberState;
-  /** Absent until the node first votes on a change of layout, or learns of one. */
+  /** Absent until the node first learns of a change of layout, or of a vote on one. */
   readonly layouts?: StoredLayouts | undefined;
 }
 

@@ -111,7 +111,9 @@ export class Registers {
     effects.put(rememberedCellKey(key, place), record);
   }
 
-  /** Adopts those of a peer's cells that this node has a replica of, or may have to hand over. */
+  /**
+   * Adopts those of a peer's cells that this node is a replica of, and all sealed ones, which it may have to hand over.
+   */
   adoptAll(cells: readonly KeyedCell[], effects: Effects<RegisterProtocol>): void {
     for (const { key, cell } of cells) {
       const set = this.setOf(key);

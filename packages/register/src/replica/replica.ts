@@ -19,9 +19,10 @@ import type { Timestamp } from '../timestamp.js';
 const maxReplyBytes = 4 * 1024 * 1024;
 
 /**
- * Answers the read and write requests of other nodes. A read gets this node's cell. A write is stored if it is newer,
- * and acknowledged in any case. Every answer describes durable state, because the kernel's loop sends a step's messages
- * only after its writes are synced. (Cachin, Guerraoui, Rodrigues, algorithms 4.6 and 4.7.)
+ * Answers the read and write requests of other nodes, if they carry this node's configuration id and it may serve the
+ * key. A read gets this node's cell. A write is stored if it is newer, and acknowledged even if it is not. Every answer
+ * describes durable state, because the kernel's loop sends a step's messages only after its writes are synced. (Cachin,
+ * Guerraoui, Rodrigues, algorithms 4.6 and 4.7.)
  */
 export class Replica {
   readonly #self: NodeId;

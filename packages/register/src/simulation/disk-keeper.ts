@@ -27,7 +27,10 @@ export class DiskKeeper {
   /** All replacements that any node has stored. */
   readonly #replacements = new Configuration();
 
-  /** The nodes whose disk a fault or the operator has taken, and that have not filled another one since. */
+  /**
+   * The nodes whose disk a fault or the operator has taken, and that have not yet acknowledged a write after
+   * recovering.
+   */
   readonly #struck = new Set<NodeId>();
 
   constructor(cluster: Cluster, firstSets: readonly Replication[]) {
@@ -35,7 +38,7 @@ export class DiskKeeper {
     this.#firstSets = firstSets;
   }
 
-  /** A node has written a replacement. Returns whether it is the first to give the node this disk. */
+  /** A node has written a replacement. Returns whether that changes which disk is the replaced node's latest. */
   stored(replacement: Replacement): boolean {
     const before = this.#replacements.of(replacement.node);
     this.#replacements.merge([replacement]);
@@ -90,8 +93,8 @@ export class DiskKeeper {
   }
 
   /**
-   * If the node's disk is rolled back or superseded, schedules a restart on another disk, as an operator would. Returns
-   * whether the disk is such a one.
+   * If the node's disk is rolled back or superseded, returns true and schedules a restart on another disk, as an
+   * operator would. A swapped disk is left in place.
    */
   giveUp(node: NodeId): boolean {
     const { simulation } = this.#cluster;

@@ -29,8 +29,8 @@ interface Cluster {
 }
 
 /**
- * Checks that every call is answered, and that every failed call is explained by an injected fault or an action of the
- * operator.
+ * Checks that every call is answered unless its node stops, and that every failed call is explained by an injected
+ * fault or an action of the operator.
  */
 export class FailureCauses {
   readonly #cluster: Cluster;

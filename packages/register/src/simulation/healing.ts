@@ -13,7 +13,7 @@ import type { LayoutOperator } from './layout-operator.js';
 import type { Moves } from './moves.js';
 import type { Place } from './place.js';
 
-/** The part of `RegisterCluster` that healing uses. The members are described there. */
+/** The part of `RegisterCluster` that healing uses. */
 interface Cluster {
   readonly nodes: readonly NodeId[];
   readonly simulation: Simulation<RegisterProtocol>;
@@ -178,7 +178,7 @@ export class Healing {
 
   /**
    * Checks that after healing every node is ready, and that each kind of call succeeds where a majority of disks is left.
-   * With `abandoned`, that node first stops for good, and is replaced.
+   * With `abandoned`, that node is also stopped permanently and replaced, if the cluster can spare it.
    */
   settle(abandoned?: NodeId): void {
     this.#moves.hurry();
@@ -229,7 +229,10 @@ export class Healing {
     this.#checker.forget(this.#moves.placeOf(node));
   }
 
-  /** Writes and reads every key that has its writer and a majority without the absent nodes. */
+  /**
+   * Reads each key whose replica set is settled and has a majority without the absent nodes. Writes it first, unless
+   * its writer is absent.
+   */
   #demandService(absent: readonly NodeId[]): void {
     for (const key of this.#replication.keys()) {
       const set = this.#cluster.settledSetOf(key);
@@ -249,7 +252,10 @@ export class Healing {
     }
   }
 
-  /** Deletes every key, and then reads it as a client that asks the replicas itself. */
+  /**
+   * Deletes each key, unless all its writers have done so before, and then reads it as a client that asks the replicas
+   * itself.
+   */
   #demandDeletions(): void {
     const { simulation } = this.#cluster;
     for (const [key, { writer, replicas }] of this.#replication) {

@@ -14,7 +14,7 @@ interface Exceptions {
 /**
  * Checks that no replica forgets a write that it has acknowledged, even across crashes and disk faults. It observes all
  * messages, and throws when a node receives a read reply that is older than a write which the reply's sender had
- * acknowledged before.
+ * acknowledged before. `Exceptions` and `forget` cover the cases in which that is harmless.
  */
 export class InvariantChecker {
   readonly #vouched = new Map<string, Timestamp>();

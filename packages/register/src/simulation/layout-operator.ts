@@ -59,8 +59,8 @@ export class LayoutOperator {
   }
 
   /**
-   * The options with which a node starts. An initial member gets layout 0, and a new node a cluster file that lists all
-   * nodes. Like a real server, the node has sometimes fetched the current layout before its start.
+   * The options with which a node starts. A node that layout 0 lists gets that layout, and a new node a cluster file
+   * that lists all nodes. Like a real server, the node has sometimes fetched the current layout before its start.
    */
   optionsOf(
     self: NodeId,

@@ -74,8 +74,8 @@ export class Moves {
   }
 
   /**
-   * Makes the operator move on at once from a node that answers `unknown_server`, as a removed node does, instead of
-   * retrying it.
+   * Makes the operator move on, at its next try, from a node that answers `unknown_server`, as a removed node does,
+   * instead of retrying it.
    */
   hurry(): void {
     this.#isHurried = true;

@@ -35,14 +35,14 @@ export interface RegisterClusterOptions extends Pick<
   readonly spares?: readonly NodeId[];
   /**
    * Whether the run changes its layout. If so, and there are four or more nodes in one group, the last node starts
-   * without keys.
+   * without keys, except in a chain (see `stages`).
    */
   readonly changesLayout?: boolean;
   /** @internal How the keys are distributed over the nodes. Default `whole`. */
   readonly shape?: Shape;
   /**
-   * @internal If set, a `sparse` cluster whose layout changes begins with the sets of `chainOf`, and bootstraps in this
-   * many stages (see `startInStages`).
+   * @internal If set, a `sparse` cluster of four or more nodes whose layout changes begins with the sets of `chainOf`,
+   * and bootstraps in this many stages (see `startInStages`).
    */
   readonly stages?: number | undefined;
   readonly limits?: RegisterOptions['limits'];

@@ -6,7 +6,7 @@ export interface Recorded {
   readonly kind: 'read' | 'write';
   readonly key: string;
   readonly begin: number;
-  /** The highest tag that any operation had ended with when this one began. */
+  /** The highest tag that any operation on this key had ended with when this one began. */
   readonly floor: Tag | undefined;
   value: string | null;
   end: number | undefined;
@@ -19,7 +19,7 @@ export class RegisterHistory {
   readonly #highest = new Map<string, Tag>();
   #events = 0;
 
-  /** How many operations were answered. */
+  /** How many operations have succeeded. Those that were answered with an error do not count. */
   get answered(): number {
     return [...this.#operations].filter(({ end }) => end !== undefined).length;
   }

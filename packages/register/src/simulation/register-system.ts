@@ -79,9 +79,9 @@ const judgeMs = 5000;
  * The simulation of registers with one writer and with many. Every run checks that:
  *
  * - each register is linearizable, and its tags never decrease;
- * - no node replies with an older cell than it has acknowledged;
+ * - no node replies with an older cell than it has acknowledged, with the exceptions of `InvariantChecker`;
  * - a call fails only if a fault or the operator explains it;
- * - after the faults have ended, the nodes become ready, and each kind of call succeeds.
+ * - after the faults have ended, the nodes become ready, and each kind of call succeeds, if enough disks are left.
  */
 export const registerSystem: System<RegisterOperation> = {
   name: 'register',
@@ -147,7 +147,7 @@ export const registerSystem: System<RegisterOperation> = {
   },
 };
 
-/** In every second run or so, one node stops for good when the faults end. */
+/** In every second run or so, draws a node to be stopped permanently after the faults have ended. */
 function nodeToAbandon(seed: number, nodes: readonly NodeId[]): NodeId | undefined {
   const random = seededRandom(seed, 'abandoned');
   return random() < 0.5 ? nodes[drawIndex(random, nodes.length)] : undefined;

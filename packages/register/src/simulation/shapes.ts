@@ -5,7 +5,8 @@ import type { Replication } from '../options.js';
 
 /**
  * - `whole`: every node of a layout holds `any`, so all are peers. A layout may leave nodes out.
- * - `sparse`: every layout lists all nodes, but its keys may be anywhere. So some nodes have no keys, and some share none.
+ * - `sparse`: every layout lists all nodes, but its keys may be anywhere. So a node may have no keys, and two nodes may
+ *   share none.
  * - `groups`: the last two nodes hold `part`, and the others the rest. They bootstrap separately, and no layout joins them.
  */
 export type Shape = 'whole' | 'sparse' | 'groups';
@@ -37,7 +38,7 @@ export function chainOf(nodes: readonly NodeId[]): Sets {
   ]);
 }
 
-/** The sets in which every node has keys. A run ends with them. */
+/** The sets in which every node has keys. Healing takes the cluster to these sets, if enough disks are left. */
 export function fullSetsOf(shape: Shape, nodes: readonly NodeId[]): Sets {
   if (shape !== 'groups') return replicationOf(nodes);
   return new Map([...replicationOf(nodes.slice(0, -2)), ['part', { writer: 'any', replicas: nodes.slice(-2) }]]);

@@ -19,13 +19,13 @@ const FIRST_MANIFEST = 'MANIFEST-000001';
 const TABLES_AT_ONCE = 4;
 
 /**
- * Checks every file of a LevelDB before LevelDB opens it. LevelDB silently drops the rest of a damaged log block, the
- * keys of a damaged table block, and a missing log. Only a torn end of the last write is left to it: a crash may cause
- * one, and it was never acknowledged.
+ * Checks the manifest of a LevelDB, and the logs and tables in use, before LevelDB opens it. LevelDB silently drops the
+ * rest of a damaged log block, the keys of a damaged table block, and a missing log. What looks like a torn last write
+ * is left to it, because a crash may cause one, and such a write was never acknowledged.
  *
  * Changes nothing, and may read a database that a running process writes. Returns whether a database exists. Throws
- * `SynodError`: `corrupt`, naming the file; `storage_failed` if a file cannot be read; `config` if permission is
- * denied.
+ * `SynodError`: `corrupt`, naming the file; `storage_failed` if a read fails with `EIO`; `config` if it fails
+ * otherwise, as when permission is denied.
  */
 export async function checkFiles(directory: string): Promise<boolean> {
   for (;;) {
@@ -44,7 +44,7 @@ export async function checkFiles(directory: string): Promise<boolean> {
 
 /**
  * The names of the table files that LevelDB's manifest lists, and that its next open will use. The directory may hold
- * others, left by a process that was killed. Throws `SynodError` `corrupt` or `storage_failed`.
+ * others, left by a process that was killed. Throws `SynodError` with the same codes as `checkFiles`.
  */
 export async function tablesInUse(directory: string): Promise<string[]> {
   try {

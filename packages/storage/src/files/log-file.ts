@@ -14,13 +14,13 @@ const LAST = 4;
 
 export interface LogFile {
   readonly records: readonly Uint8Array[];
-  /** The offset of the last record if that is incomplete, as after a torn write. Otherwise undefined. */
+  /** The offset of the broken record at which reading stopped, as after a torn write. Undefined if there is none. */
   readonly tornAt: number | undefined;
 }
 
 /**
- * Reads the records of a LevelDB log or manifest. A broken last record counts as a torn write. Throws `Damage` if a
- * valid record follows a broken one, because the broken one must then have been complete once.
+ * Reads the records of a LevelDB log or manifest. A broken last record counts as a torn write. Throws `Damage` if it
+ * finds a valid record after a broken one (see `recordFrom`), because the broken one must then have been complete once.
  */
 export function readLogFile(bytes: Uint8Array): LogFile {
   const records: Uint8Array[] = [];
@@ -85,8 +85,9 @@ function isType(type: number | undefined): boolean {
 }
 
 /**
- * Where the next whole record begins, from the fragment at `from` on. It looks only where LevelDB has put a header: at the
- * start of a block and at the end of a fragment. Any other place may be inside a stored value, which can hold any bytes.
+ * Where the next record with an intact first fragment begins, from the fragment at `from` on. It looks only where
+ * LevelDB has put a header: at the start of a block and at the end of a fragment. Any other place may be inside a
+ * stored value, which can hold any bytes.
  *
  * Records behind a destroyed header in the same block are not found. LevelDB drops those too, so the store is left at an
  * earlier checkpoint, which the journal either continues or exposes as damage (journal/chain.ts).

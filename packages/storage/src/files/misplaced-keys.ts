@@ -21,8 +21,8 @@ interface Placed extends Version {
 }
 
 /**
- * Reads all tables of a LevelDB that is not open, and whose files `checkFiles` has passed. It holds one table of each
- * level in memory at a time.
+ * Finds the misplaced keys in the tables of a LevelDB that is not open, and whose files `checkFiles` has passed. It
+ * holds all tables of level 0 in memory, and one at a time of each other level.
  *
  * A lookup takes the first version that it meets on its way down the levels. The sequence numbers prove which version
  * is really the newest, for as long as no compaction has dropped that one.

@@ -17,7 +17,7 @@ import { numberOf, type JournalPosition } from './entry.js';
  *
  * Numbers are big-endian. A file is overwritten from its start again and again, and each such *use* has a new random
  * salt. So neither a frame left from an earlier use, nor a stored value that imitates a frame, has a valid checksum.
- * The header's fields cannot be torn, because they fit into one sector, which a disk writes wholly or not at all.
+ * The header's fields fit into one sector, which a disk is assumed to write wholly or not at all, so they are not torn.
  */
 export const BLOCK = 4096;
 

@@ -15,7 +15,10 @@ export function isSame(one: JournalPosition, other: JournalPosition): boolean {
 /** One group of writes in the journal. */
 export interface Entry {
   readonly number: number;
-  /** The checksum of the previous entry. A missing or altered entry breaks the chain, so it cannot go unnoticed. */
+  /**
+   * The checksum of the previous entry. A missing or altered entry breaks the chain, which is noticed if a later entry
+   * survives.
+   */
   readonly previous: number;
   readonly puts: readonly StorageWrite[];
 }

@@ -8,14 +8,15 @@
 //    is durable (`CommitQueue`). So only the last entry can be torn, and that entry was never acknowledged.
 // 2. `read` takes the frames of each file up to the first invalid one, which drops a torn entry as a whole. Leftovers
 //    from the file's earlier use are invalid too, because each use puts a new random salt into the checksums.
-// 3. Whatever a crash cannot explain is reported as `Damage`, and the store does not open: a valid frame after an
+// 3. Signs that a crash cannot explain are reported as `Damage`, and the store does not open: a valid frame after an
 //    invalid one (`readFrames`), a gap in the entries since the checkpoint (`chainAfter`), or a file that has shrunk
 //    (`ReachedSizes`).
 // 4. `replay` in `../recovery.ts` writes the surviving entries to LevelDB as a new checkpoint, and calls `turn`.
 //    Writing thus resumes at the start of a file, under a new salt. The torn bytes are never repaired or truncated,
 //    only overwritten later.
 //
-// Later damage to the very last entry looks like a torn write, so the journal alone cannot detect it.
+// Later damage to the last entry, or to several entries with no valid one after them, looks like a torn write. The
+// journal alone cannot detect it.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { ByteWriter, type StorageWrite } from '@synod/kernel';
@@ -47,7 +48,8 @@ export class Journal {
   /** The buffer for encoding entries. It can be reused, because each entry is copied into its frame at once. */
   readonly #writer = new ByteWriter();
   /**
-   * The index of the file that is being written. After `read`, it is the file that reaches the highest entry number.
+   * The index of the file that `append` writes to. `read` points it at the file whose header and frames, as far as they
+   * were read, reach the higher entry number, so that the following `turn` switches to the other file.
    */
   #present: 0 | 1 = 0;
   #last = JOURNAL_START;
@@ -93,7 +95,7 @@ export class Journal {
     return this.#last;
   }
 
-  /** How many bytes have been written to the current file, that is, since the last checkpoint began. */
+  /** How many bytes have been written to the current file since the journal last switched to it. */
   get used(): number {
     return this.#files[this.#present].used;
   }

@@ -26,7 +26,7 @@ import { diskTime } from '../disk-time.js';
 /**
  * A disk whose syncs average less than this many milliseconds is synced on the event loop, because the round trip to
  * another thread would take as long as the sync. A slower disk would block the loop for too long, and is synced in the
- * thread pool.
+ * thread pool. `busyLoop` and `lastWritten` describe the exceptions.
  */
 const defaultQuickMs = 2;
 /** The weight of the latest write in the exponential moving average of sync times. */
@@ -83,7 +83,7 @@ export class SyncedFile {
   readonly #identity: Stats;
   /** The moving average of the time that a synced write takes, in milliseconds. */
   #mean = 0;
-  /** How many more writes stay off the event loop because the disk was slow. */
+  /** How many more syncs run in the thread pool because the disk was slow, unless `busyLoop` lets them block. */
   #probation = 0;
   /** The duration of the longest recent sync. Until `restsUntil`, further syncs are expected to take as long. */
   #longSync = { tookMs: 0, restsUntil: -Infinity };
