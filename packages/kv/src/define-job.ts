@@ -7,8 +7,8 @@ import { jobsOf } from './jobs/client-jobs.js';
  * reached the store, the processes that define the job work on that run until it ends, even across a deploy, a crash or
  * a restart of all processes.
  *
- * Runs of one job do not overlap, and wait in order. A task can start several times for one run, so make its effects
- * safe to repeat.
+ * Runs of one job wait in order, and do not overlap unless a task goes on after it has lost its lock. A task can start
+ * several times for one run, so make its effects safe to repeat.
  *
  * @param kv - A client from {@link openKv} or `startTestKv`.
  * @throws {@link SynodError} `invalid_argument`, or `cancelled` if the client is closed.

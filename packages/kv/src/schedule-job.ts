@@ -5,7 +5,8 @@ import { jobsOf } from './jobs/client-jobs.js';
 /**
  * Runs a task on a cron schedule, in one of many processes. This is {@link defineJob} with a clock: at each time that
  * the pattern matches (a tick), one of the processes that call this queues a run, whose id is the tick's
- * `toISOString()`. If no process was running at a tick, the next one to start catches up the latest that was missed.
+ * `toISOString()`. If no process was running at a tick, the next one to start by default catches up the latest that was
+ * missed.
  *
  * The schedule keeps the process alive until the client closes or `signal` fires. A task can start several times for
  * one run, so make it safe to repeat.

@@ -25,9 +25,12 @@ export interface ClientContext {
   readonly warn: (kind: WarningKind, message: string, thrown?: Thrown) => void;
   /** `synod kv jobs` with these arguments for this store, in backticks. Undefined if that command cannot reach the store. */
   readonly jobsCommand: (...args: string[]) => string | undefined;
-  /** Fires when `close` is called. No election and no run of a job begins afterwards; for locks, see `attempts`. */
+  /**
+   * Fires when `close` is called or the embedded server ends, and in a job's context also by the job's signal. No
+   * election and no run of a job begins afterwards; for locks, see `attempts`.
+   */
   readonly draining: AbortSignal;
-  /** Fires when the client closes, which is after the grace period of its tasks. */
+  /** Fires when the client closes, after the grace period of its tasks, or when the embedded server ends. */
   readonly closing: AbortSignal;
 }
 

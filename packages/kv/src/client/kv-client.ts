@@ -490,8 +490,8 @@ export class KvClient implements api.FullKv {
   }
 
   /**
-   * Starts an update once this client's earlier writes have been sent. From then on, only writes to the same key wait
-   * for it.
+   * Starts an update once this client's earlier writes have been sent. From then on, a later write waits for it only if
+   * it concerns the same key, or is queued behind a write that does.
    */
   async #updateInTurn<T>(key: Buffer, update: Update<T>): Promise<T> {
     if (this.#order.isFree) return this.#updates.run(key, update);

@@ -8,7 +8,8 @@ import { checkBackupFile, refusePlaceInStore, syncPath } from '@synod/server/int
 
 /**
  * Lets `fill` write a temporary file, which then takes the place of the file that `path` leads to, with that file's mode.
- * A new file can be read only by its owner. After a failure `path` is as it was. Rejects with `SynodError`.
+ * A new file can be read only by its owner. After a failure `path` is as it was, unless only the final sync of the
+ * directory has failed. Rejects with `SynodError`.
  */
 export async function saveBackup(
   path: string,

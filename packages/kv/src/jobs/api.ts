@@ -5,7 +5,10 @@ import type { Holding, LockOptions, RunOnceResult } from '../protocol/api.js';
 export interface JobOptions extends Pick<LockOptions, 'ttl'> {
   /** How many attempts of one run may fail or be lost, among all workers, before the run has failed. Default 3. */
   readonly attempts?: number | undefined;
-  /** Milliseconds between the first failure of a run and its next attempt. It doubles each time, up to five minutes. Default 1,000. */
+  /**
+   * Milliseconds between the first failure of a run and its next attempt. It doubles each time, up to five minutes; a
+   * longer one stays as given. Default 1,000.
+   */
   readonly pauseMs?: number | undefined;
   /** Fires the signal of an attempt after so many milliseconds. Default: no limit, but an attempt counts as stuck after an hour. */
   readonly limitMs?: number | undefined;
@@ -41,7 +44,9 @@ export interface JobAttempt {
   readonly host: string;
   readonly pid: number;
   readonly startedAt: number;
-  /** When the attempt ended. For a lost attempt, this is when the next worker noticed the loss. */
+  /**
+   * When the attempt ended. If its own process could not record that, this is when the next worker noticed the loss.
+   */
   readonly endedAt?: number | undefined;
   /**
    * The state of the attempt. `stuck`: the task is still running, long after its signal or its expected time.
@@ -56,8 +61,8 @@ export interface JobAttempt {
 export interface JobRun {
   readonly id: string;
   /**
-   * The state of the run. A run is `waiting` for an earlier run, for its next attempt, or for a process that defines
-   * the job.
+   * The state of the run. A run is `waiting` for an earlier run, for its next attempt, for the end of a pause, or for a
+   * process that defines the job.
    */
   readonly state: 'waiting' | 'running' | 'stuck' | 'done' | 'failed' | 'skipped';
   readonly queuedAt: number;

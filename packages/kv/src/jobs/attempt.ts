@@ -1,8 +1,9 @@
 // The engine of `runOnce` and `defineJob`: one attempt of one process to get a run done.
 //
 // An attempt takes the run's lock, finds out from the record whether the task is still needed, records its start, runs the task,
-// and records its end. Every write demands the lock's guard, and all that an attempt decides is in the record, so the next attempt
-// may be any process's. What the two functions do differently is in `Run`, for the keys that they write, and in `AttemptOptions`.
+// and records its end. These writes demand the lock's guard. Without the lock, an attempt may only report that its task
+// is done or was never called. What an attempt decides goes into the record, so the next attempt may be any process's.
+// What the two functions do differently is in `Run`, for the keys that they write, and in `AttemptOptions`.
 import { invariant, type SynodError } from '@synod/kernel';
 import { checkTransition } from '@synod/kernel/internal/transitions';
 import type { Condition, Holding } from '../protocol/api.js';
@@ -20,7 +21,7 @@ import type { RecordStore } from './record-store.js';
  * because the end of the attempt waits for a write in flight.
  */
 const noteMs = 2_000;
-/** How long a new holder of the lock waits for the previous holder to record that its task has completed. */
+/** The longest that a new holder of the lock waits for the previous holder to record that its task has completed. */
 const lateRunnerMs = 1_000;
 
 /**
@@ -101,9 +102,12 @@ export interface TaskEnd<T> {
 export interface Run<T> {
   /** Names the run in warnings, for example `the task invoices`. */
   readonly subject: string;
-  /** How this process's last attempt has ended, as long as that is not recorded in the store. */
+  /**
+   * How this process's last attempt has ended, as long as that is not known to be recorded in the store. `runOnce` sets
+   * this only for an attempt that is done.
+   */
   readonly unrecorded: Ending | undefined;
-  /** Waits for the lock. Resolves to undefined if the run has ended meanwhile. */
+  /** Waits for the lock. For `runOnce`, resolves to undefined if the lock has stayed busy but the task is done. */
   acquire(): Promise<Contender | undefined>;
   recordUnder(guard: Condition): GuardedRecord;
   /** Reads the record. Resolves to whether the run is still open. */

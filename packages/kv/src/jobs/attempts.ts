@@ -26,7 +26,7 @@ export interface RunRecord {
   readonly queuedAt: number;
   /** The latest attempts, oldest first. */
   readonly attempts: readonly StoredAttempt[];
-  /** How many attempts have failed or were lost. For a job, since the run was last queued. */
+  /** How many attempts have failed or were lost. For a job, `synod kv jobs retry` resets the count. */
   readonly failures: number;
   /** The token of a complete attempt that has lost its lock. The next holder records the run as done, and starts nothing. */
   readonly completedBy?: number | undefined;

@@ -1,4 +1,4 @@
-// The warnings of a job's worker. Each warning names the run and the next step.
+// The warnings of a job's worker. Each names the job or the run, and most say what to do next.
 import { hangingTaskAdvice, type Thrown } from '../protocol/reporter.js';
 import { WarningThrottle } from '../common/warning-throttle.js';
 import { describeAttempt, firstLineOf, isUncalled, type RunRecord } from './attempts.js';

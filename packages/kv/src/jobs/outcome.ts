@@ -7,7 +7,10 @@ export interface Facts {
   readonly hasReturned: boolean;
   /** The task's signal has fired, for whatever reason. */
   readonly wasSignalled: boolean;
-  /** The task has read neither its signal, its guard nor its token. So it cannot have stopped early, or been fenced off. */
+  /**
+   * The task has read neither its signal, its guard nor its token, and has not called `setValue`. So it cannot have
+   * stopped early, or been fenced off.
+   */
   readonly isBlind: boolean;
   /** The attempt's lock is lost, or was not renewed in time and may be lost. */
   readonly isLockLost: boolean;

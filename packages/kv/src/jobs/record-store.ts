@@ -107,7 +107,7 @@ export class RecordStore {
     return this.#ttls.with({ ...limits, ttl: commit.keep }, transact, usesLease);
   }
 
-  /** Repeats a request until the store answers or the time is up. */
+  /** Repeats a request after transient errors, until the time is up, the signal fires or the client closes. */
   async throughOutages<R>(retryLimits: RetryLimits, request: Try<R>): Promise<R> {
     const { kind, key, signal, leftMs = (): number => Infinity, isImmediate } = retryLimits;
     const { clock, closing, waits } = this.context;

@@ -140,7 +140,7 @@ export interface LeaseOptions extends CallOptions {
   readonly ttl?: number | undefined;
 }
 
-/** A lease that the client renews until it is revoked. Its keys are deleted when it ends. */
+/** A lease that the client renews until it is revoked or lost. Its keys are deleted when it ends. */
 export interface Lease {
   readonly id: bigint;
   /** The time to live that the store has granted, in seconds. */
@@ -213,7 +213,8 @@ export interface CloseOptions {
 export interface Held {
   /**
    * Fires before anybody else can get the lock through its expiry. `aborted` and `throwIfAborted()` read the clock, so
-   * they are right even just after the event loop was blocked. After the task has ended, it fires with `cancelled`.
+   * they are right even just after the event loop was blocked. After the task has ended, it fires with `cancelled`,
+   * unless it has fired before.
    */
   readonly signal: AbortSignal;
   /**
@@ -251,8 +252,8 @@ export interface Registration {
 }
 
 /**
- * A key-value store with leases, locks and elections. Reads and writes are linearizable. A program may implement this
- * interface, for example as a fake, so it never gains a method; {@link FullKv} does.
+ * A key-value store with leases, locks and elections. Reads and writes are linearizable, except for reads with `stale`.
+ * A program may implement this interface, for example as a fake, so it never gains a method; {@link FullKv} does.
  *
  * Calls reject with a `SynodError`: `invalid_argument` for a wrong argument, `permission_denied` by an access rule,
  * `cancelled` by a signal or by `close`, and `unavailable`, `no_quorum`, `not_ready` or `deadline` during an outage. If
@@ -463,7 +464,10 @@ export interface Kv<H extends Held = Held> {
    * @throws A common error of {@link Kv}.
    */
   holder(name: string, options?: CallOptions): Promise<Entry | undefined>;
-  /** Ends all watches and leases, fires the signals of locks, waits up to three seconds for their tasks, and disconnects. */
+  /**
+   * Ends this client's watches and the leases that it renews, fires the signals of locks, waits up to three seconds for
+   * their tasks, and disconnects.
+   */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }

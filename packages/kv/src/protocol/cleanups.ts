@@ -16,7 +16,7 @@ interface Job {
 
 /**
  * Removes the leases and keys that a client has left in the store. Each clean-up (a `Job`) is retried after transient
- * errors, until it succeeds or the client has closed.
+ * errors, until it succeeds, fails with another error, or the client has closed.
  */
 export class Cleanups {
   readonly #backend: Backend;
@@ -33,7 +33,7 @@ export class Cleanups {
     this.#clock = clock;
   }
 
-  /** Fires when the client has stopped permanently. Failed clean-ups are not retried after that. */
+  /** Fires when the client has stopped permanently. A clean-up that fails after that is not retried. */
   get stopped(): AbortSignal {
     return this.#stopped.signal;
   }

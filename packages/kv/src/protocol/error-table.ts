@@ -24,7 +24,7 @@ type Columns = readonly [status, text: string, ErrorCode, ErrorMeaning['effect']
 const { CANCELLED, DATA_LOSS, DEADLINE_EXCEEDED, FAILED_PRECONDITION, INVALID_ARGUMENT, NOT_FOUND } = status;
 const { OUT_OF_RANGE, PERMISSION_DENIED, RESOURCE_EXHAUSTED, UNAUTHENTICATED, UNAVAILABLE } = status;
 
-/** The errors that Synod's store gives. */
+/** Most of the errors that Synod's store gives. The others, such as those of an increment, are in `table`. */
 // prettier-ignore
 const refusals = {
   emptyKey:         [INVALID_ARGUMENT,    'key is not provided',                                'invalid_argument',   'none',     'cluster'],
@@ -62,8 +62,8 @@ const refusals = {
 } as const satisfies Record<string, Columns>;
 
 /**
- * All known errors: the refusals above, and the other errors of etcd 3.4 to 3.7. Where these releases differ in a
- * status, the table has that of 3.7.
+ * All known errors: the refusals above, a few more of Synod's, and the other errors of etcd 3.4 to 3.7. Where these
+ * releases differ in a status, the table has that of 3.7.
  */
 // prettier-ignore
 const table = {

@@ -85,7 +85,7 @@ export const catchingUp: StatusError = new StatusError(
 /** A call that only Synod has was not run, and the client must use etcd's methods instead. */
 export const notOffered: StatusError = new StatusError(status.UNIMPLEMENTED, "use etcd's methods for this call");
 
-/** Whether a server has sent the error, so that the connection to it works. */
+/** Whether the error has a known text of a server, so that the connection to it works. */
 export function isFromServer(error: unknown): boolean {
   return error instanceof EtcdError || (error instanceof SynodError && error.message.startsWith(catchingUp.message));
 }

@@ -107,8 +107,8 @@ export function newLeaseId(random = systemRandom, isForTtl = false): bigint {
 }
 
 /**
- * Whether a lease was created for the `ttl` option of one write. Nobody renews such a lease, and its client forgets it
- * after the write.
+ * Whether a lease was created for the `ttl` option of one write. The client does not renew such a lease, except that
+ * `runOnce` renews that of its record of attempts while the task runs.
  */
 export function isTtlLease(id: bigint): boolean {
   return BigInt.asUintN(32, id) === BigInt(ttlMark);

@@ -122,7 +122,7 @@ export function warnProcess(kind: string, message: string, detail?: string): voi
   process.emitWarning(message, detail === undefined ? { code } : { code, detail });
 }
 
-/** An error as `console.error` shows it, but with all its causes, however deep they lie. */
+/** An error as `console.error` shows it, but deep enough to include a chain of `mostCauses` causes. */
 function wholeTextOf(error: unknown): string {
   try {
     let causes = 0;

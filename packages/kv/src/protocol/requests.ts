@@ -128,8 +128,8 @@ export function putOf(key: Key, value: Value, lease: Lease | bigint | undefined,
 }
 
 /**
- * Maps each lock guard to a second condition, which `txnOf` adds: that the holder's key still has its lease. It is kept
- * here so that the guard stays one plain condition, which can be passed to other programs.
+ * Maps each lock guard to a second condition, which `txnOf` adds if the list has room: that the holder's key still has
+ * its lease. It is kept here so that the guard stays one plain condition, which can be passed to other programs.
  */
 const leaseConditions = weakMapOfAllCopies<Condition, Condition>('leaseConditions');
 

@@ -59,8 +59,8 @@ const shortQueues: QueueLimits = { windows: [3, 5], near: 1, wakeAhead: 2 };
  * Simulates the store, its lease clock and its clients, under the faults and the operator of the replica. Clients are
  * cut off, slow, repeated, stalled and crashed. Every run checks for linearizable keys, mutual exclusion, rising
  * tokens, exact guards and counts, gapless watches, and jobs that are never lost. A call fails, and a watch ends, only
- * for an injected fault. After healing every call ends, each kind of call succeeds, and no key or lease of a living
- * client is left over.
+ * for an injected fault. After healing every call ends, each kind of call succeeds, and closed clients leave no
+ * temporary key behind, and no lease that they could have revoked.
  */
 export const kvSystem: System = {
   ...replicaSystem,

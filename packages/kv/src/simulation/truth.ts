@@ -8,7 +8,7 @@ import type { Change } from '../store/revisions.js';
 export class Truth {
   readonly changes: Change[] = [];
   readonly keys = new Map<string, Change>();
-  /** For each lease that has had a key: the index of its last grant or renewal at that time. */
+  /** For each lease that has had a key: the index of its last grant or renewal before the latest put under it. */
   readonly usedAfter = new Map<bigint, number | undefined>();
   /** The leases that a leader has ended because their time was up. */
   readonly expired = new Set<bigint>();

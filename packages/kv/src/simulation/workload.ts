@@ -86,7 +86,7 @@ export class Workload {
   readonly #lastRead = new Map<string, string | null>();
   readonly #owners = new Map<string, Owner>();
   readonly #holds = new Set<Hold>();
-  /** The keys that somebody else has deleted, or may have. */
+  /** The keys that may end early without a violation: by a deliberate delete or revocation, or by a wrong clock. */
   readonly #broken = new Set<string>();
   /**
    * The lock keys that another client (an intruder) has tried to rewrite or delete, or whose lease it has tried to

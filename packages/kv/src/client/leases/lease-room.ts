@@ -1,4 +1,5 @@
-// Bounds the leases that this process renews. Each takes far more of the heap in its client than in the store.
+// Bounds the leases from `kv.lease()` that this process renews; those of locks and registrations are not counted. Each
+// takes far more of the heap in its client than in the store.
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import { ownHeapLimit } from '@synod/kernel/internal/own-heap';
 import { MiB, reservedBytes } from '../../common/heap-limit.js';

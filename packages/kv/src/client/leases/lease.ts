@@ -70,7 +70,7 @@ export class RenewedLease implements Lease {
   /** The id that the store has given the lease, or 0 until it is granted. */
   id = 0n;
   ttl: number;
-  /** Whether the lease's deadline has passed without a successful renewal. */
+  /** Whether the lease has ever missed its deadline. A later renewal does not reset this. */
   hasTimedOut = false;
   /**
    * If true, the lease becomes `inDoubt` at its deadline instead of `lost`: its signal fires, but renewals go on. If

@@ -36,12 +36,12 @@ class RegisteredKey {
   readonly #key: Buffer;
   readonly #ttl: number | undefined;
   readonly #own: OwnValue;
-  /** The latest value, whoever has written it. */
+  /** The value for the next put. It follows other clients' writes too, unless they have taken the key over. */
   #value: Buffer;
   #lease: RenewedLease;
   /**
    * Earlier leases that this client has given up as lost. The key may still be attached to one, so they are revoked
-   * only once it has moved to another lease.
+   * once it has moved to another lease, or when the registration ends.
    */
   readonly #lostLeases: RenewedLease[] = [];
   /** The key as it was at `#revision`, unless it was missing. */
@@ -51,7 +51,7 @@ class RegisteredKey {
   #lastLease = 0n;
   /**
    * Whether somebody else has put the key under another lease. The registration then leaves the key alone until it is
-   * deleted.
+   * deleted, or is under one of the registration's leases again.
    */
   #isTakenOver = false;
 

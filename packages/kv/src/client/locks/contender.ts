@@ -64,7 +64,7 @@ export class Contender {
   readonly #followsRelease: boolean;
   /** Whether the release should also request a spare lease for this client's next lock. */
   #wantsSpare = false;
-  /** Ends the wait and its requests. Undefined before the wait, and after one that found the lock free. */
+  /** Ends the wait and its requests. Undefined before the wait, and after joining an empty queue. */
   #wait: AbortController | undefined;
   /** Tells the task to stop. */
   readonly #controller = new LazyController(() => this.isLost);

@@ -13,7 +13,7 @@ export interface QueueLimits {
   readonly windows: readonly number[];
   /**
    * A waiter with more contenders than this ahead *sleeps*: it watches one key instead of the whole queue, which takes
-   * fewer messages.
+   * fewer messages. That applies only if all of the client's waiters for the lock are exclusive.
    */
   readonly near: number;
   /**

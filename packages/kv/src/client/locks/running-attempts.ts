@@ -9,8 +9,9 @@ interface Counted {
  * The attempts of jobs and of `runOnce` whose tasks run on one client. It decides until when a closing client gives locks.
  *
  * A task may call `lock` or `runOnce` for a part of its work, and go on if that fails. A refusal would then leave a run done with
- * a part of its work missing. The client cannot tell a task's calls from the rest of the program's, so it serves all of them for
- * as long as such a task runs, and holds any later refusal against every task that still does.
+ * a part of its work missing. The client cannot tell a task's calls from the rest of the program's, so it serves all of
+ * them while a task from before the close runs and the grace period lasts. It holds any later refusal against every
+ * task that still runs.
  */
 export class RunningAttempts {
   readonly #draining: AbortSignal;

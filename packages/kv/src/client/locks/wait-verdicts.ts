@@ -5,7 +5,7 @@
 export interface RequeueFacts {
   /** The time limit has passed, the caller's signal has fired, or the client closes. */
   readonly isOver: boolean;
-  /** The contender's lease has ended. */
+  /** The contender's lease has ended or has missed its deadline, or its key is gone. */
   readonly isLeaseLost: boolean;
   /** An outage has made a request fail. */
   readonly isOutage: boolean;

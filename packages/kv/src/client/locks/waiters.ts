@@ -1,5 +1,6 @@
 // All of a client's waiters for one lock share one view of its queue, and one watch. They get the lock in the order of
-// their tokens, so only the first of them decides what the client has to look at.
+// their tokens, so the first of them decides what the client has to look at. But while any of them would share the
+// lock, the client follows the whole queue.
 import { after, type KvClock } from '../../common/clock.js';
 import { isTransient } from '../../protocol/errors.js';
 import type { Backend, Event } from '../../protocol/protocol.js';
@@ -10,9 +11,15 @@ import { follow, sleepUnless, waitWithin } from '../../common/signals.js';
 
 const timing = {
   retryMs: 200,
-  /** How long a view of the queue is kept after its last waiter has left, because the next waiter often comes soon. */
+  /**
+   * The longest time for which a view of the queue is kept after its last waiter has left, because the next waiter
+   * often comes soon.
+   */
   idleMs: 1_000,
-  /** A view is read again after this time. A watch that resumes on etcd can miss a delete at the compacted revision. */
+  /**
+   * A followed view is read again after this time. A watch that resumes on etcd can miss a delete at the compacted
+   * revision.
+   */
   viewMs: 60_000,
 };
 

@@ -41,7 +41,7 @@ export class BatchOffer {
     this.#clock = clock;
   }
 
-  /** Whether the server has answered a batch. */
+  /** Whether the server has answered a batch, and `withdraw` has not been called since. */
   get isConfirmed(): boolean {
     return this.#isConfirmed;
   }
@@ -97,8 +97,8 @@ export interface BatchListener {
 }
 
 /**
- * A gRPC stream that carries many calls in each message. It sends no write until the server has answered a batch, so a
- * server without batches cannot leave the outcome of a write unknown.
+ * A gRPC stream that carries many calls in each message. It sends only reads and renewals until the server has answered
+ * a batch, so a server without batches cannot leave the outcome of a write unknown.
  */
 export class BatchStream extends ClientStream {
   readonly #offer: BatchOffer;

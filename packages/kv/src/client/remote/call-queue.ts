@@ -5,7 +5,10 @@ import type { StreamContext } from './client-stream.js';
 import { Deadlines, type PendingCall } from './pending-call.js';
 import { renewSingly } from './renewal-stream.js';
 
-/** Each kind has a queue and streams of its own, so that reads and renewals do not wait behind a backlog of writes. */
+/**
+ * Each kind has a queue and streams of its own, so that reads and renewals do not wait behind a backlog of writes. A
+ * small read may still join a short queue of writes; see `Channel`.
+ */
 export type CallKind = 'reads' | 'writes' | 'renewals';
 
 /**

@@ -26,14 +26,20 @@ const timing = {
   learnEveryMs: 30_000,
 };
 
-/** A channel, and what the client knows of it. It is closed when it has been replaced and nothing uses it. */
+/**
+ * A channel, and what the client knows of it. It is closed with the client, or once nothing uses it and it has been
+ * replaced or its address has been dropped.
+ */
 export interface Link {
   readonly address: string;
   readonly channel: Channel;
   readonly openedAt: number;
   /** The age from which the link is replaced by a new connection when the client fails over from it. */
   replaceAfterMs: number;
-  /** Counts the server's answers to requests that need a majority. A rising count shows that the server is working. */
+  /**
+   * Counts the server's answers to requests that need a majority, and its non-transient refusals. A rising count shows
+   * that the server is working.
+   */
   answers: number;
   users: number;
 }

@@ -7,7 +7,7 @@ import { isRead, type Method, type Request, type Response } from '../../protocol
 import { wireOf } from '../../protocol/wire.js';
 import type { Transport } from './transport.js';
 
-/** Deadlines are checked at most this often, because a check looks at every call. */
+/** A check of the deadlines schedules the next one at least this much later, because it looks at every call. */
 const sweepMs = 10;
 
 /** One attempt of a call. */

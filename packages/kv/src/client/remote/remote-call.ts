@@ -42,8 +42,8 @@ interface Call<M extends Method> {
 }
 
 /**
- * The attempts of one request. A write is sent again only if it certainly had no effect. A read or an idempotent write
- * also goes to further servers while earlier attempts are open, and the first answer counts.
+ * The attempts of one request. A write that is not idempotent is sent again only if it certainly had no effect. A read
+ * or an idempotent write also goes to further servers while earlier attempts are open, and the first answer counts.
  */
 export class RemoteCall<M extends Method> {
   readonly #endpoints: Endpoints;
@@ -86,15 +86,15 @@ export class RemoteCall<M extends Method> {
   }
 
   #cancel(cause: unknown): void {
-    // Cancel a write through its open attempt. Only the channel knows whether it was sent, and so whether the error is
-    // definite.
+    // Cancel a non-idempotent write through its open attempt. Only the channel knows whether it was sent, and so
+    // whether the error is definite.
     if (this.#open.size > 0 && !this.#mayRepeat) for (const { cancel } of this.#open.values()) cancel?.();
     else this.#giveUp(new SynodError('cancelled', 'cancelled', { cause }));
   }
 
   /**
-   * Makes another attempt. A write is not sent again just before the deadline, which would turn a refusal into an
-   * unknown outcome.
+   * Makes another attempt. A non-idempotent write is not sent again just before the deadline, which would turn a
+   * refusal into an unknown outcome.
    */
   #retry(): void {
     const { options, timeoutMs } = this.#call;

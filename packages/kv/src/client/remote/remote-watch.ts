@@ -32,7 +32,7 @@ export interface WatchContext extends Pick<Backend, 'call'> {
   readonly endpoints: Endpoints;
   readonly clock: KvClock;
   /**
-   * For each range of keys with its filters (a subject), the watch that has delivered last. Other watches of that
+   * For each range of keys with its filters (a subject), a watch that has delivered recently. Other watches of that
    * subject can merge into it. The entry is removed when its stream ends.
    */
   readonly latest: Map<string, RemoteWatch>;
@@ -51,8 +51,9 @@ interface LastEvent {
 }
 
 /**
- * A watch across servers. When the client moves on, it opens a stream there too, and keeps the earlier one until the new
- * one has delivered: that may only be slow. Each revision is taken from the stream that completes it first.
+ * A watch across servers. When the client moves on, it opens a stream there too, and keeps up to two earlier ones until
+ * the new one has delivered, because their servers may only be slow. Each revision is taken from the stream that
+ * completes it first.
  *
  * Each watch begins with one reader, so the server checks its rights and its start. Watches of the same subject merge
  * once they have delivered the same revision. From then on, an event is sent and decoded once for all their readers.

@@ -9,8 +9,9 @@ const wire = pb.LeaseService.leaseKeepAlive;
 const maxStreamsAtOnce = 256;
 
 /**
- * Gives each renewal a new stream. A follower of etcd passes the renewals of one stream to its leader one after the other,
- * and etcd's gRPC proxy answers a second renewal of a lease on one stream only at its own pace.
+ * Gives each renewal a new stream, unless there are more than `maxStreamsAtOnce`. A follower of etcd passes the
+ * renewals of one stream to its leader one after the other, and etcd's gRPC proxy answers a second renewal of a lease
+ * on one stream only at its own pace.
  */
 export function renewSingly(context: StreamContext, calls: readonly PendingCall[]): void {
   const perStream = Math.ceil(calls.length / maxStreamsAtOnce);

@@ -17,8 +17,8 @@ import { idOfTick, type TickRange } from '../schedule/ticks.js';
 type WallClock = () => number;
 
 /**
- * Queues a run that has ended again, with all its attempts. After its `keep`, that works only for the job's last outcome.
- * Throws `SynodError` `unknown_key` or `refused`.
+ * Puts an ended run back into the queue, and resets its count of failures. After its `keep`, that works only for the
+ * job's last outcome. Throws `SynodError` `unknown_key` or `refused`.
  */
 export async function retryRun(kv: Kv, job: string, id: string): Promise<void> {
   const keys = keysOfJob(job);
@@ -45,8 +45,8 @@ export async function retryRun(kv: Kv, job: string, id: string): Promise<void> {
 }
 
 /**
- * Resolves the id that an operator has typed to the id of a run. The time of a tick may be spelt in any way, but a run
- * with exactly the given id takes precedence.
+ * Resolves the id that an operator has typed to the id of a run. The time of a tick may be spelt in any way that
+ * `timesIn` understands, but a run with exactly the given id takes precedence.
  */
 export async function idMeantBy(kv: Kv, job: string, given: string): Promise<string> {
   const keys = keysOfJob(job);

@@ -115,8 +115,9 @@ export async function jobNames(kv: Kv): Promise<string[]> {
 }
 
 /**
- * The newest names of `runOnce` that begin with a prefix, as runs with those ids. Nothing takes such a run up by itself, so it
- * has failed once its last attempt has. Release 0.4.0 records neither attempts nor times, so its runs have the time 0.
+ * The newest names of `runOnce` that begin with a prefix, as runs with those ids. Nothing takes such a run up by
+ * itself, so one that is not done counts as failed once no caller holds or waits for its lock. Release 0.4.0 records
+ * neither attempts nor times, so its runs have the time 0.
  */
 export async function onceRunsOf(kv: Kv, prefix: string, limit: number): Promise<JobRun[]> {
   const newest = { sortBy: 'modRevision', reverse: true, limit } as const;

@@ -1,6 +1,6 @@
 // Decides whether the oldest open run of a job is *attended*, which means that a live worker is working on it. Only
-// then does `overlap: 'skip'` skip a later run. In doubt the answer is no, which only makes the later run wait instead
-// of being skipped.
+// then does `overlap: 'skip'` skip a later run. The answer is an estimate: a worker that has died on another host looks
+// alive until its lock expires. A wrong no only makes the later run wait instead of being skipped.
 import type { CallOptions } from '@synod/replica';
 import { keyValuesOf, txnOf } from '../../protocol/requests.js';
 import type { KeyValue } from '../../protocol/protocol.js';

@@ -17,8 +17,8 @@ import type { TickOrder } from './tick-order.js';
 
 const timing = {
   /**
-   * A worker that has asked for no run leaves a new one to the others for this long. So the task's value reaches a caller, and
-   * only one worker queues for the lock at a tick.
+   * A worker that has asked for no run leaves a new one to the others for this long. So the task's value usually
+   * reaches a caller, and usually only one worker queues for the lock at a tick.
    */
   deferMs: 1_000,
   /**
@@ -167,7 +167,7 @@ export class JobWorker<T> {
     return new QueuedRun({ store: this.#store, job: this.#job, listener, warnings: this.warnings }, open);
   }
 
-  /** Only the first caller gets the task's value, so that exactly one has `ran: true`. */
+  /** Only the first caller gets the task's value, so that at most one has `ran: true`. */
   #attempted(id: string, own: OwnAttempt<T>): void {
     this.#hasEndedAttempt = true;
     const [first] = this.#calls.get(id) ?? [];

@@ -3,9 +3,9 @@
 // job's lock starts an attempt or ends an open run.
 //
 // A run has one key, which moves from the open runs to the ended ones when an attempt is done or the last one has
-// failed. The same write keeps a copy as the job's last outcome, which outlasts `keep`. The run's *place* is the create
-// revision of its open key. Writes to that key check the place, so they cannot affect a run that was deleted and queued
-// again under the same id.
+// failed. The same write keeps a copy as the job's last outcome, which outlasts `keep`, unless that belongs to a newer
+// run. The run's *place* is the create revision of its open key. Writes to that key check the place, so they cannot
+// affect a run that was deleted and queued again under the same id.
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Condition, Holding, Operation } from '../../protocol/api.js';
@@ -58,8 +58,8 @@ export class QueuedRun<T> implements Run<T> {
   /** True from the start of the task until its attempt has ended. */
   isAttempting = false;
   /**
-   * Whether the write that records the start of the latest attempt has failed its conditions, as when the job is
-   * paused.
+   * Whether `recordStart` has left the latest attempt out of the record, as when the job is paused, or the record has
+   * gained another attempt or a completion.
    */
   wasStartRefused = false;
   readonly #store: RecordStore;

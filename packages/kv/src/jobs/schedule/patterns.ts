@@ -35,8 +35,8 @@ const fieldsOfAws: readonly FieldOfAws[] = [
 export interface Reading {
   readonly ticks: Ticks;
   /**
-   * Sentences for a warning, if other cron tools read the pattern differently. Each gives both meanings, and how to
-   * write them.
+   * Sentences for a warning, if other cron tools read the pattern differently. Each names the difference, and advises
+   * what to write.
    */
   readonly doubts: readonly string[];
 }

@@ -18,7 +18,7 @@ export interface ScheduleStatus {
   readonly dropped: TickRange | undefined;
 }
 
-/** Reads the status of a job's schedule. Resolves to undefined if the job has none. */
+/** Reads the status of a job's schedule. Resolves to undefined if the job has none that this runtime can read. */
 export async function scheduleOf(kv: Kv, job: string, now: number): Promise<ScheduleStatus | undefined> {
   const keys = keysOfJob(job);
   const stored = await StoredSchedule.read(kv, keys, {});

@@ -1,8 +1,8 @@
 // The clock of `scheduleJob`. It only queues runs, which the job's workers then attempt like any other.
 //
-// Every worker has a scheduler, and none of them leads. At its start and at each tick it reads the stored schedule, and
-// makes one write that is conditional on what it has read. So of all workers, one queues the run and advances the
-// schedule, and the others find that done.
+// Every caller of `scheduleJob` has a scheduler, and none of them leads. At its start and at each tick it reads the
+// stored schedule, and makes any write conditional on what it has read. So of all workers, one queues the run and
+// advances the schedule, and the others find that done.
 //
 // A tick is *live* for a worker that was running at its time, and is less than a minute late. Any other tick that
 // nobody has dealt with is *missed*, whether the cause was a deploy, a sleep of the machine or an outage of the store.
@@ -41,8 +41,8 @@ interface SchedulerParts {
 /**
  * The phases of a scheduler, in order.
  *
- * - `recording`: the scheduler has yet to see its own pattern in the store. Only in this phase does it write that, or
- *   the old and the new workers of a deploy would overwrite each other at every tick.
+ * - `recording`: the scheduler has yet to see its own pattern in the store. Only in this phase does it replace another
+ *   pattern, or the old and the new workers of a deploy would overwrite each other at every tick.
  * - `catchingUp`: it has yet to deal with the ticks from before its start.
  * - `ticking`: it asks the store only when a tick, or a warning about dropped ticks, is due.
  */

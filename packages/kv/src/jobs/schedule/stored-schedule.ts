@@ -19,7 +19,8 @@ export interface ScheduleRecord {
   readonly lastTick: number;
   /**
    * The latest ticks that were dropped. `by` names the worker that must warn, which can thus find that out even if the
-   * answer to its write was lost.
+   * answer to its write was lost. It is `nobody yet` until a worker claims the warning, and `resume` if that command
+   * has reported the ticks.
    */
   readonly dropped?: (TickRange & { readonly by: string }) | undefined;
   /** The drops of which no worker has warned yet, oldest first. */
@@ -140,7 +141,10 @@ export class StoredSchedule {
     return tick <= last.queuedAt - marginMs;
   }
 
-  /** Whether the schedule has moved past a tick without dropping it: the tick was queued, or fell into a pause. */
+  /**
+   * Whether the schedule has moved past a tick, and does not list it as dropped. Usually the tick was then queued, or
+   * fell into a pause.
+   */
   hasPassed(tick: number, now: number): boolean {
     const { lastTick = -Infinity, dropped, unreported = [] } = this.record ?? {};
     const drops = dropped ? [dropped, ...unreported] : unreported;

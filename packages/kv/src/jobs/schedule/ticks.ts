@@ -58,7 +58,10 @@ export class Ticks {
     return this.#cron.nextRun(new Date(time))?.getTime() ?? Infinity;
   }
 
-  /** The last tick up to and including `until`, given an earlier one. Its cost does not grow with the ticks between them. */
+  /**
+   * The last tick up to and including `until`, given an earlier one. It does not step through all the ticks between
+   * them.
+   */
   lastUntil(until: number, earlierTick: number): number {
     // Looks back twice as far each time, until there is a tick.
     let tick = Infinity;
