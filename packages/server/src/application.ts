@@ -20,7 +20,8 @@ import type { ServedProtocol } from './served-protocol.js';
 /** Everything that `startServer` needs from an application. */
 export interface Application<P extends ServedProtocol> {
   /**
-   * A summary of the configuration that all servers must share. A peer with a different fingerprint is refused a link.
+   * A summary of the configuration that all servers must share. A peer with a different fingerprint is refused a link,
+   * unless an alternative fingerprint matches.
    */
   readonly fingerprint: string;
   /**
@@ -126,8 +127,8 @@ export interface Application<P extends ServedProtocol> {
   /** Starts the application's background work. Called once, when the server begins to accept requests. */
   started?(): void;
   /**
-   * Ends the application's background work, such as worker threads. Called once when the server stops, fails or cannot
-   * start.
+   * Ends the application's background work, such as worker threads. Called when the server stops, fails or cannot
+   * start. A stop that fails midway may call it a second time.
    */
   close?(): void | Promise<void>;
 }
@@ -140,8 +141,8 @@ export interface Instances {
   /** The DNS name under which the instances are listed, if there is one. */
   readonly name?: string | undefined;
   /**
-   * Looks up the instances' addresses, each as `host:port`. Called about every second while `isNeeded` is true, and
-   * otherwise every ten seconds. May reject.
+   * Looks up the instances' addresses, each as `host:port`. Called about every second while `isNeeded` is true or a
+   * discovered server is not a member, and otherwise every ten seconds. May reject.
    */
   addresses(): Promise<readonly string[]>;
   isNeeded(): boolean;

@@ -71,7 +71,7 @@ export class Members {
     return ids.map((id) => ({ id, address: this.#links!.addressOf!(id)! }));
   }
 
-  /** The members, and the servers that a join address named. */
+  /** The members, or the configured servers while no membership is known, and the servers passed to `discover`. */
   get ids(): NodeId[] {
     const discovered = [...this.#discovered.values()].flat().map(({ id }) => id);
     return [...(this.#membership ?? this.#configured).keys(), ...discovered];
@@ -93,8 +93,9 @@ export class Members {
   }
 
   /**
-   * Whether every member is linked now and speaks this link version. Ask before the first use of a format that the version
-   * introduces. A member that is down may return with an older release, so it makes the answer false.
+   * Whether this server is a member, and every other member is linked now and speaks this link version. Ask before the
+   * first use of a format that the version introduces. A member that is down may return with an older release, so it
+   * makes the answer false.
    */
   allSpeak(version: number): boolean {
     const isMember = this.#membership?.has(this.#self) ?? true;
@@ -140,7 +141,10 @@ export class Members {
     this.#updateLinks();
   }
 
-  /** Links to the servers that a join address named, until a membership lists this server. */
+  /**
+   * Links to the servers that were found through `source`, such as a `join` address, in place of its earlier ones.
+   * `setPeers` and `endDiscovery` forget them if the membership lists this server.
+   */
   discover(source: string, servers: readonly ServerAddress[]): void {
     this.#discovered.set(source, servers);
     this.#updateLinks();

@@ -32,7 +32,7 @@ export interface RunOptions {
   readonly links?: 'all' | 'none';
   /** The lowest level of events that are logged. Default `info`. */
   readonly logLevel?: LogLevel;
-  /** `server.log` is rotated before it grows beyond this size; 0: never. Default 16 MiB. */
+  /** `server.log` is rotated when a line would take it beyond this size; 0: never. Default 16 MiB. */
   readonly logMaxBytes?: number;
   /** How many rotated log files are kept, at least 1. Default 4. */
   readonly logFiles?: number;

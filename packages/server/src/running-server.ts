@@ -89,7 +89,8 @@ export class RunningServer {
 
   /**
    * Ends the server at once, so that nothing more is acknowledged. The server calls it when its storage fails, an
-   * invariant breaks or its disk turns out to be lost. A program can call it with an uncaught error.
+   * invariant breaks or its disk turns out to be lost. A program can call it with an uncaught error. If `stop` has
+   * begun already, `ended` reports the error, but the graceful stop continues.
    */
   fail(cause: Error): void {
     if (this.#failed) return;

@@ -74,8 +74,8 @@ async function start<P extends ServedProtocol>(
 }
 
 /**
- * Checks the options and binds the addresses before it opens the data directory, so that a refused start writes
- * nothing.
+ * Checks the options and binds the addresses before it opens the data directory, so that a start that fails at those
+ * steps writes nothing.
  */
 async function open<P extends ServedProtocol>(
   options: ServerOptions,
@@ -137,8 +137,8 @@ async function open<P extends ServedProtocol>(
   void server.ended.then(() => assembly.security.tls?.close());
   events.writeTo(log, options.logger);
   if (isAlone(options)) await failWhenDisplaced(server, dataDirectory, diskIo === 'auto');
-  // A peer may know that this disk has lost writes, so every reachable one is contacted before this server votes or
-  // serves.
+  // A peer may know that this disk has lost writes, so wait until each has been tried, for at most `judgedWithinMs`,
+  // before this server votes or serves.
   await Promise.race([links.tried(), server.ended, realTime.sleep(judgedWithinMs, { ref: false })]);
   if (wasOutvoted) await Promise.race([server.ended, realTime.sleep(outvotedWaitMs, { ref: false })]);
   if (server.failed) return server;
@@ -291,7 +291,9 @@ async function recover<P extends ServedProtocol>(
   });
 }
 
-/** Sets gRPC's health service to serving once `GET /health` would succeed. A ready server stays ready until it ends. */
+/**
+ * Sets gRPC's health service to serving once `GET /health` would succeed. Readiness is not checked again after that.
+ */
 async function serveWhenReady<P extends ServedProtocol>(
   host: Host,
   { application, links }: Assembly<P>,

@@ -1,11 +1,12 @@
 // Copies a store into an empty etcd, for `synod kv import`. etcd has no call for that, so this makes ordinary writes.
 //
-// Keys cannot keep their revisions. But records of jobs hold fencing tokens, and so do the resources that locks guard. So
-// etcd's revision is first raised above the source's, and every later token is greater than all earlier ones.
+// Keys cannot keep their revisions. But records of jobs hold fencing tokens, and so do the resources that locks guard.
+// So etcd's revision is first raised above the source's, and every later token is greater than all earlier ones.
 //
-// etcd would serve half a copy. A marker key therefore exists from the first write until the copy is verified. It holds the
-// id of the run. Each write depends on that id, so a second run shuts the first one out. Each also writes the marker again,
-// so a key that is newer than the marker is somebody else's, and a second run does not delete it.
+// etcd would serve half a copy. A marker key therefore exists from the first write until the copy is verified. It holds
+// the id of the run. Each later write of keys depends on that id, so a second run shuts the first one out. Each put of
+// keys also writes the marker again, so a key that is newer than the marker is somebody else's, and a second run does
+// not delete it.
 import { randomUUID } from 'node:crypto';
 import { SynodError } from '@synod/kernel';
 import type { Operation } from '../protocol/api.js';

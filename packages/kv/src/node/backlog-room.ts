@@ -1,8 +1,9 @@
 // The room beyond the quota in which workers run a backlog of jobs.
 //
-// A queued run has no lease, and leaves the store only when a worker has locked, started and ended it. All of that needs room. So a
-// store that queued runs have filled would stay full for ever. The commands of workers therefore carry a slightly larger quota,
-// and those that queue further runs do not. The ended runs expire, and each round leaves more room for the next.
+// A queued run has no lease, so it does not expire. A worker must lock, start and end it, and all of that needs room.
+// So a store that queued runs have filled would stay full until an operator steps in. The commands of workers therefore
+// carry a slightly larger quota, and those that queue further runs do not. The ended runs expire, and each round leaves
+// more room for the next.
 import { jobPrefixes, runPrefix } from '../protocol/job-keys.js';
 import { spanOf, type pb, type Request } from '../protocol/protocol.js';
 import { keysOf } from '../protocol/requests.js';
@@ -12,7 +13,7 @@ import { overheadBytes, Revisions } from '../store/revisions.js';
 
 const openRuns = spanOf(keysOf(jobPrefixes.open, true));
 
-/** The most by which any write may exceed a quota. */
+/** The upper limit of the room beyond a quota that `backlogRoomFor` gives to a request. */
 export function mostBacklogRoom(quotaBytes: number): number {
   return Math.max(32 << 10, Math.floor(quotaBytes / 32));
 }
@@ -39,8 +40,8 @@ export function backlogRoomFor<M extends LoggedMethod>(
  * only half. The rest is kept for the lock's holder, so that it can record a task that has run.
  */
 function shareOf(type: LoggedMethod, request: object): number {
-  // A grant does not say whether it is for a job, so every grant may use the room. Other clients still cannot put keys
-  // under their leases, and then revoke them.
+  // A grant does not say whether it is for a job, so every grant may use the room. If the lease is for something else,
+  // the put of its key is still refused, and Synod's client then revokes the unused lease.
   if (type === 'leaseGrant') return 1;
   if (type === 'lockJoin') return (request as Request<'lockJoin'>).name.startsWith(jobPrefixes.lock) ? 1 / 2 : 0;
   if (type !== 'txn') return 0;

@@ -9,7 +9,10 @@ import type { ReplicaStatus } from '@synod/replica';
  * The log counts as long once the commands since the last snapshot reach both bounds. A shorter log replays quickly.
  */
 const longLog = { leastCommands: 10_000, commandsPerMiB: 250 };
-/** The minimum time between snapshots. It grows with the store's size, so that snapshots take about 1 % of the time. */
+/**
+ * The minimum time from the last snapshot to an early one. It grows with the store's size, so that snapshots take about
+ * 1 % of the time.
+ */
 const rest = { leastMs: 60_000, msPerMiB: 2_000 };
 
 /** Takes a snapshot when the log is long and the last snapshot is old. */

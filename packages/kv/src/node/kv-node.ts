@@ -55,7 +55,7 @@ export interface KvNodeOptions extends UpkeepOptions, QuotaOptions, Pick<Replica
 
 /**
  * One server of the store. Pass `apply`, `snapshot`, `restore` and `digest` to a replica, and the replica to `attach`.
- * Writes go through its log, and reads follow a `sync`.
+ * Writes go through its log, and linearizable reads follow a `sync`.
  */
 export class KvNode implements Omit<Backend, 'close'> {
   readonly machine = new KvMachine();
@@ -72,8 +72,8 @@ export class KvNode implements Omit<Backend, 'close'> {
   /** Where clients reach this server. It is recorded in the store, so that every server can list it. */
   clientUrl: string | undefined;
   /**
-   * Set if a majority has a different state than this server. The server then refuses all calls but `status` with this
-   * message.
+   * Set if a majority has a different state than this server, unless `onDivergence` is `warn`. The server then refuses
+   * all calls but `status` with this message.
    */
   whyDiverged: string | undefined;
   /** Listeners that are called when the server begins to refuse calls because its state has diverged. */
@@ -118,7 +118,7 @@ export class KvNode implements Omit<Backend, 'close'> {
     return this.#replica;
   }
 
-  /** The size of the store above which writes through this server are refused now. */
+  /** This server's quota, in bytes. See `Quota.bytes`. */
   get quotaBytes(): number {
     return this.quota.bytes;
   }

@@ -60,7 +60,8 @@ export class LeaseClock {
 
   /**
    * Gives other processes time to renew their leases after this server was blocked for `ms` milliseconds. Extends each
-   * such lease by `ms`, but to at most `reprieveMs` from now. A lease that lasts longer anyway is unchanged.
+   * lease that satisfies `isRenewedElsewhere` by `ms`, but to at most `reprieveMs` from now. A lease that lasts longer
+   * anyway is unchanged.
    */
   reprieve(ms: number, isRenewedElsewhere: (lease: Lease) => boolean): void {
     const latest = this.#now + reprieveMs;
@@ -83,7 +84,7 @@ export class LeaseClock {
   aged(ms: number): void {
     const now = this.#now;
     // If the log reports more time than this server has counted, deadlines may move earlier. The index cannot handle
-    // that, so it must be rebuilt. This server's own reports never cause it.
+    // that, so it must be rebuilt. This server's own reports normally do not cause that.
     if (ms > now - this.#agedAt) this.dropIndex();
     this.#agedAt = now;
   }

@@ -6,8 +6,8 @@ import { DeadlineQueue } from './deadline-queue.js';
 export class LeaseIndex {
   readonly #deadlineOf: (lease: Lease) => number;
   /**
-   * The leases of keys that were written with a `ttl`. Nobody renews these, so they are kept apart from the leases that
-   * `forEachRenewable` has to visit.
+   * The leases of keys that were written with a `ttl`. Synod's clients do not renew these, so they are kept apart from
+   * the leases that `forEachRenewable` has to visit.
    */
   readonly #ofTtlKeys: DeadlineQueue;
   readonly #renewable: DeadlineQueue;

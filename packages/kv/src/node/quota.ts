@@ -1,7 +1,8 @@
 // The sizes that a server derives from its options and its own memory.
 //
-// No server knows another's heap. Each puts its own quota into the commands that it submits, and `apply` judges a command by
-// the quota in it. So all servers judge a write alike, and a small server limits only its own clients.
+// No server knows another's heap. Each puts its own quota into the commands that it submits, and `apply` judges a
+// command by the quota in it. So all servers judge a write alike, and a small quota refuses only the writes of that
+// server's clients. The compactions that it causes apply to all servers.
 import { defaults } from '../protocol/options.js';
 import { comfortableStoreBytes, largestStoreBytes, MiB } from '../common/heap-limit.js';
 
@@ -15,7 +16,10 @@ export interface QuotaOptions {
 }
 
 export interface Quota {
-  /** Writes through this server are refused if the store would exceed this size. */
+  /**
+   * Puts, leases and locks through this server are refused if the store would exceed this size. Deletes are not, and
+   * the workers of queued jobs get some extra room (see backlog-room.ts).
+   */
   readonly bytes: number;
   /** The server compacts so that the store stays within this size, as far as the current keys allow that. */
   readonly preferredBytes: number;

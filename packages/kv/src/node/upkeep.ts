@@ -122,8 +122,9 @@ export class Upkeep {
   }
 
   /**
-   * Ends the leases that ran out while this process was blocked. Call it before each request: the code that blocked the
-   * process continues before any timer fires, and could otherwise still write under a lock whose lease has run out.
+   * On the leader, submits expiries for up to `expiriesAtOnce` leases that ran out while this process was blocked. Call
+   * it before each request: the code that blocked the process continues before any timer fires, and could otherwise
+   * still write under a lock whose lease has run out.
    */
   expireAfterStall(replica: Replica<Command, unknown>): void {
     const now = this.#server.clock.now();
@@ -158,8 +159,8 @@ export class Upkeep {
   }
 
   /**
-   * Submits all maintenance commands that are due. Failures are ignored, because the next call finds the same work due
-   * again.
+   * Submits the maintenance commands that are due, unless earlier ones are pending or the server has no majority.
+   * Failures are ignored, because the next call finds the same work due again.
    */
   #submitDue(replica: Replica<Command, unknown>): void {
     this.expireAfterStall(replica);
@@ -252,8 +253,8 @@ export class Upkeep {
   }
 
   /**
-   * Submits a compaction if one is due. Every voter compacts to stay within its own quota, but only the leader compacts
-   * to enforce `keepRevisions`.
+   * Submits a compaction if one is due, and automatic compaction is on. Every voter compacts to stay within its own
+   * quota, but only the leader compacts to enforce `keepRevisions`.
    */
   #compact(replica: Replica<Command, unknown>): void {
     const { keepRevisions } = this.#options;

@@ -15,7 +15,7 @@ const limits = {
   unreadBytes: 1 << 20,
   /** The event loop gets a turn after a stream has looked at so many changes. */
   scannedChanges: 100_000,
-  /** The most that a stream may leave unread while other streams have too much unread. */
+  /** Takes the place of `unreadBytes` while the streams together have too much unread. */
   pressedBytes: 2 << 10,
   /**
    * The fraction of the heap that the unread responses of all streams may fill. An event's real size is up to four
@@ -104,8 +104,8 @@ interface Part {
 }
 
 /**
- * The watchers of one client stream. A watcher is only a position in the store's log, so a slow one takes no memory: it
- * catches up later, or is cancelled if a compaction passes it.
+ * The watchers of one client stream. A watcher is only a position in the store's log, so events do not pile up for a
+ * slow one: it catches up later, or is cancelled if a compaction passes it.
  */
 export class WatchStream {
   readonly #source: WatchSource;

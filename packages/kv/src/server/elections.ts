@@ -27,8 +27,8 @@ export class Elections {
   constructor(port: Port) {
     this.#port = port;
     port.node.replica.on('majority', () => {
-      // The loss of the majority ends only observers. A call of Lock or Campaign keeps waiting, as in etcd, because its
-      // key cannot be deleted without a majority.
+      // The loss of the majority ends only the observers that have asked for that (see `lacksLeader`). A call of Lock
+      // or Campaign keeps waiting, as in etcd, because its key cannot be deleted without a majority.
       for (const [each, kind] of this.#open) {
         if (kind === 'observer' && lacksLeader(port, each.call)) each.end(new EtcdError('noLeader'));
       }

@@ -104,7 +104,10 @@ export class EtcdServices {
     return this.#port.turns.backlog;
   }
 
-  /** Ends all streams, so that their clients go to another server. */
+  /**
+   * Ends the streams of watches, renewals and batches, and the calls that wait for a lock or an election, so that their
+   * clients go to another server.
+   */
   close(): void {
     this.#stopProgress();
     for (const batch of this.#batches) batch.close();

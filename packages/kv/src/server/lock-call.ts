@@ -158,9 +158,9 @@ class LockCall {
 
   /**
    * Deletes the contender's key if that is safe, and resolves to whether the key is gone. Calls with the same lease
-   * share the key, and none of the others may lose a lock that it holds. A later call has rewritten the key, so the
-   * delete requires an unchanged mod revision. An earlier call may have won, so a key that it has created is deleted
-   * only while another key is ahead in the queue.
+   * share the key, and none of the others may lose a lock that it holds. A later call would have rewritten the key, so
+   * the delete requires an unchanged mod revision. An earlier call may have won, so a key that it has created is
+   * deleted only while another key is ahead in the queue.
    */
   async #withdraw(place: Place): Promise<boolean> {
     const key = this.#key;

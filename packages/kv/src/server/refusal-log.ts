@@ -34,8 +34,8 @@ export function logRefusals(node: KvNode): void {
     const refusal = machine.lastQuotaRefusal;
     const isNew = refusal !== seen;
     seen = refusal;
-    // Even without new refusals, the store counts as full until it is smaller than at the last one. That takes a
-    // compaction, because a delete only adds to the history.
+    // Even without new refusals, the store counts as full until it is smaller than at the last one. That usually takes
+    // a compaction, because a delete only adds to the history.
     const isStillFull = full.isOpen && refusal !== undefined && machine.bytes >= refusal.bytes;
     if (refusal && (isNew || isStillFull)) full.note(describe(refusal, node.heapAdvice), 'full');
     if (node.isImporting) importing.note('the store refuses requests until `synod kv import` has finished');
@@ -52,8 +52,8 @@ export function logRefusals(node: KvNode): void {
 }
 
 /**
- * Builds the log message for a write that exceeded the quota. It includes the advice about the heap, which remote
- * clients never see, because they must get etcd's exact error text.
+ * Builds the log message for a write that exceeded the quota. It includes the advice about the heap, which the error
+ * for a remote client lacks, because that must have etcd's exact text.
  */
 function describe({ bytes, cost, quotaBytes }: QuotaRefusal, heapAdvice: string | undefined): string {
   const finding = `the store holds ${bytes} bytes, and has refused a write of ${cost} more for its quota of ${quotaBytes}`;

@@ -36,8 +36,8 @@ const checks: { readonly [M in Method]?: (rights: Rights, request: Request<M>) =
 };
 
 /**
- * Checks the caller's rights to the keys that a request names. Returns the ids of the leases that it involves, whose
- * attached keys still have to be checked.
+ * Checks the caller's rights to the keys that a request names. Returns the ids of the leases whose attached keys still
+ * have to be checked. An id of 0 stands for no lease.
  */
 export function demandRequest<M extends Method>(rights: Rights, method: M, request: Request<M>): readonly bigint[] {
   return checks[method]?.(rights, request) ?? [];

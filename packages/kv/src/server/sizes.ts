@@ -9,7 +9,7 @@ import { Selection } from '../store/selection.js';
 import type { State } from '../store/state.js';
 import { maxDepth, maxWriteBytes } from '../store/validate.js';
 
-/** A request that walks over more keys counts as large, whatever it returns. */
+/** If estimating a response would walk over more keys than this, the response counts as large, whatever it holds. */
 const maxProbedKeys = 10_000;
 /** The bytes that are counted for each scanned key, so that requests which scan much and return little are queued too. */
 const scannedKeyBytes = 4;
@@ -87,8 +87,8 @@ function forEachField(message: Uint8Array, visit: (field: number, content: Uint8
 }
 
 /**
- * Estimates an upper bound on the memory of a request's response. Returns Infinity if that would mean scanning too many
- * keys.
+ * Estimates the memory of the keys, values and leases in a request's response, erring on the high side. Returns
+ * Infinity if that would mean scanning too many keys.
  */
 export function responseBytes(state: State, method: Method, request: object): number {
   if (isLockCall(method) || method === 'increment') return 0;

@@ -11,7 +11,10 @@ export const smallBytes = 64 << 10;
 export const tinyBytes = 2 << 10;
 const limits = { inFlightBytes: 16 * MiB, unreadBytes: 64 * MiB, waitingBytes: 96 * MiB };
 
-/** Small responses, large responses and large requests each have their own queue, so one kind cannot delay another. */
+/**
+ * Small responses, large responses and large requests each have their own queue, so no message queues behind one of
+ * another kind.
+ */
 export type Lane = 'small' | 'large' | 'request';
 /** A number of bytes for each kind of message. */
 type BytesByLane = Record<Lane, number>;

@@ -1,5 +1,5 @@
-// Reaches a shared store that other processes run, for the command `synod`. The attached client creates no file, and
-// never runs the store itself.
+// Reaches a shared store that other processes run, for the command `synod`. The attached client creates no file in the
+// data directory, and never runs the store itself.
 import { SynodError } from '@synod/kernel';
 import { Connection } from '@synod/rpc/internal/etcd-connection';
 import { alone } from '@synod/server/internal/alone';

@@ -13,8 +13,8 @@ const problems: Record<Displacement, string> = {
  * give out old fencing tokens again.
  *
  * The directory is polled only while the process has a lease, or waits for its store to come back. Otherwise it is
- * checked before each unary call and each new stream. An open stream needs no check, because it stays with the server
- * that it was opened to.
+ * checked before each new stream, and before a unary call unless the last check is very recent. An open stream needs no
+ * check, because it stays with the server that it was opened to.
  */
 export class OwnStore {
   readonly #listeners = new Set<() => void>();

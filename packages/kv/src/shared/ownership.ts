@@ -11,7 +11,9 @@ const pollMs = 50;
  * A process whose server has failed waits this long before it tries again, so that another process can take over first.
  */
 const afterFailureMs = 2_000;
-/** `open` warns when the store has been locked but not served for this long. */
+/**
+ * When the store has been locked but not served for this long, `open` warns, or fails if its timeout has passed too.
+ */
 const warnAfterMs = 10_000;
 
 /**
@@ -56,7 +58,10 @@ export class Ownership {
     return this.#owned?.server.node;
   }
 
-  /** Resolves once this process or another one serves the store. Rejects if this one gets the lock and cannot start. */
+  /**
+   * Resolves once this process or another one serves the store. Rejects if this one gets the lock and cannot start, or
+   * if the lock's holder does not serve in time.
+   */
   async open(timeoutMs: number = Infinity): Promise<void> {
     const { directory } = this.#options;
     const problem =

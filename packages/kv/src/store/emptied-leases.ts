@@ -5,8 +5,8 @@ import { emptiedLevel } from './commands.js';
 import type { Lease, State } from './state.js';
 
 /**
- * An emptied lease ends after `ms`, or once `leases` others have been emptied after it. Neither value may change,
- * because every release must get the same state from the same log.
+ * An emptied lease ends after `ms`, or earlier if it is the oldest of more than `leases` emptied ones. Neither value
+ * may change, because every release must get the same state from the same log.
  */
 export const emptiedLimits = { ms: 60_000, leases: 4_096 } as const;
 

@@ -10,7 +10,10 @@ interface Walker {
   leaf(node: IndexNode, start: number, end: number): boolean | void;
   /** Children with a lower rank come first. Default: the order of the keys. */
   rank?: ((child: IndexNode, place: number) => number) | undefined;
-  /** Called for each node that was not skipped, after its keys or children have been visited. */
+  /**
+   * Called for each node that was not skipped, after its keys or children have been visited. Not called once `leaf` has
+   * ended the walk.
+   */
   leave?(node: IndexNode): void;
 }
 

@@ -301,8 +301,8 @@ export class KvMachine {
   }
 
   /**
-   * Puts a contender's key into a lock's queue unless it exists, and renews its lease if asked to. The effect and the
-   * refusals equal those of a renewal followed by the transaction that `joiningOf` builds.
+   * Puts a contender's key into a lock's queue unless it exists, and renews its lease if asked to. This stands for a
+   * renewal followed by the transaction that `joiningOf` builds, except that a refused join renews nothing.
    */
   #join(request: JoinRequest, quotaBytes: number, index: number): JoinResponse | Refusal {
     const { store, leases } = this.state;

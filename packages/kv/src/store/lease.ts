@@ -43,7 +43,10 @@ export class CompactLease implements Lease {
   renewedAt: number | undefined = undefined;
   /** @internal */
   queuePlace: number | undefined = undefined;
-  /** The age that the lease had in the snapshot from which it was loaded. The age of its cohort is added to this. */
+  /**
+   * The age that the lease had in the snapshot from which it was loaded; 0 if it was granted or renewed since. The age
+   * of its cohort is added to this.
+   */
   #ownAgeMs = 0;
   /** The attached keys: a set once one has been needed, and before that the only key, or undefined for none. */
   #keys: Set<string> | string | undefined;

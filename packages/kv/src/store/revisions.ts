@@ -142,7 +142,10 @@ export class Revisions {
     else this.#index.some(span, since, step);
   }
 
-  /** Adds a change at the current revision or a later one. */
+  /**
+   * Adds a change. Commands add theirs in the order of revisions. A snapshot or an import adds older changes in the
+   * order of keys, and must then call `compact`, which drops those from `log`.
+   */
   append(change: Change): void {
     this.#log(change, this.#index.append(change));
   }

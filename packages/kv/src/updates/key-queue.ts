@@ -1,5 +1,6 @@
-// The calls that wait to change one key. They take one step at a time, all together: read the key, write it on the condition
-// that it is unchanged, and after a conflict write again. Calls that arrive meanwhile join the next step.
+// The calls that wait to change one key. They take one step at a time, together as far as they can share a write: read
+// the key, write it on the condition that it is unchanged, and after a conflict write again. Calls that arrive
+// meanwhile join the next step.
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { TtlLeases } from './ttl-leases.js';

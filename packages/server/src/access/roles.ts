@@ -25,7 +25,10 @@ export function rolesFor(
     named.get(holder.name) ?? ([...servers(), ...peers].some((id) => namesServer(holder, id)) ? peer : undefined);
 }
 
-/** Builds a client's role from its access rules. The right to change something includes the right to read it. */
+/**
+ * Builds a client's role from its access rules. `write` includes `read`, for keys and for tokens. `debit` includes
+ * `statement`, which includes `balance`.
+ */
 function clientRole(access: ClientAccess): Role {
   const { open = [], debit = [], statement = [], balance = [], read = [], write = [], tokens = {} } = access;
   const { read: readTokens = [], write: writeTokens = [] } = tokens;

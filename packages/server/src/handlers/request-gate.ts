@@ -15,8 +15,8 @@ const drainStepMs = 10;
 type Answer<P extends ServedProtocol> = P['result'] | Refusal;
 
 /**
- * The entry point for requests to the machine. It is open from the end of recovery until the stop begins, and refuses
- * requests at other times. An application extends it to build the backend of its services.
+ * The entry point for requests to the machine. It is open from the end of the server's startup until it begins to stop
+ * or fails, and refuses requests at other times. An application extends it to build the backend of its services.
  */
 export class RequestGate<P extends ServedProtocol> {
   /** The listeners for changes of the status report. */
@@ -69,7 +69,10 @@ export class RequestGate<P extends ServedProtocol> {
     this.#loop?.abandon(refusal); // every callback passed to `invoke` accepts a refusal
   }
 
-  /** Sends a command to the machine. `done` is called once, never synchronously, when the answer is durable. */
+  /**
+   * Sends a command to the machine. `done` is called once, never synchronously: with the answer when that is durable,
+   * or with an error if the gate is closed or the server ends first.
+   */
   invoke(command: P['command'], done: (result: Answer<P>) => void): void {
     if (this.#closed) return void realTime.setImmediate(done, { type: 'error', error: this.#closed });
     this.invokeWithin(command, done);

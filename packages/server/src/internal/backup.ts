@@ -125,7 +125,8 @@ export async function* recordsIn<R>(image: Image, prefix: string, codec: RecordC
  * Whether a restore or a recovery has written this store, and it has yet to bootstrap the new cluster with its peers.
  * Those peers wait for this server, so it must ignore `join` and `replacement`, which are left over from the old
  * cluster. A disk that joins a restored cluster later does not match, because it stores the generation together with
- * the cluster id.
+ * the cluster id. The exception is a disk that has taken only the generation from its peers (`#adopt` in backups.ts),
+ * and has no cluster id yet.
  */
 export function isNewlyRestored(storage: Pick<Storage, 'get'>): boolean {
   return storage.get(historyRecord.generationKey) !== undefined && storage.get(historyRecord.key) === undefined;

@@ -10,8 +10,8 @@ import { openStore, storeIn, write, type StoreConfiguration } from '../data-dire
 
 const asidePrefix = 'store.removed-';
 /**
- * How many old stores are kept after removals. The cluster has all their data, so keeping more would only fill the
- * disk.
+ * How many old stores are kept after removals. The cluster has their committed data, and keeping all of them would fill
+ * the disk.
  */
 const keptStores = 2;
 

@@ -8,7 +8,10 @@ const capacity = 10_000;
 /** The kinds of events that are logged only once. They concern the whole server, but each of its ports reports them. */
 const singleKinds: ReadonlySet<string> = new Set(['node-vulnerable']);
 
-/** A server's events. Each is written to the log, passed to the listeners, and kept in memory for a while. */
+/**
+ * A server's events. They are passed to the listeners, kept in memory for a while, and logged if their level is high
+ * enough.
+ */
 export class EventLog {
   readonly #server: NodeId;
   #log: Log | undefined;

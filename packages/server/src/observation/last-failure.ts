@@ -8,7 +8,10 @@ interface LogLine {
   readonly msg?: unknown;
 }
 
-/** The message of the last `fatal` line in a log. Returns undefined if a server has started since, or the log cannot be read. */
+/**
+ * The message of the last `fatal` line near the end of a log. Returns undefined if there is none, a server has started
+ * since, or the log cannot be read.
+ */
 export async function lastFailureIn(logFile: string): Promise<string | undefined> {
   const tail = await tailOf(logFile).catch(() => '');
   const lines = tail.split('\n').map(parseLine);

@@ -10,15 +10,16 @@ export interface LogFileOptions {
   readonly file: string;
   /** False: the file is written off the event loop, and a SIGKILL may lose its last lines. Default true. */
   readonly sync?: boolean;
-  /** The file is rotated before it grows beyond this size; 0: never. Default 16 MiB. */
+  /** Rotation begins when a line would take the file beyond this size; 0: never. Default 16 MiB. */
   readonly maxBytes?: number;
   /** How many rotated files are kept. Default 4. */
   readonly files?: number;
 }
 
 /**
- * A log file that rotates by size, to `FILE.1`, `FILE.2` and so on. Files are only renamed, and the old one is written until
- * the new one is open, so neither a kill nor a failed rotation loses a line. A link or a device is never rotated.
+ * A log file that rotates by size, to `FILE.1`, `FILE.2` and so on. Files are only renamed, and the old one is written
+ * until the new one is open, so an interrupted or failed rotation does not itself lose a line. A link or a device is
+ * never rotated.
  */
 export class LogFile {
   /** Returns the path of a log file by its age: 0 is the current file, 1 is the last rotated one, and so on. */

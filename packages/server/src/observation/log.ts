@@ -30,9 +30,9 @@ export interface Log {
 }
 
 /**
- * Opens a log of JSON lines. Each is written before the logging call returns, so a SIGKILL loses none. On a full disk,
- * lines are buffered until a later write succeeds: a full log does not stop the server. Throws `DataDirectoryError` if
- * the file cannot be opened.
+ * Opens a log of JSON lines. Unless `sync` is false, each is written before the logging call returns, so a SIGKILL
+ * loses none. On a full disk, up to `maxBufferedBytes` of lines are buffered until a later write succeeds: a full log
+ * does not stop the server. Throws `DataDirectoryError` if the file cannot be opened.
  */
 export function openLog({ level = 'info', console = false, ...options }: LogOptions): Log {
   const destination = openFile(options);

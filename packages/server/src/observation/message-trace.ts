@@ -15,7 +15,7 @@ interface Describer<P extends ServedProtocol> {
   readonly narrator?: Narrator<P>;
 }
 
-/** Reports the messages to and from peers to its listeners. Costs nothing while there are none. */
+/** Reports the messages to and from peers to its listeners. Costs almost nothing while there are none. */
 export class MessageTrace<P extends ServedProtocol> {
   readonly listeners = new Listeners<TracedMessage>();
   readonly #self: NodeId;

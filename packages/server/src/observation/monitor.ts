@@ -92,8 +92,8 @@ export class Monitor {
   }
 
   /**
-   * Warns of discovered servers with this cluster's name but another id. They are not peers, so nothing else in the
-   * status shows them.
+   * Warns of discovered servers with this cluster's name but another id. They are not peers, so the status does not
+   * list them under `peers`, and `otherHistoryPeers` gives only their number.
    */
   get #otherHistoryWarning(): string | undefined {
     if (!this.#application.dynamic?.instances) return undefined;

@@ -1,6 +1,6 @@
 // Explains to the operator why a server has not been admitted to its cluster yet, and what to do about it. The
-// explanation suits every kind of server, because it uses only what the servers have said about their disks in the
-// handshakes of their links.
+// explanation suits every kind of server, because it needs no state of the application. It rests on the server's
+// options, its missing links, and what the servers have said about their disks in the handshakes of their links.
 import type { HistoryClaim, NodeId } from '@synod/kernel';
 
 export interface Wait {

@@ -3,7 +3,8 @@ import type { DiscoveryPorts, OwnState, Sighting } from './model.js';
 import type { Survey } from './survey.js';
 
 /**
- * After a member's link was refused, that member blocks a bootstrap for this long. A live one dials again every second.
+ * After a member's link was refused, this instance does not bootstrap a cluster for this long. A live member dials
+ * again every second.
  */
 const callerMs = 5_000;
 
@@ -11,12 +12,13 @@ const callerMs = 5_000;
  * Decides which cluster an instance with an empty disk may join, and when it must not bootstrap a new one.
  *
  * Platforms reuse addresses. Say that S1 of staging still dials an address that now belongs to the empty S2 of
- * production, and both clusters have the same name. S2 must not join S1, so it trusts only the members that its own
- * `discover` lists.
+ * production, and both clusters have the same name. S2 must not join S1, so it joins only a cluster to which its own
+ * `discover` has led, or which it has agreed to bootstrap.
  */
 export class ClusterChoice {
   /**
-   * Whether a member of a cluster has ever answered at an address from `discover`, even if it then refused the link.
+   * Whether a member of a cluster has answered at an address from `discover` while this instance was empty, even if it
+   * then refused the link.
    */
   hasMetMember = false;
   readonly #ports: DiscoveryPorts;

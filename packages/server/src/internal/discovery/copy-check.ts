@@ -3,8 +3,8 @@ import type { DiscoveryPorts, InstanceDescription, OwnState, Sighting } from './
 import type { Survey } from './survey.js';
 
 /**
- * How long a cluster's only voter waits for a failing `discover` before it serves anyway. An outage of DNS must not
- * keep it down.
+ * How long an instance waits for the first result of `discover`, and a cluster's only voter for a successful one,
+ * before it serves anyway. An outage of DNS must not keep it down.
  */
 const discoverWaitMs = 10_000;
 
@@ -27,7 +27,10 @@ const advice =
  */
 export class CopyCheck {
   phase: InstanceDescription['phase'] = 'checking';
-  /** Why this instance must not serve, as a message for the operator. Undefined once it serves. */
+  /**
+   * Why this instance must not serve, as a message for the operator. Undefined before the first `review`, and while it
+   * serves.
+   */
   problem: string | undefined;
   readonly #ports: DiscoveryPorts;
   readonly #survey: Survey;
@@ -83,14 +86,14 @@ export class CopyCheck {
     if (lookup.type === 'listed') return undefined;
     if (this.#ports.clock.now() - this.#startedAt >= discoverWaitMs) return undefined;
     if (lookup.type !== 'failed') return 'discover has not answered yet';
-    // Only a cluster's only voter must wait. Any other instance needs peers to serve, and they refuse a second copy of
-    // its disk.
+    // After a failed lookup, an instance must keep waiting if it is its cluster's only voter. Any other instance needs
+    // peers to serve, and they refuse a second copy of its disk.
     return own.isSoleVoter ? `discover has failed: ${lookup.reason}` : undefined;
   }
 
   /**
-   * Whether `copy` should serve instead of this instance. The longer log wins, so that no write is lost. On a tie, the
-   * earlier start wins.
+   * Whether `copy` should serve instead of this instance. The longer log wins, because the shorter one lacks some of
+   * its writes. On a tie, the earlier start wins.
    */
   #isOutrankedBy(copy: Sighting, own: OwnState): boolean {
     if (copy.height !== own.height) return copy.height > own.height;

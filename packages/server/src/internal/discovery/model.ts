@@ -18,7 +18,7 @@ export type Reply =
 
 /** The facts about an instance's replicated log that discovery needs. */
 export interface LogState extends Pick<InstanceDescription, 'height' | 'isSoleVoter' | 'mostVoters' | 'hasMajority'> {
-  /** Whether this instance has no data yet, but has met a member of an existing cluster at some time. */
+  /** Whether this instance has learned, while it had no data, that its cluster exists already. */
   readonly knowsCluster: boolean;
   /**
    * The disks of the initial members with which this instance has agreed to bootstrap a cluster. Empty if there is no
@@ -48,8 +48,8 @@ export interface DiscoveryResult {
    */
   readonly whySuperseded: string | undefined;
   /**
-   * Whether a member of a cluster with the same name has ever answered. If so, this instance must never bootstrap a
-   * cluster.
+   * Whether a member of a cluster with the same name has answered at an address from `discover` while this instance was
+   * empty. If so, this instance must never bootstrap a cluster.
    */
   readonly hasMetMember: boolean;
   /** The largest number of voters that the cluster has had at once, according to the discovered members. */
@@ -94,7 +94,7 @@ export interface DiscoveryPorts {
    */
   found(result: readonly NodeId[] | string, findings: DiscoveryResult): void;
   /**
-   * Reports a split brain: `peer` accepts writes under this cluster's name that this server will never see. Called
+   * Reports a split brain: `peer` may accept writes under this cluster's name that this server will never see. Called
    * repeatedly while that lasts.
    */
   otherHistory(peer: NodeId, reason: string): void;
