@@ -73,8 +73,8 @@ export function sizeOfEntries<T>(entries: readonly Entry<T>[], codec: ValueCodec
 }
 
 /**
- * Caches the bytes that a block's hash covers. A block is stored twice, as accepted and as committed, and encoding a
- * hundred thousand entries takes longer than hashing them. Blocks are immutable.
+ * Caches the bytes that a block's hash covers. A block is usually stored twice, as accepted and as committed, and
+ * encoding a hundred thousand entries takes longer than hashing them. Blocks are immutable.
  */
 const contents = new WeakMap<Block<unknown>, Uint8Array>();
 

@@ -176,8 +176,8 @@ export class Consensus<T> {
   }
 
   /**
-   * Numbers a request for a round that begins after now, and so sees everything appended so far. Such a round ends with
-   * a `LocalCoverage.asked` at least as high. Start the round with `requestRound`.
+   * Numbers a request for a round that begins after now, and so sees everything appended so far. A round whose
+   * `LocalCoverage.asked` is at least this number is such a round. Start the round with `requestRound`.
    */
   nextRequestNumber(): number {
     return this.#proposer.shared.ask();
@@ -251,9 +251,9 @@ export class Consensus<T> {
   }
 
   /**
-   * Requests one round led by this server. `Application.ended` reports how it ends. `gather` names the servers whose
-   * logs the round must gather. Without it, the round waits for a quorum, and for a limited time for the other
-   * connected servers.
+   * Requests one round, which this server leads unless a peer's round or block ends the request first.
+   * `Application.ended` reports how it ends. `gather` names the servers whose logs the round must gather. Without it,
+   * the round waits for a quorum, and for a limited time for the other connected servers.
    */
   requestRound(gather: readonly NodeId[] | undefined, effects: PaxosEffects<T>, now: Time): void {
     this.#proposer.requestRound(gather, effects, now);
@@ -391,8 +391,8 @@ export class Consensus<T> {
   }
 
   /**
-   * Whether a round ended without this server's log, because its promise came too late. Later rounds of others would
-   * end the same way, so it must lead one itself, or its entries would never be committed.
+   * Whether a round ended without this server's log, because its promise came too late. Later rounds of others may end
+   * the same way, so it must lead one itself, or its entries might never be committed.
    */
   #isLeftOut(message: PaxosMessage<T>): boolean {
     if ((message.type !== 'commit' && message.type !== 'withdraw') || !message.survey) return false;
@@ -409,8 +409,8 @@ export class Consensus<T> {
   }
 
   /**
-   * Handles a peer's confirmation of this disk. A server ignores status messages and leads no round until its disk is
-   * admitted, so on admission it sends its status to its peers, and starts any round that was requested.
+   * Handles a peer's confirmation of this disk. A new server ignores status messages and leads no round until its disk
+   * is admitted, so on admission it sends its status to its peers, and starts any round that was requested.
    */
   #acquainted(
     from: NodeId,

@@ -38,7 +38,7 @@ export interface PromiseMessage<T> {
   readonly ballot: Ballot;
   readonly height: number;
   readonly accepted: { readonly ballot: Ballot; readonly block: Block<T> } | undefined;
-  /** The oldest entries of the local log, up to the gather limit. */
+  /** The oldest entries of the local log, up to the gather limit. Empty if `accepted` is set. */
   readonly log: readonly Entry<T>[];
   /** Whether the local log holds more entries than fit into `log`. */
   readonly more: boolean;
@@ -104,7 +104,8 @@ export interface RoundCoverage {
 
 /**
  * The block with this hash is chosen at this height. A server that does not hold that block fetches it. `next` names
- * the waiting server that should lead the next round. The others give it time, but safety does not depend on that.
+ * the server that should lead the next round, which may be the sender. The others give it time, but safety does not
+ * depend on that.
  */
 export interface Commit {
   readonly type: 'commit';
@@ -119,7 +120,10 @@ export interface Commit {
   readonly survey: RoundCoverage | undefined;
 }
 
-/** The proposer of `ballot` ends without a block: nobody needs to wait for it. */
+/**
+ * The proposer of `ballot` ends without a block: nobody needs to wait for it. A server also sends this, with a Commit's
+ * ballot, to decline the turn to lead that the Commit gave it.
+ */
 export interface Withdraw {
   readonly type: 'withdraw';
   readonly ballot: Ballot;
@@ -143,7 +147,7 @@ export interface Status {
   readonly answer?: { readonly poll: number; readonly hasAccepted: boolean } | undefined;
 }
 
-/** Asks for committed blocks from `height` on. A sender that is far behind gets a snapshot instead. */
+/** Asks for committed blocks from `height` on. A sender that is far behind may get a snapshot instead. */
 export interface Fetch {
   readonly type: 'fetch';
   readonly ballot: Ballot;

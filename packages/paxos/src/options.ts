@@ -4,7 +4,10 @@ import type { Member } from './membership/member.js';
 import type { PaxosMessage } from './messages.js';
 import type { PaxosRecord } from './encoding/records.js';
 
-/** The timeouts and intervals of the protocol, all in milliseconds. */
+/**
+ * The timeouts and intervals of the protocol, all in milliseconds. A proposer lengthens `resendMs`, `gatherMs`,
+ * `turnMs`, `roundTimeoutMs` and `noQuorumMs` while a quorum answers slowly.
+ */
 export interface Timing {
   /**
    * A Prepare or Accept is resent after this time to the servers that have not answered. The interval then doubles, up
@@ -24,8 +27,9 @@ export interface Timing {
   /** After a block, how long to wait for the ballot of the server that is to lead next. */
   readonly turnMs: number;
   /**
-   * A round fails with `no-quorum` if no quorum has answered for this long. It should exceed `roundTimeoutMs` plus
-   * `backoffMaxMs`, so that a proposer which has waited for a rival still has time for its own attempt.
+   * A round fails with `no-quorum` if no quorum has answered for this long; `silentMs` applies instead if all its
+   * requests name the servers to gather from. It should exceed `roundTimeoutMs` plus `backoffMaxMs`, so that a proposer
+   * which has waited for a rival still has time for its own attempt.
    */
   readonly noQuorumMs: number;
   /** A round fails with `silent` if a server whose log it must gather has not answered for this long. */
@@ -60,17 +64,20 @@ export interface Limits {
   /** The most entries of a local log that one Promise carries. Longer logs take several rounds. */
   readonly gatherEntries: number;
   /**
-   * The most entries in one page of blocks for a peer that catches up. A page holds at least one block, whatever its
-   * size.
+   * The most entries in one page of blocks for a peer that catches up. A page's first block is included even if it has
+   * more.
    */
   readonly pageEntries: number;
   /**
    * The approximate limit in bytes for a Promise or a page of blocks, and the limit for one value of a replicated log.
    * A block can be several times as large, because it combines the Promises of all servers. A message that takes longer
-   * to send than a round lasts is resent for ever.
+   * to send than a round lasts may be resent again and again.
    */
   readonly messageBytes: number;
-  /** A server that lacks more entries than this is sent a snapshot instead of pages. */
+  /**
+   * A server that lacks more entries than this is sent a snapshot instead of pages, if the application provides one and
+   * that server is not a replacement that waits for admission.
+   */
   readonly snapshotEntries: number;
 }
 
@@ -158,8 +165,8 @@ export interface Application<T> {
    */
   reconcile?(entries: readonly Entry<T>[]): readonly Entry<T>[];
   /**
-   * Called when a round has ended or the chain has grown. Both clear the pending requests, so call `requestRound` if
-   * another round is needed.
+   * Called when a round that `requestRound` asked for has ended, or when the chain has grown. Both clear the pending
+   * requests, so call `requestRound` if another round is needed.
    */
   ended(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void;
 }
@@ -187,8 +194,14 @@ export interface ConsensusOptions<T> {
   readonly limits?: Partial<Limits>;
   /** Makes an empty disk wait until a block names it as the disk of `self`. It has no effect on an admitted disk. */
   readonly replacement?: boolean;
-  /** Called for every replaced server: at the start, and when a block replaces it, before that block is durable. */
+  /**
+   * Called for every replaced server: at the start, and when a block or snapshot brings its replacement, before that is
+   * durable.
+   */
   readonly onMember?: (server: NodeId, member: Member) => void;
-  /** Called with this server's disk: at the start, and when a block names it. */
+  /**
+   * Called with this server's disk: at the start, after a block that replaces any server, and on a snapshot. The disk
+   * may be unchanged.
+   */
   readonly onDisk?: (disk: OwnDisk) => void;
 }

@@ -56,8 +56,8 @@ export interface LogProtocol<T> {
 
 export interface ReplicatedLogOptions<T> extends Omit<ConsensusOptions<T>, 'application'> {
   /**
-   * Receives every block once, in order, when it is committed. Blocks from before a restart are not repeated: get them
-   * with `read` (the package's README shows how).
+   * Receives every block once, in order, when it is committed, except those that a snapshot skips (see `state`). Blocks
+   * from before a restart are not repeated: get them with `read` (the package's README shows how).
    */
   readonly onBlock?: (block: Block<T>) => void;
   /**
@@ -110,8 +110,8 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
   readonly #consensus: Consensus<T>;
   readonly #replacing = new Replacing();
   /**
-   * The appends that are not in the local log yet. They enter it with this server's next promise, and so share that
-   * promise's disk write.
+   * The appends that are not in the local log yet. They enter it with this server's next promise that carries the log,
+   * and so share that promise's disk write.
    */
   readonly #unlogged: { readonly id: OperationId; readonly value: T }[] = [];
   /** The appends since this process started that are in the local log and wait to be committed, by sequence number. */

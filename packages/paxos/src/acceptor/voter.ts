@@ -3,8 +3,8 @@
 //
 // Safety depends on that rule, because an acceptor forgets its vote once the height is committed. Say that S1 has
 // committed block 5, and S2, which missed it, prepares height 5. A promise from S1 would report no accepted block, so
-// S2 could get a different block 5 chosen. S1 therefore refuses, and sends the committed block instead. A request above
-// the open height is kept until this server has caught up.
+// S2 could get a different block 5 chosen. S1 therefore refuses, and sends the committed block instead. The latest
+// request above the open height is kept while this server catches up.
 import { invariant, type NodeId, type Time } from '@synod/kernel';
 import { transferMs } from '@synod/kernel/internal/transfer-time';
 import { sameBallot } from '../ballot.js';

@@ -14,7 +14,8 @@ interface Sources<T> {
 
 /**
  * Answers with a page of blocks, or with a snapshot if the sender is far behind or asks for blocks that this server
- * lacks. A sender that needs every block gets blocks, or else an empty page, after which it asks another server.
+ * lacks. If the sender needs every block, or the application has no snapshot to give, the answer is a page even then.
+ * It is empty if this server lacks the first block, and the sender's request then times out.
  */
 export function answerToFetch<T>(
   fetch: Fetch,

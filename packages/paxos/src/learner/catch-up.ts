@@ -60,7 +60,10 @@ export class CatchUp<T> {
     if (page.height > this.#chain.height) this.fetch(from, page.height, ballot, effects, now);
   }
 
-  /** A snapshot was adopted. The blocks above it are fetched when a peer reports a greater height. */
+  /**
+   * Ends the pending request to a peer that has sent a snapshot. The blocks above the snapshot are fetched when a peer
+   * reports a greater height.
+   */
   skipped(from: NodeId): void {
     if (this.#fetching?.from === from) this.#fetching = undefined;
   }

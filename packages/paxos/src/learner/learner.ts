@@ -83,7 +83,8 @@ export class Learner<T> {
   }
 
   /**
-   * Appends committed blocks from a peer, in order. It skips those that the chain already holds, and stops at a gap.
+   * Appends committed blocks from a peer, in order. It skips those that the chain already holds, and stops at a gap, or
+   * after a block that replaces this disk.
    */
   adopt(blocks: readonly Block<T>[], effects: PaxosEffects<T>, now: Time): void {
     const before = this.#chain.height;

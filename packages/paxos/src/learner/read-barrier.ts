@@ -36,7 +36,8 @@ interface Poll {
  * heights and accepted blocks, and has passed once a majority had neither committed nor accepted a block above its
  * own height: a chosen block was accepted by a majority, and any two majorities share a server.
  *
- * A poll writes nothing. The usual catch-up fetches the missing blocks, and only an undecided one takes a round.
+ * A poll writes nothing. The usual catch-up fetches the missing blocks. A round is requested if a block stays
+ * undecided, or if a silent peer may run a release that ignores polls.
  */
 export class ReadBarrier<T> {
   readonly #context: BarrierContext<T>;

@@ -18,7 +18,7 @@ interface OpenRun<T> {
 
 /**
  * The local log on disk. Each key has a cost in the store, so entries that are appended at the same time, in one turn
- * of the kernel's loop, share one record, called a *run*.
+ * of the kernel's loop, share one record, called a *run*, until it is full.
  *
  * Each append puts the whole run so far, so no step depends on a later one to be durable. When the loop stores several
  * steps together, it writes only the last version of the record.

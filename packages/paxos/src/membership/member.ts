@@ -1,4 +1,7 @@
-/** The disk and address of a replaced server for every height above `height`, according to the chain. */
+/**
+ * The disk and address of a replaced server for the heights above `height`, up to its next replacement, according to
+ * the chain.
+ */
 export interface Member {
   /** The height of the block that replaced the server. */
   readonly height: number;

@@ -7,8 +7,9 @@ import { paxosKeys } from '../encoding/records.js';
 
 /**
  * The members of the cluster. Their names never change; a *replacement* gives a name a new disk and address, starting
- * with the block that carries it. Requested changes are kept until a block holds them, and are proposed one at a time
- * in this server's fresh rounds.
+ * with the block that carries it. Requested changes are kept in memory, and this server proposes them one at a time in
+ * its new blocks. A request is dropped once any replacement of that server is committed, or when a round finds no
+ * majority (`giveUp`).
  */
 export class Membership<T> {
   readonly #self: NodeId;
@@ -69,7 +70,7 @@ export class Membership<T> {
     return this.validate(change);
   }
 
-  /** Returns the member if the chain already holds this change. Otherwise keeps the change until a block holds it. */
+  /** Returns the member if the chain already holds this change. Otherwise adds the change to the pending ones. */
   want(change: Change): Member | undefined {
     const standing = this.standing(change);
     if (standing) return standing;

@@ -4,7 +4,7 @@ import { isMajority } from './model.js';
 
 /** The timeout grows to at most this multiple of `electionMs`. */
 const longest = 16;
-/** A timeout is set to this multiple of the delay that it must allow for. */
+/** Within its bounds, the timeout is set to this multiple of the delay that it must allow for. */
 const margin = 3;
 /**
  * After this many election timeouts without a change, the timeout shrinks to what the longest delay in that period
@@ -14,7 +14,8 @@ const remembered = 5;
 
 /**
  * Adapts `Context.timeoutMs` to the delays of this server's writes and of round trips to a majority, so that slow disks
- * or a slow network do not depose one leader after another. A leader that fails lengthens neither.
+ * or a slow network do not depose one leader after another. The failure of a leader makes neither of these delays
+ * longer.
  */
 export class Backoff {
   readonly #context: Context;

@@ -5,11 +5,12 @@ import { sizeOf, type Block, type Manifest } from './model.js';
 import { notForElection, type Body } from './protocol.js';
 import type { Draft } from './snapshots.js';
 
-/** How often a chunk is asked for before the download is given up. */
+/** The most times that a chunk is asked for before the download is given up. */
 const pullAttempts = 8;
 /**
- * A page holds at least this many blocks, even if they are full. The leader commits one block in each round trip, and a server
- * that is behind fetches one page in each. With one block in a page, that server would stay behind for as long as the load lasts.
+ * A page is not cut off for its size before it holds this many blocks. It holds fewer if the log ends first. The leader
+ * commits one block in each round trip, and a server that is behind fetches one page in each. With one block in a page,
+ * that server would stay behind for as long as the load lasts.
  */
 const leastPageBlocks = 4;
 
@@ -88,7 +89,10 @@ export class CatchUp {
     request.waitsFrom = Math.max(request.waitsFrom, now);
   }
 
-  /** Gives up on a late answer. The next message from a peer that is ahead starts a new request. */
+  /**
+   * Handles a late answer: asks for a snapshot's chunk again, or gives the request up. In the latter case, the next
+   * message from a peer that is ahead starts a new request.
+   */
   tick(): void {
     const { now, timeoutMs, log, linked } = this.#context;
     if (

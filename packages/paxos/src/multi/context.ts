@@ -28,8 +28,8 @@ export class Context implements Step {
   /** A peer is forgotten when its link goes down. */
   readonly peers = new Map<NodeId, Peer>();
   /**
-   * The disks that this process has seen leave the membership. A delayed request to join must not bring one of them
-   * back.
+   * The disks that this process has seen leave the membership, up to the latest `maxFormerDisks`. A delayed request to
+   * join must not bring one of them back.
    */
   readonly formerDisks = new Set<string>();
   now: Time;

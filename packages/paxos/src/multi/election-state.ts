@@ -13,7 +13,9 @@ export interface Route {
   readonly via: NodeId;
 }
 
-/** A pre-vote: the server asks its peers again and again whether they would vote for it. That changes nothing on them. */
+/**
+ * A pre-vote: the server asks its peers again and again whether they would vote for it. Their answers do not bind them.
+ */
 export interface PreVote {
   /** An answer to a probe from before this time is out of date. */
   readonly since: Time;

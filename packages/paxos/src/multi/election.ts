@@ -33,7 +33,10 @@ export class Election {
   #suspectAt: Time;
   /** The election timeout from which `#suspectAt` was computed. */
   #waitMs = Infinity;
-  /** The highest ballot that a peer has named. The next ballot of this server must exceed it, or it would be refused. */
+  /**
+   * The highest ballot that a peer has reported as promised, in a nack or in the answer to a probe. The next ballot of
+   * this server must exceed it, or it would be refused.
+   */
   #highest: Ballot = noBallot;
   /** Peers that reach the leader through this server, and when they last probed. */
   readonly #dependents = new Map<NodeId, Time>();
@@ -371,7 +374,7 @@ export class Election {
     });
   }
 
-  /** Phase 1a, with a ballot above all that this server knows of. */
+  /** Phase 1a, with a ballot that exceeds this server's promise, the promises that peers have reported, and `above`. */
   #becomeCandidate(above = noBallot): void {
     const { self, log, now } = this.#context;
     const ballot = { round: Math.max(log.promised.round, this.#highest.round, above.round) + 1, server: self };

@@ -3,8 +3,8 @@
 // Paxos relies on an acceptor to remember its promises. A server that returns on an empty disk has forgotten them, so a
 // vote must be tied to a disk, and not only to an id. A *founder* is one of the cluster's initial members. Its disk is
 // admitted once a majority of the other founders has recorded it. If S1 later returns on an empty disk, any such
-// majority includes a server that knows the first disk, and S1 stops. Every other disk is admitted by a block that
-// names it.
+// majority includes a server that knows the first disk, and S1 stops. Identical instances agree on their founders'
+// disks instead (`instances/founding.ts`). A later disk is admitted by a block that names it.
 import { invariant, quorumSize, SynodError, type ClusterView, type NodeId } from '@synod/kernel';
 import { checkTransition } from '@synod/kernel/internal/transitions';
 import { newIdentity } from '../membership/disk-registration.js';
@@ -101,7 +101,10 @@ export class Identity {
     this.#recorded.set(id, disk);
   }
 
-  /** Throws `SynodError` if this disk is no longer a member, or if the options name other founders. */
+  /**
+   * Throws `SynodError` if this disk is no longer a member, or if the options name other founders while the membership
+   * is still the initial one.
+   */
   recovered(): void {
     if (this.end) throw this.end;
     const { options, log } = this.#context;
@@ -208,7 +211,7 @@ export class Identity {
     this.#admit(0);
   }
 
-  /** Asks to be admitted: a founder by the other founders, and any other disk by the leader. */
+  /** Asks to be admitted: a founder by the other founders, and a disk with the option `join` by the leader. */
   announce(): void {
     const { linked, options } = this.#context;
     if (this.#isFounder) this.#introduce();
@@ -316,7 +319,10 @@ export class Identity {
     if (asked.length > 0) this.#context.send(asked, { type: 'introduce', founders: this.founders });
   }
 
-  /** Records the disk of another founder, unless it has one on record. Returns the one that is on record afterwards. */
+  /**
+   * Records the disk of another founder, normally only if none is on record for it. Returns the one that is on record
+   * afterwards.
+   */
   #record(id: NodeId, { disk, since }: Sender): string {
     const recorded = this.#recorded.get(id);
     if (recorded === disk) return disk;

@@ -1,5 +1,6 @@
 // The leader of Multi-Paxos. `Election` has run phase 1 for all heights at once, so each block needs only phase 2. One block is
-// in flight at a time, and the batches that arrive meanwhile share the next one. Reads are in `leader-reads.ts`.
+// in flight at a time, and the batches that arrive meanwhile share the next one, as far as they fit. Reads are in
+// `leader-reads.ts`.
 //
 // After each move of the head, the machine calls `advanced`, and ends this leadership if the members have changed. The
 // assertions rely on that.
@@ -14,7 +15,10 @@ import { Reconfiguration } from './reconfiguration.js';
 
 /** Followers without a batch in a block hear of its commit this much later, unless the next block comes first. */
 const announceMs = 5;
-/** A leader is slow if its delay is more than `factor` times that of a follower, plus `marginMs`, for `ticks` ticks. */
+/**
+ * A leader is slow if its delay is more than `factor` times that of a follower, plus `marginMs`. A counter rises with
+ * each slow tick and falls with each other one. When it reaches `ticks`, the leader hands over.
+ */
 const slow = { factor: 3, marginMs: 10, ticks: 8 };
 
 interface Follower {
@@ -107,7 +111,10 @@ export class Leader {
     if (memberOf(this.config, message.batch.origin)?.since === message.since) this.#queue.push(message);
   }
 
-  /** Calls `done` with the committed height, once a majority has confirmed this ballot after the call. */
+  /**
+   * Calls `done` with the committed height, once a majority has confirmed this ballot after the call and any block from
+   * an earlier leader is committed. If the leadership ends first, `done` is not called.
+   */
   read(done: (height: number) => void): void {
     this.#reads.add(done);
   }
@@ -150,8 +157,8 @@ export class Leader {
   }
 
   /**
-   * Called at the end of each turn of the kernel's loop, so that the batches that arrived in it share one block, and
-   * the reads one heartbeat.
+   * Called at the end of a turn of the kernel's loop if `hasWork` is true, so that the batches that arrived in it share
+   * one block, and the reads one heartbeat.
    */
   turn(): void {
     if (!this.#proposal) this.#proposeNext();
@@ -250,9 +257,9 @@ export class Leader {
   }
 
   /**
-   * Takes the batches for the next block from the queue. It drops duplicates and batches from before their server's
-   * restart, and sets aside one whose predecessor is missing. So each batch is committed at most once, and in its
-   * server's order.
+   * Takes the batches for the next block from the queue. It drops duplicates and batches that one from a later start of
+   * their server has overtaken, and sets aside one whose predecessor is missing. So each batch is committed at most
+   * once, and in its server's order.
    */
   #takeBatches(): Batch[] {
     const { log, now, tuning } = this.#context;

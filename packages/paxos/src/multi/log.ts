@@ -17,8 +17,9 @@ const runBytes = 64 << 10;
  * The committed blocks, and the acceptor for the height after them. A server votes only for that one height, so it
  * has accepted nothing above it, and one promise covers all heights to come.
  *
- * A block is written once, when it is accepted. Its commit goes with the next write: after a crash before that, the
- * server has an accepted block again, and any leader will choose the same one.
+ * A block is written when it is accepted, or at its commit if this server has not accepted it. The commit of an
+ * accepted block goes with the next write: after a crash before that, the server has an accepted block again, and any
+ * leader will choose the same one.
  */
 export class Log {
   head: Head;
@@ -53,8 +54,8 @@ export class Log {
   }
 
   recover({ head, promised, accepted, applied }: MultiRecord<'log'>): void {
-    // Until the membership first changes, the initial members and their addresses come from the options, and not from
-    // the disk.
+    // Until the membership first changes, the initial members and their addresses come from the options, if this server
+    // is configured as one of them. Otherwise they come from the disk.
     const config = head.config.height === 0 && this.head.config.members.length > 0 ? this.head.config : head.config;
     this.head = { ...head, config };
     this.promised = promised;
@@ -118,7 +119,10 @@ export class Log {
     return this.#floor;
   }
 
-  /** Moves the head to that of an installed snapshot. */
+  /**
+   * Moves the head to that of an installed snapshot, or to the first head of a cluster that instances have
+   * bootstrapped.
+   */
   skipTo(head: Head): void {
     this.head = head;
     this.accepted = undefined;

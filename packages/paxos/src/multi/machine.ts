@@ -124,7 +124,10 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     return effects;
   }
 
-  /** A disk whose membership has ended fails every command, and stops its server once that end is durable. */
+  /**
+   * A disk whose membership has ended fails every command, and stops its server once that end is durable and the option
+   * `mayStop` allows it.
+   */
   #refuse(input: Input<MultiProtocol>, end: SynodError): void {
     const isStopEcho = input.kind === 'deliver' && input.message.type === 'echo' && input.message.at === stopEchoAt;
     if (isStopEcho) this.#isEndDurable = true;

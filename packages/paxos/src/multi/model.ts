@@ -15,7 +15,10 @@ export interface Batch {
   readonly data: Uint8Array;
 }
 
-/** `joining`: has no vote yet, and gets one when it has caught up. `learner`: stays without a vote. */
+/**
+ * `joining`: has no vote yet, and gets one when it has caught up. `learner`: has no vote, and gets none merely by
+ * catching up. Among identical instances, the leader gives vacant votes to learners.
+ */
 export type Role = 'voter' | 'joining' | 'learner';
 
 /** A server of the cluster. */

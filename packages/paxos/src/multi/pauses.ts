@@ -4,8 +4,8 @@ import type { Step } from './step.js';
 /** A tick that is later than this shows that the event loop was blocked. */
 const lateMs = 20;
 /**
- * A pause of this process counts as silence of its peers for at most this share of the election timeout. A busy process
- * thus gets several chances to read their messages before it suspects them.
+ * A pause of this process, unless it exceeds `outageMs`, counts as silence of its peers for at most this share of the
+ * election timeout. A busy process thus gets several chances to read their messages before it suspects them.
  */
 const countedShare = 1 / 4;
 /**
@@ -26,7 +26,7 @@ export class Pauses {
     this.#steppedAt = step.now;
   }
 
-  /** Whether the process has missed a tick within the last election timeout. */
+  /** Whether the process has missed a tick within the last `electionMs`. */
   get isBusy(): boolean {
     return this.#step.now - this.resumedAt < this.#step.tuning.electionMs;
   }

@@ -116,7 +116,7 @@ interface Bodies {
   pledge: Pledge & { address: string; stance: 'waits' | 'consents' | 'founds' };
   /**
    * An instance reports its phase and address to the leader, while it starts or stops, or while the membership has
-   * another address for it.
+   * another address for it. It also reports to each newly connected peer, and to all peers while it stops.
    */
   presence: { session: number; address: string; phase: Phase };
   /**
@@ -137,7 +137,8 @@ export type Message<T extends keyof Bodies = keyof Bodies> = Body<T> & { readonl
 export interface MultiProtocol {
   command:
     /**
-     * Appends a batch, and retries until it is committed or abandoned. The ticket becomes the batch's sequence number.
+     * Appends a batch, and retries until it is committed or abandoned, or this disk's admission changes or ends. The
+     * ticket becomes the batch's sequence number.
      */
     | ({ readonly type: 'append'; readonly ticket: number } & Pick<Batch, 'count' | 'hasIds' | 'data'>)
     | { readonly type: 'change'; readonly ticket: number; readonly change: Change }
@@ -187,7 +188,7 @@ export interface MultiProtocol {
     | { readonly type: 'resign'; readonly isRevoked: boolean }
     /** Hands the leadership to a voter. Does nothing unless this server leads and reaches it. */
     | { readonly type: 'handOver'; readonly to: NodeId }
-    /** Hands the leadership over, and never seeks it again. */
+    /** Hands the leadership over if another voter is in reach, and does not seek it again until a restart. */
     | { readonly type: 'retire' };
   result:
     /**
@@ -230,7 +231,10 @@ export interface MultiOptions {
   readonly instance?: { readonly voters: number; readonly removeAfterMs: number; readonly found: boolean } | undefined;
   /** @internal While this is false, an instance neither seeks to lead nor becomes ready: a copy of it may be serving. */
   readonly mayServe?: (() => boolean) | undefined;
-  /** @internal While this is true, the server gives no peer its snapshot, and leads only if no other voter can. */
+  /**
+   * @internal While this is true, the server gives no peer its snapshot, and as the leader it hands over to a healthy
+   * voter if there is one.
+   */
   readonly hasDiverged?: (() => boolean) | undefined;
   /**
    * @internal While this returns false, a server whose membership has ended fails commands, but does not stop yet. It
@@ -247,8 +251,8 @@ export interface MultiOptions {
   /** Unix time in milliseconds. It is only stamped on blocks; no decision depends on it. */
   readonly wallClock: () => number;
   /**
-   * Returns the height of the last block that the application has applied. A server is made a voter only once its
-   * application has caught up.
+   * Returns the height of the last block that the application has applied. A member without a vote is promoted only
+   * once its application has applied the last change of membership, and needs no snapshot.
    */
   readonly applied?: (() => number) | undefined;
   /**

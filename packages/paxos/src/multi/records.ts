@@ -21,7 +21,10 @@ interface Records {
   block: { block: Block };
   /** A text that the application has attached to a block. */
   note: { text: string };
-  /** `first`: the oldest stored block. `drafts`: unfinished snapshots, which a restart turns into garbage. */
+  /**
+   * `first`: the oldest block that is not marked for deletion. `drafts`: unfinished snapshots, which a restart turns
+   * into garbage.
+   */
   snapshots: {
     current: Manifest | undefined;
     lastId: number;
@@ -32,7 +35,7 @@ interface Records {
   chunk: { data: Uint8Array };
   /**
    * This disk's identity and admission (see `Identity`). `founders` holds the ids of the initial members, or is empty
-   * on a disk that a block must admit. `end` says why the disk's membership has ended.
+   * on a disk that is not configured as one of them. `end` says why the disk's membership has ended.
    */
   identity: {
     disk: string;
@@ -49,7 +52,9 @@ interface Records {
 /** What a Multi-Paxos log keeps on disk. */
 export type MultiRecord<T extends keyof Records = keyof Records> = { [K in T]: Readonly<{ type: K } & Records[K]> }[T];
 
-/** Where each record lives. Only those in `live` are read at start. */
+/**
+ * Where each record lives. The range `live` is scanned at start. Other records are read by key when they are needed.
+ */
 export const multiKeys = {
   live: { from: 'multi/', to: 'multi0' },
   log: 'multi/log',

@@ -140,7 +140,10 @@ export class Requests {
     });
   }
 
-  /** Sends everything again if the leader has changed. */
+  /**
+   * If the route to the leader has changed, resends this server's own requests, and drops the syncs that it was
+   * relaying.
+   */
   review(): void {
     this.#checkAdmission();
     if (this.route === this.#route) return;

@@ -7,7 +7,7 @@ import type { Step } from './step.js';
 
 type Context = Step & { readonly log: Log };
 
-/** How many blocks or chunks one tick deletes. */
+/** The most blocks or chunks that one tick deletes. */
 const sweptPerTick = 2_000;
 const defaultKeptBytes = 64 << 20;
 
@@ -30,7 +30,7 @@ export class Draft {
  */
 export class Snapshots {
   current: Manifest | undefined;
-  /** The height of the oldest stored block. */
+  /** The height of the oldest block that is not marked for deletion. */
   first = 1;
   readonly #context: Context;
   readonly #drafts = new Set<Draft>();
@@ -87,8 +87,8 @@ export class Snapshots {
   }
 
   /**
-   * Makes a draft the current snapshot, unless that is newer or the checksum is not the expected one. If the snapshot
-   * is ahead of the log, it replaces the log.
+   * Makes a draft the current snapshot, unless the current one is at least as new or the checksum is not the expected
+   * one. If the snapshot is ahead of the log, it replaces the log.
    */
   seal(draft: Draft, head: Head, reserved: number, expected?: string): void {
     const { id, chunks, bytes } = draft;

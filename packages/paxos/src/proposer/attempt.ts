@@ -141,7 +141,7 @@ export class Attempt<T> {
     return true;
   }
 
-  /** Whether a reply belongs to the phase that runs. */
+  /** Whether a reply has this attempt's ballot and height. The phase is not checked. */
   matches(reply: { readonly ballot: Ballot; readonly height: number }): boolean {
     return reply.height === this.height && sameBallot(reply.ballot, this.ballot);
   }

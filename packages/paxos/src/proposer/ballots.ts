@@ -15,7 +15,10 @@ const roundsAhead = 100;
  */
 export class Ballots<T> {
   readonly #self: NodeId;
-  /** The highest round this server made a ballot with; never used again. */
+  /**
+   * The round of this server's last ballot, or just after a restart the highest reserved one. New ballots have higher
+   * rounds.
+   */
   #issued = 0;
   /**
    * The highest round that is reserved on disk. A ballot is sent only once its round is reserved, and a restart

@@ -4,7 +4,10 @@ import type { Attempt } from './attempt.js';
 import type { RoundRequests } from './round-requests.js';
 import type { Timing } from '../options.js';
 
-/** Decides how long an attempt waits for more promises after a quorum, so that the block holds every reachable log. */
+/**
+ * Decides how long an attempt waits for more promises after a quorum, so that the block also holds the logs of the
+ * other servers that answer in time.
+ */
 export class Gathering {
   readonly #self: NodeId;
   readonly #linked: ReadonlySet<NodeId>;

@@ -22,11 +22,14 @@ export class PeerResponsiveness {
   readonly #othersNeeded: number;
   readonly #inTimeMs: number;
   readonly #at = new Map<NodeId, Time>();
-  /** Each server's oldest request that is still unanswered. */
+  /**
+   * For each server, the unanswered Prepare that is being timed. Once that is `inTimeMs` old, the next Prepare replaces
+   * it.
+   */
   readonly #questions = new Map<NodeId, { readonly ballot: Ballot; readonly at: Time }>();
   /** The last delay of each peer that answered late. A long log on a slow link is late every time. */
   readonly #lateMs = new Map<NodeId, Time>();
-  /** When a round last went on without each peer. */
+  /** When each peer was last marked as late, because a round went on without it or waited long for it. */
   readonly #missedAt = new Map<NodeId, Time>();
   /** The result of `quorum()`. It is computed when an answer arrives, because it is read far more often. */
   #quorum: Time;
@@ -95,8 +98,8 @@ export class PeerResponsiveness {
   }
 
   /**
-   * Whether a peer is likely to be late again: it has not answered in time since a round went on without it. After a
-   * while it gets another chance, so that its log is gathered eventually.
+   * Whether a peer is likely to be late again: it has not answered in time since it was marked as late. After a while
+   * it gets another chance, so that its log is gathered eventually.
    */
   isLate(node: NodeId, now: Time): boolean {
     const at = this.#missedAt.get(node);
@@ -128,7 +131,10 @@ export class PeerResponsiveness {
   }
 }
 
-/** Whether a message is only ever sent in response to a request. */
+/**
+ * Whether a message counts as evidence that its sender hears this server. A Fetch does, because it is a reaction to a
+ * message from this server.
+ */
 export function isAnswer({ type }: PaxosMessage<unknown>): boolean {
   return type === 'promise' || type === 'nack' || type === 'accepted' || type === 'fetch';
 }

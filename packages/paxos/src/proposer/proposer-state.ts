@@ -3,7 +3,8 @@ import type { Time } from '@synod/kernel';
 import type { Attempt } from './attempt.js';
 
 /**
- * - `idle`: it leads no round. A request starts one at once, unless the server may not vote yet.
+ * - `idle`: it leads no round. A request starts one at once, unless the server may not vote yet or must wait for a
+ *   rival.
  * - `backingOff`: it leaves the open height to a rival until a certain time. Requests wait, and the rival's round may cover them.
  * - `preparing`: phase 1. It has sent Prepare, and collects promises.
  * - `accepting`: phase 2. It has sent Accept, and collects votes.
@@ -40,6 +41,6 @@ export const successors: Readonly<Record<Name, readonly Name[]>> = {
   accepting: [...fromAnyState, 'chosen'],
   chosen: [...fromAnyState, 'preparingNext'],
   // The proposer goes on to `preparing` once the chosen block is appended, and back to `chosen` if its new ballot is
-  // refused as too low.
+  // refused as too low while no rival's round is open.
   preparingNext: [...fromAnyState, 'preparing', 'chosen'],
 };

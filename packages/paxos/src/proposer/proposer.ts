@@ -196,8 +196,8 @@ export class Proposer<T> {
 
   /**
    * A block that a majority has durably accepted is chosen, whatever this server writes. So the Commit goes to all
-   * servers at once, including this one, and they store it in parallel. If another round is needed, its Prepare goes
-   * out with the Commit.
+   * servers at once, including this one, and they store it in parallel. If this server is to lead another round, its
+   * Prepare usually goes out with the Commit.
    */
   #sendCommit(attempt: Attempt<T>, effects: PaxosEffects<T>, now: Time): void {
     const { self, members } = this.#context;
@@ -331,7 +331,10 @@ export class Proposer<T> {
 
   // Rivals.
 
-  /** Notes that another server leads a round. An attempt that runs here goes on, but the next one waits for that round. */
+  /**
+   * Notes that another server leads a round. An attempt that runs here goes on, but a new one normally waits for that
+   * round, for a limited time.
+   */
   yieldTo(ballot: Ballot, height: number, now: Time): void {
     this.#backoff.yieldTo(ballot, height, now);
   }

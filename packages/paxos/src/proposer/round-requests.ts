@@ -13,9 +13,9 @@ export interface Failure {
 }
 
 /**
- * A summary of the pending requests. `gather` lists the servers whose logs some request needs, which this file calls
- * the *named* servers. `any` is true if some request names no servers. `onlyFinish` is set if no request needs logs,
- * and the round is only to commit a block that was accepted earlier.
+ * A summary of the pending requests. `gather` lists the servers whose logs a request needs, which this file calls the
+ * *named* servers; a later list replaces an earlier one. `any` is true if some request names no servers. `onlyFinish`
+ * is set if no request needs logs, and the round is only to commit a block that was accepted earlier.
  */
 interface Want {
   readonly gather: readonly NodeId[] | undefined;
@@ -32,15 +32,20 @@ export class RoundRequests {
   readonly #responsiveness: PeerResponsiveness;
   readonly #timing: Timing;
   #want: Want | undefined;
-  /** When the current requests began to wait, or when phase 2 began, which shows that a quorum had answered. */
+  /**
+   * When the current requests began to wait, or when a quorum was last seen to work: at the end of phase 1, or by a
+   * peer's round that gathered this server's log.
+   */
   #since: Time = 0;
   /** When the wait for the servers in `gather` began, or when a round last gathered all their logs. */
   #namedSince: Time | undefined;
-  /** When the last round ended. A request that is added again in the same step keeps its original timeout. */
+  /**
+   * When a round last ended without failing. A request that is added again in the same step keeps its original timeout.
+   */
   #endedAt: Time | undefined;
   /**
-   * When a round last ended while a request had a `gather` list. If such a request is added again in the same step, its
-   * timeout keeps running.
+   * When a round last ended, other than with `silent`, while a request had a `gather` list. If such a request is added
+   * again in the same step, its timeout keeps running.
    */
   #namedEndedAt: Time | undefined;
   /** Whether a request has arrived since this server's last promise. */

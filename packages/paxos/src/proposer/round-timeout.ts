@@ -24,9 +24,9 @@ const mostLateMs = 20_000;
 /**
  * How long the servers wait for one another. Logs and blocks can hold a hundred thousand transfers, which take seconds
  * on a slow link or a busy machine. Giving up a round before they arrive, or requesting them again, delays them
- * further, until no round ends at all. So the waits grow by twice what a quorum took to answer, and shrink again by
- * half with each answer. (Karn and Partridge, *Improving Round-Trip Time Estimates in Reliable Transport Protocols*,
- * 1987.)
+ * further, until no round ends at all. So the waits grow by twice what a quorum took to answer, if that was long. The
+ * extra time halves each time that a quorum answers quickly. (Karn and Partridge, *Improving Round-Trip Time Estimates
+ * in Reliable Transport Protocols*, 1987.)
  */
 export class RoundTimeout {
   /** The current timeouts. The object is updated in place. */

@@ -131,7 +131,8 @@ export class SharedRounds {
 
   /**
    * The server that should lead the next round: the first one after this server, in ring order, that must lead one
-   * itself. Otherwise this server, if any request still waits.
+   * itself. Otherwise this server, if the replies have shown that a request still waits and the block replaces no
+   * server.
    */
   assignNextTurn(attempt: Attempt<unknown>): NodeId | undefined {
     const { members, self } = this.#context;
@@ -146,7 +147,7 @@ export class SharedRounds {
     return this.#isWantedAfter(attempt) ? self : undefined;
   }
 
-  /** Whether any request waits that the attempt does not cover. */
+  /** Whether the replies have reported a request that the attempt does not cover. */
   #isWantedAfter({ asked, proposal, more, grown }: Attempt<unknown>): boolean {
     if (grown) return true;
     // An attempt without a proposal has found all logs empty.

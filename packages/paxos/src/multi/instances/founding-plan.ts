@@ -9,8 +9,8 @@ import type { Body } from '../protocol.js';
 export type Party = Plan['group'][number];
 
 /**
- * An empty server's `pledge` message, with its id and disk. A server never changes its plan or vote within a round, so
- * an old statement stays true for its round.
+ * An empty server's `pledge` message, with its id and disk. Once a server has a plan or a vote, it keeps it for the
+ * rest of the round, so a plan or vote in an old statement stays valid for its round.
  */
 export type Statement = Body<'pledge'> & { readonly id: NodeId; readonly disk: string };
 

@@ -3,7 +3,10 @@ import type { Context } from '../context.js';
 import { isMajority } from '../model.js';
 import type { Body, Message } from '../protocol.js';
 
-/** A stopping instance expects no permission to stop once it has heard no leader for this many election timeouts. */
+/**
+ * A stopping instance expects no permission to stop once it has heard no leader for this many election timeouts, unless
+ * a future leader could still move its vote.
+ */
 const leaderWaitTimeouts = 8;
 
 /**
@@ -23,8 +26,8 @@ export class Presence {
   }
 
   /**
-   * Whether this instance has caught up since its start, and has become a voter if one was lacking. Always true with a
-   * fixed configuration.
+   * Whether this instance has caught up since its start, and has become a voter if one was lacking. False while the
+   * option `mayServe` returns false. Always true with a fixed configuration.
    */
   get isReady(): boolean {
     const { options, log } = this.#context;
@@ -56,8 +59,8 @@ export class Presence {
   }
 
   /**
-   * Sends this instance's report when one is due, and lets a stop go ahead if no leader can answer it. `leader` is
-   * undefined unless this server leads or hears the leader directly.
+   * Sends this instance's report when one is due, and lets a stop go ahead if no leader can answer it and none is
+   * expected to move its vote. `leader` is undefined unless this server leads or hears the leader directly.
    */
   tick(leader: NodeId | undefined): void {
     const { self, now, timeoutMs, linked, identity, options, roles } = this.#context;

@@ -43,7 +43,8 @@ export class Progress {
   }
 
   acknowledged(from: NodeId, { round, delayMs, sender }: Message<'ack'>): void {
-    // A member reports no delay while it is stopping or poorly connected, or its application lacks the state.
+    // A member reports no delay while it is stopping or poorly connected. One without a vote also reports none while
+    // its application lacks the state.
     const isFit = delayMs !== undefined && sender.height >= this.#context.log.head.config.height;
     if (isFit) this.#due.set(from, this.#heightDueIn(round));
     else this.#due.delete(from);

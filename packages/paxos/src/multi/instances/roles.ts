@@ -10,7 +10,7 @@ export interface Condition {
   readonly isLive: boolean;
   /**
    * Whether the leader has a link to the member, or has lost the link recently without being told that the member is
-   * stopping.
+   * stopping. A member that the leader has only recently learned of counts too, unless nothing listens at its address.
    */
   readonly isWithinReach: boolean;
   /** Whether the member has been absent for long enough to lose its vote. */
@@ -157,7 +157,7 @@ function rankForVotes(situation: Situation, members: readonly Member[]): Member[
 }
 
 /**
- * Removes the learners that are gone. A voter is never removed directly: an earlier block must have made it a learner.
+ * Removes the learners that are gone. This function removes no voter: an earlier block must have made it a learner.
  */
 function removeAbsentLearners(situation: Situation, members: readonly Member[]): Member[] {
   const voters = [...situation.members, ...members].filter(isVoter).map(({ id }) => id);
@@ -185,7 +185,8 @@ function admitJoiners(situation: Situation, members: readonly Member[]): Member[
     if (!former) {
       if (admitted.length < maxMembers) admitted.push(joiner);
     } else if (isAwaited(former) || conditionOf(situation, former).isDead) {
-      // A new disk under the id of a dead member takes its place and its role. It can vote only once it has the whole log.
+      // A new disk under the id of a dead member takes its place and its role. It can vote on a block only once it has
+      // caught up.
       admitted[admitted.indexOf(former)] = { ...joiner, role: former.role };
     }
   }

@@ -183,7 +183,7 @@ export class Roster {
     const absentMs = new Map<string, number>();
     for (const member of context.log.head.config.members) {
       if (context.isLive(member.id)) continue;
-      // Followers send each other nothing, so between them a link is the only sign of life.
+      // Followers normally send each other nothing, so between them a link counts as a sign of life.
       if (leader !== context.self && context.linked.has(member.id)) continue;
       const key = keyOf(member);
       absentMs.set(key, (this.#absentMs.get(key) ?? 0) + elapsedMs);
