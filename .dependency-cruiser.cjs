@@ -55,7 +55,7 @@ const mayToSimulate = {
 const mayInTesting = { server: ['transport'], replica: ['simulator'], kv: [] };
 /** The folders of a package, lowest first. Each may import only itself and those before it, so they form no cycle. */
 const folderOrders = {
-  kv: ['common', 'protocol', 'store', 'updates', 'node', 'server', 'client', 'shared', 'jobs', 'migration'],
+  kv: ['common', 'protocol', 'store', 'updates', 'node', 'server', 'client', 'jobs', 'shared', 'migration'],
 };
 /** Libraries and internal modules, and the only packages that know them. The rule is named after the first. */
 const secrets = [

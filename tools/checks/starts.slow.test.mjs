@@ -124,8 +124,8 @@ test('libraries and servers have no `import()` but the known ones', () => {
       for (const [, name] of source.matchAll(/\bimport\(\s*'[./]*([^']+)/g)) imported.add(name);
     }
   }
-  const ofStart = ['shared/open-shared.js', 'shared/attach.js', 'backup/own-backup.js'];
+  const ofStart = ['shared/open-shared.js', 'shared/attach.js', 'server/own-backup.js'];
   const ofStartOrTakeover = ['server/start-node.js', 'gateway/gateway.js', 'classic-level', 'fs-native-extensions'];
-  const late = ['backup/save-backup.js', 'backup/download.js', 'prom-client', '@grpc/reflection', 'gen/descriptors.js'];
+  const late = ['save-backup.js', 'download.js', 'prom-client', '@grpc/reflection', 'gen/descriptors.js'];
   expect(imported).toEqual(new Set([...ofStart, ...ofStartOrTakeover, ...late]));
 });

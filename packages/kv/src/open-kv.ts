@@ -120,7 +120,7 @@ async function open(given: TlsMayBeOff<RemoteOptions> | ServerOptions): Promise<
   // The imports below are dynamic, so that a remote client does not load the server and its native modules.
   if (shared === true) {
     const { openShared } = await import('./shared/open-shared.js');
-    return withJobs(await openShared(serverOptions, timeoutMs));
+    return openShared(serverOptions, timeoutMs);
   }
   const { startNode } = await import('./server/start-node.js');
   const { writeOwnBackup } = await import('./server/own-backup.js');

@@ -9,7 +9,7 @@ import { countOf, wholeNumber } from './arguments.js';
 import { backToLastDone, lastSuccessIn, problemsOf, timeOf, waitingRunsOf, type Series } from './kv-job-checks.js';
 import { changeJob, jobWords } from './kv-job-commands.js';
 import type { JobSource } from './kv-copy.js';
-import { metricsText, type JobFacts, type StoreFacts } from './kv-job-metrics.js';
+import type { JobFacts, StoreFacts } from './kv-job-metrics.js';
 import { overdueProblem, pauseLine, scheduleLine, type PausedJob } from './kv-job-schedules.js';
 import { clientOf, keyText, onStore, storeIn, useAndClose, withStore, type StoreChoices } from './kv-store.js';
 import { request } from './request.js';
@@ -173,6 +173,7 @@ async function printMetrics(words: readonly string[], choices: JobsChoices): Pro
     if (!(error instanceof SynodError) || error.code === 'config') throw error;
     writeErr(`synod: ${error.message}\n`);
   }
+  const { metricsText } = await import('./kv-job-metrics.js'); // the other commands do not load it
   await writeOut(metricsText({ store: choices.data ?? choices.connect, name }, facts, Date.now()));
 }
 

@@ -3,6 +3,7 @@ import { jsonOf } from '@synod/kernel/internal/arguments';
 import { runFakeTicks } from '@synod/kernel/internal/real-time';
 import { SharedDirectory } from '@synod/server/internal/shared-directory';
 import { KvClient } from '../client/kv-client.js';
+import { withJobs } from '../jobs/client-jobs.js';
 import { sharedReporter } from '../protocol/reporter.js';
 import { realClock } from '../common/clock.js';
 import { checkWithoutStart, type NodeOptions } from '../server/node-options.js';
@@ -50,7 +51,7 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
   const backend = new SocketBackend({ socket: directory.socket, ownStore, ownNode: () => ownership.node, leave });
   ownership.onServedAgain = () => backend.retryNow();
   if (isOnlyCopy && ownership.node) backend.startedAt = openedAt;
-  return new KvClient(backend, timeoutMs ?? quorumTimeoutMs, realClock, undefined, reporter);
+  return withJobs(new KvClient(backend, timeoutMs ?? quorumTimeoutMs, realClock, undefined, reporter));
 }
 
 function explainMissingServer(cause: Error): never {
