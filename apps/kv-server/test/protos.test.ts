@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from '@jest/globals';
-import { loadProto, type PackageDefinition } from '../test/foreign-client.js';
+import { loadProto, type PackageDefinition } from './foreign-client.js';
 
 interface Descriptor {
   field?: { name: string; number: number; label: string; type: string; typeName: string }[];
