@@ -240,6 +240,7 @@ const states: readonly State[] = [
     async enter() {
       await startRestoredWithoutS3();
       await cluster.start(['S3'], { replacement: true });
+      await cluster.untilStatus(5, /S1 is waiting for the first start[^]*S2 is waiting for the first start/);
       const { stderr } = await runMain('cluster', 'replace', 'S3', cluster.addressOf('S3'), '--timeout', '3');
       expect(stderr).toMatch(/^(?![^]*cannot reach)[^]*estore the same backup for S3/);
     },

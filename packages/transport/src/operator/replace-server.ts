@@ -79,6 +79,7 @@ export async function replaceServer(order: ReplaceOrder): Promise<ReplaceOutcome
     );
   }
   if (next.waits) await refuseAlive(next, address, asked);
+  if (next.services.includes('synod.replica.v1.ReplicaService')) await refuseBeforeFirstStart(asked);
   const whyNotReplaced = async (): Promise<string> => {
     const obstacles = await obstaclesTo(server, asked);
     return [`waiting for a majority to accept the new ${server}`, ...obstacles].join('; ');
@@ -152,6 +153,16 @@ async function refuseAlive(
     if (found?.cluster !== cluster || found.server !== server || found.disk === disk) continue;
     throw new SynodError('invalid_argument', `${server} is still running at ${place}; stop it permanently first`);
   }
+}
+
+/**
+ * Replicas that wait for their first start cannot accept a replacement. They could still carry out the request later, and so
+ * shut out the server that the operator has restored meanwhile. Their status shows this state only in its text.
+ */
+async function refuseBeforeFirstStart(asked: readonly string[]): Promise<void> {
+  const statuses = await Promise.all(asked.map(statusOf));
+  const areAllBlocked = statuses.every(({ problem }) => problem?.includes('which needs a cluster that has served'));
+  if (areAllBlocked) throw new SynodError('not_ready', `${statuses[0]!.problem}; nothing was changed`);
 }
 
 async function untilReplaced(
