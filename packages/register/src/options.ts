@@ -86,7 +86,7 @@ export interface RegisterOptions {
   readonly onReplacements?: (replacements: readonly Replacement[]) => void;
   /** Called with this node's disk: at the start, and whenever the disk enters a `MemberState`. */
   readonly onDisk?: (disk: OwnDisk) => void;
-  /** @internal An observer that is told of each peer's reply that counts towards a quorum. */
+  /** @internal An observer that receives each peer's reply that counts towards a quorum. */
   readonly witness?: ReplyWitness;
 }
 

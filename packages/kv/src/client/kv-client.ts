@@ -472,7 +472,7 @@ export class KvClient implements api.FullKv {
   }
 
   /**
-   * Throws if the client is closed. The running attempts of jobs are told first, because a task whose call was refused
+   * Throws if the client is closed. The running attempts of jobs are notified first, because a task whose call was refused
    * may have left out work, and must not count as done.
    */
   #refuseIfClosed(): void {

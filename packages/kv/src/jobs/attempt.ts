@@ -3,7 +3,7 @@
 // An attempt takes the run's lock, finds out from the record whether the task is still needed, records its start, runs the task,
 // and records its end. These writes demand the lock's guard. Without the lock, an attempt may only report that its task
 // is done or was never called. What an attempt decides goes into the record, so the next attempt may be any process's.
-// What the two functions do differently is in `Run`, for the keys that they write, and in `AttemptOptions`.
+// `runOnce` and `defineJob` differ in their `Run`, which writes their keys, and in their `AttemptOptions`.
 import { invariant, type SynodError } from '@synod/kernel';
 import { checkTransition } from '@synod/kernel/internal/transitions';
 import type { Condition, Holding } from '../protocol/api.js';

@@ -1,7 +1,7 @@
 // Leases in the order of their deadlines, as a binary heap.
 //
 // A lease is filed under the deadline that it had when it was added. Its real deadline may become later without notice, but never
-// earlier. The queue files such a lease anew when the old deadline has come, so a renewal needs no work here.
+// earlier. The queue reinserts such a lease when the old deadline has come, so a renewal needs no work here.
 import type { Lease } from '../store/lease.js';
 
 export class DeadlineQueue {

@@ -99,7 +99,7 @@ export class WatchIndex {
 
   /**
    * Switches to a store from a snapshot or an import. Its history may lack revisions that came after the old store's
-   * last one, so if its revision is higher, every subscriber is told to check for changes.
+   * last one, so if its revision is higher, every subscriber is woken to check for changes.
    */
   replace(store: Revisions): void {
     this.notify();

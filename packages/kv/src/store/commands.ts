@@ -75,7 +75,10 @@ export type Command =
    * with `ttl`.
    */
   | { readonly type: 'enable'; readonly level: number }
-  /** From feature level 2: makes a lease end when it loses its last key, or from level 4 on, some time after that. */
+  /**
+   * This command makes a lease end when it loses its last key, and needs feature level 2. From level 4 on, the lease
+   * ends some time after that loss.
+   */
   | { readonly type: 'bind'; readonly id: bigint }
   /**
    * From feature level 2: ages the leases by `ms`, the time since the `age` command at the log index `since`. Ignored

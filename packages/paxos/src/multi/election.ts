@@ -341,7 +341,7 @@ export class Election {
   }
 
   /**
-   * Gives up on the leader or the election, and holds a pre-vote. If one is already under way, its answers are kept.
+   * Gives up on the leader or the election, and holds a pre-vote. If one is already in progress, its answers are kept.
    */
   #beginProbing(): void {
     this.#enter({ name: 'probing', preVote: this.#preVote ?? this.#newPreVote() });

@@ -63,8 +63,8 @@ export class Leader {
   /** The highest committed height that a heartbeat or proposal has announced to the followers. */
   #announced = 0;
   /**
-   * The peers whose batches have just been committed. Their callers are waiting, so they are told at the end of this
-   * turn.
+   * The peers whose batches have just been committed. Their callers are waiting, so the leader notifies those peers
+   * at the end of this turn.
    */
   #waiting: NodeId[] = [];
   #slowTicks = 0;

@@ -96,7 +96,7 @@ export class Reconfiguration {
     const key = `${id} ${origin}`;
     let outcome = this.#refusals.get(key) ?? membersAfter(config, change, height + 1);
     if (change.type === 'replace' && Array.isArray(outcome)) {
-      // It may be that a `replace` just moves an initial member to a new address, on the same disk. No block may have
+      // A `replace` may just move an initial member to a new address, on the same disk. No block may have
       // named that disk yet, so fill it in first, or it would be taken for a new one.
       const members = this.#withFounderDisks(config.members);
       outcome = membersAfter({ ...config, members }, change, height + 1) ?? members;

@@ -50,7 +50,7 @@ export class Recovery {
   readonly #scope: Pick<Copy, 'onlySealed'>;
   readonly #sources = new Map<NodeId, Source>();
   readonly #copied = new Set<NodeId>();
-  /** What each peer said in its most recent page about its own disk and those of the others. */
+  /** Holds each peer's report on its own disk and those of the others, from its most recent page. */
   readonly #disks = new Map<NodeId, Pick<Page, 'identity' | 'peers' | 'isVoting'>>();
 
   constructor({ self, members, nextRequest, configuration, resendMs, onlySealed }: RecoveryOptions) {

@@ -45,7 +45,7 @@ export class Clients {
     this.#history = history;
   }
 
-  /** Submits a word at a running node. `done` is told whether the command was answered. */
+  /** Submits a word at a running node. The argument of `done` says whether the command was answered. */
   submit(node: NodeId, word: string, id: string | undefined, done: (isAnswered: boolean) => void = () => {}): void {
     const replica = this.#cluster.replica(node)!;
     const sufficientVersion = this.#programs.sufficientVersion(node, word, id);

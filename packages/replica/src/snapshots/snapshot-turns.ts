@@ -61,7 +61,7 @@ export class SnapshotTurns {
       this.#announceWish();
     }
     // A minority may take snapshots at once, but at least one voter. With two voters, every snapshot slows the commits.
-    // They take turns anyway, because they may share a machine.
+    // Two voters take turns anyway, because they may share a machine.
     const mostAtOnce = Math.max(1, Math.floor((voters.length - 1) / 2));
     const passed = Math.floor((clock.now() - this.#wantedSince) / patienceMs);
     const ahead = this.#countAhead() ?? voters.length - 1;

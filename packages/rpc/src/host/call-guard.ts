@@ -52,7 +52,7 @@ export class CallGuard {
   readonly #calls = new ChurnMap<ServerHttp2Stream, GuardedCall>();
   /** The calls with an incomplete message, oldest message first. */
   readonly #unfinished = new Set<GuardedCall>();
-  /** Those of them that fill a large window. They are reset first, because each takes the room of many slow calls. */
+  /** The calls that fill a large receive window are reset first, because each takes the room of many slow calls. */
   readonly #largeBuffers = new Set<GuardedCall>();
   #unfinishedBytes = 0;
   /** The number of open client calls. Those of peers and operators do not count. */

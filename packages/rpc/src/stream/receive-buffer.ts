@@ -35,7 +35,10 @@ export class ReceiveBuffer {
     return this.#bytes > narrowBytes;
   }
 
-  /** Its approximate memory. A large one includes the overhead of its pieces, because a window can be filled byte by byte. */
+  /**
+   * The approximate memory of this buffer. For a large buffer, that includes the overhead of each piece, because a client
+   * can fill a window byte by byte.
+   */
   get bytes(): number {
     return this.isLarge ? this.#bytes + Math.ceil(this.#pieces) * pieceBytes : this.#bytes;
   }

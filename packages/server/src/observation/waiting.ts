@@ -5,7 +5,7 @@ import type { HistoryClaim, NodeId } from '@synod/kernel';
 
 export interface Wait {
   readonly self: NodeId;
-  /** What this server, and each peer that it has met, has announced about its disk, its cluster id and its role. */
+  /** The disk, cluster id and role that this server, and each peer that it has met, have announced. */
   readonly claims: ReadonlyMap<NodeId, HistoryClaim>;
   /** The peers to which this server has no link. */
   readonly missing: readonly NodeId[];

@@ -44,7 +44,7 @@ export class RunningAttempts {
 
   /**
    * Reports that a call which needs a lease has failed or was cut short. If `locksEnd` has fired, the close is taken to
-   * be the cause, and every running attempt is told.
+   * be the cause, and every running attempt is notified.
    */
   callFailed(error: unknown): void {
     if (!this.locksEnd.aborted) return;
