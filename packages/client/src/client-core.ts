@@ -43,7 +43,7 @@ export class ClientCore {
     this.readsFromReplicas = readFrom === 'replicas';
     this.servers = new Servers(options);
     this.layout = new Layout(this.servers);
-    this.hedging = new Hedging(hedgeMs === 0 ? Infinity : hedgeAfterMs);
+    this.hedging = new Hedging(hedgeAfterMs === 0 ? Infinity : hedgeAfterMs);
     this.batches = new QuorumReadBatches(this.servers, this.wheel, this.hedging);
     this.#timeoutMs = timeoutMs;
     this.#prefer = options.prefer;

@@ -53,9 +53,9 @@ describe('a read that is not answered', () => {
     expect(await read).toMatchObject({ tag: undefined });
   });
 
-  test('stays where it is with hedgeMs 0', async () => {
+  test.each([0, '0'])('stays where it is with hedgeMs %j', async (hedgeMs) => {
     const { client, node } = await testCluster();
-    const register = client({ hedgeMs: 0 }).register('one/a');
+    const register = client({ hedgeMs: hedgeMs as number }).register('one/a');
     for (const id of three) node(id).hold();
     await expect(register.read({ timeoutMs: 1_500 })).rejects.toMatchObject({ code: 'deadline', definite: true });
     expect(three.reduce((sum, id) => sum + asked(node(id), 'read'), 0)).toBe(1);
