@@ -4,8 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as endOfTurn } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import { repository } from '../../tools/build/shipped.mjs';
-import { load } from '../../tools/compatibility/cluster.mjs';
+import { load, synod } from '../../tools/compatibility/cluster.mjs';
 import { buildRelease } from './build.mjs';
 
 jest.setTimeout(900_000);
@@ -81,5 +82,60 @@ describe.each([
     expect(await job.runs()).toMatchObject([
       { state: 'done', attempts: [{ outcome: 'interrupted' }, { outcome: 'done' }] },
     ]);
+  });
+});
+
+describe('after a rollback, 0.8.0 continues a schedule of today', () => {
+  const key = 'run-once/schedule/invoices';
+  const everySecond = '* * * * * *';
+  const storedSchedule = async () => JSON.parse((await server.get(key))?.value ?? '{}');
+  const jobsCommand = (checkout, command) =>
+    synod({ checkout, directory }, 'kv', 'jobs', command, 'invoices', '--connect', server.clientAddress);
+  let started;
+
+  beforeEach(() => {
+    started = [];
+  });
+
+  /** Runs one worker until the condition holds. */
+  async function work(checkout, pattern, condition, description) {
+    const { scheduleJob, kv } = await workerOf(checkout);
+    const task = ({ id }) => void started.push(id);
+    scheduleJob(kv, 'invoices', pattern, task, { ttl: 600, timeZone: 'UTC' });
+    await until(condition, description);
+    await kv.close();
+  }
+
+  async function runTwoTicks(checkout) {
+    const before = started.length;
+    await work(checkout, everySecond, () => started.length >= before + 2, 'two more ticks have run');
+  }
+
+  test('with dropped ticks of which nobody has warned yet, and runs none of them', async () => {
+    const released = buildRelease('c9be9e24');
+    await server.put(key, { pattern: everySecond, timeZone: 'UTC', lastTick: Date.now() - 600_000 });
+    await runTwoTicks(repository);
+    const { unreported } = await storedSchedule();
+    expect(unreported).toHaveLength(1);
+
+    await runTwoTicks(released);
+    expect(await storedSchedule()).toMatchObject({ unreported });
+    await runTwoTicks(repository);
+    expect(started.filter((id) => Date.parse(id) <= unreported[0].last)).toEqual([]);
+    expect(started).toEqual([...new Set(started)].toSorted());
+  });
+
+  test('whose pattern has changed during a pause, and runs no tick of the pause', async () => {
+    const released = buildRelease('c9be9e24');
+    await work(repository, '0 0 1 1 *', () => server.get(key), 'the schedule is stored');
+    await jobsCommand(repository, 'pause');
+    await work(repository, everySecond, async () => (await storedSchedule()).changedAt, 'the change is stored');
+
+    const beforeResume = Date.now();
+    await jobsCommand(released, 'resume');
+    expect((await storedSchedule()).lastTick).toBeGreaterThanOrEqual(beforeResume);
+    await runTwoTicks(released);
+    await runTwoTicks(repository);
+    expect(started.filter((id) => Date.parse(id) < beforeResume)).toEqual([]);
   });
 });
