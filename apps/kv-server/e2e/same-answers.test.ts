@@ -101,7 +101,7 @@ if (hasEtcd && !hasVersion) process.stderr.write(`etcd is not version ${version}
   }
 
   test(
-    'answer random requests alike',
+    'answer random requests alike (large)',
     async () => {
       // Each seed continues at the revision of the one before it, so only a run from the first seed repeats a failure.
       for (let seed = 1; seed <= seeds; seed++) {

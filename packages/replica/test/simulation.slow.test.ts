@@ -9,7 +9,7 @@ const seeds = Number(process.env['SEEDS'] ?? (process.env['npm_lifecycle_event']
 const from = Number(process.env['FROM'] ?? 1);
 
 test('replicas keep their guarantees through a few random runs', () => {
-  simulate(replicaSystem, { from: 1, to: 8, complete: false });
+  simulate(replicaSystem, { from: 1, to: 4, complete: false });
 }, 60_000);
 
 test(

@@ -22,7 +22,7 @@ function withFewerClients(seed: number) {
 }
 
 test('the store keeps its guarantees through one random run', async () => {
-  const { violation } = await Tape.of(kvSystem, kvSystem.plan(1));
+  const { violation } = await Tape.of(kvSystem, kvSystem.plan(3));
   expect(violation?.message).toBeUndefined();
 }, 120_000);
 

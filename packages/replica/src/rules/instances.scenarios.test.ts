@@ -399,6 +399,6 @@ test('a schedule with another deployment can be saved and read again', () => {
   expect(readSchedule(writeSchedule(schedule)).operations).toEqual(schedule.operations);
 });
 
-test('instances keep their guarantees through all faults (large)', () => {
+test('instances keep their guarantees through all faults', () => {
   simulate(instancesSystem, { from: 1, to: 7, complete: false });
 });

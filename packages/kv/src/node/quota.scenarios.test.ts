@@ -117,7 +117,7 @@ describe('a store that fills up', () => {
     expect(warnings).toEqual([expect.stringMatching(/^S1 quota-near: .*delete keys.*--max-old-space-size/)]);
   });
 
-  test('repeats its warning once an hour, and advises a larger explicit quota (large)', async () => {
+  test('repeats its warning once an hour, and advises a larger explicit quota', async () => {
     const { clock, fill, warnings } = await start({ S1: { ...large, quotaBytes: MiB } });
     await fill('S1', 9, 100_000);
     await clock.advance(90 * 60_000);

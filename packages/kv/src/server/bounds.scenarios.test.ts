@@ -92,7 +92,7 @@ const watchLarge: pb.WatchRequest = {
   requestUnion: { $case: 'createRequest', value: pb.WatchCreateRequest.create({ ...large, startRevision: 1n }) },
 };
 
-test('the unread events of many streams share a bound, and each stream gets all of them once it is read (large)', async () => {
+test('the unread events of many streams share a bound, and each stream gets all of them once it is read', async () => {
   const { backlog, reader } = await setUp();
   const streams = many(30, () => reader.send(pb.WatchService.watch, watchLarge));
   await until(() => backlog.unread >= 16 * MiB);

@@ -60,7 +60,7 @@ test('three instances with one configuration found a cluster', async () => {
   expect(new Set(all.map(({ id }) => id)).size).toBe(3);
 });
 
-describe('instances (large)', () => {
+describe('instances', () => {
   test('found nothing while `discover` fails or an address is silent, and one cluster from partial lists', async () => {
     const s = await service();
     let list: (n: number) => string[] = () => {

@@ -93,7 +93,7 @@ afterEach(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-test('the groups keep their ids through new keys, new servers, a lost disk and a replacement in each (large)', async () => {
+test('the groups keep their ids through new keys, new servers, a lost disk and a replacement in each', async () => {
   const idsAt = async (ids: string) => Promise.all([...ids].map(async (id) => (await stateOf(id)).founding));
   const [ofFirst, ofSecond] = await idsAt('AD');
   const next = await fileOf('next', { a: 'ABC', d: 'DEK', x: 'XYZ' }, `${founders}XYZ`);
@@ -151,7 +151,7 @@ test('a change that joins the groups is refused, and the backup and restore that
   expect([await read('a'), await read('d')]).toEqual(['one', 'two']);
 });
 
-test('the servers finish a change that only one of them has learned, also in the other group (large)', async () => {
+test('the servers finish a change that only one of them has learned, also in the other group', async () => {
   const config = await loadRegisterConfig(await fileOf('next', { a: 'BCA', d: 'ED' }));
   const { layout, maxRange } = await stateOf('A');
   const placement = placementOf(config);
@@ -170,7 +170,7 @@ test('the servers finish a change that only one of them has learned, also in the
   expect(await write('d', 'three')).toMatchObject({ tag: [1_000_000_001, 'E'] });
 });
 
-test('a server without keys may come back empty with the file that gives it keys (large)', async () => {
+test('a server without keys may come back empty with the file that gives it keys', async () => {
   const next = await fileOf('next', { a: 'ABCK', d: 'DE' });
   await wipe('K');
   await start(next, 'K');
@@ -179,7 +179,7 @@ test('a server without keys may come back empty with the file that gives it keys
   expect(await client.registers.inspect('K', 'a')).toBeDefined();
 });
 
-test('a group that has bootstrapped again does not pass for the old one (large)', async () => {
+test('a group that has bootstrapped again does not pass for the old one', async () => {
   const backup = join(folder, 'night.backup');
   expect(await synod('backup', '--out', backup)).toMatchObject({ code: 0 });
   await stop('DE');

@@ -48,7 +48,7 @@ test.each([
   ['money that nobody has, and nothing to gather', 1, undefined, 40],
   ['money that is often short', 1, oftenShort, 60],
   ['the same, and a message takes 120 ms', 120, oftenShort, 2500],
-])('five homes ask for %s: all are answered soon (large)', (_what, delayMs, amount, atMostMs) => {
+])('five homes ask for %s: all are answered soon', (_what, delayMs, amount, atMostMs) => {
   const clients = ['S1', 'S2', 'S3', 'S4', 'S5'].map((home) => client(home, { amount }));
   bankWith(clients, delayMs).simulation.run({ for: 5000 });
   expect(longest(clients)).toBeLessThan(atMostMs);
