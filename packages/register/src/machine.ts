@@ -33,7 +33,8 @@ type Delivery = Extract<Input<RegisterProtocol>, { kind: 'deliver' }>;
 
 /**
  * Defines the state machine of one register node, for the kernel's loop to run. Throws `SynodError` `config` if the
- * options are invalid. Recovery throws the same error, naming the key, if the disk was written with other replica sets.
+ * options are invalid. Recovery throws the same error, naming the key, if the disk was written with other replica sets
+ * and the layout has never changed.
  */
 export function registerMachine(options: RegisterOptions): MachineDefinition<RegisterProtocol> {
   checkOptions(options);

@@ -79,7 +79,7 @@ export interface AckMessage extends List<Item> {
   readonly type: 'ack';
 }
 
-/** Tells a peer the identity of the sender's disk. The peer answers with `Acquainted`. */
+/** Tells a peer the identity of the sender's disk. The peer normally answers with `Acquainted`. */
 export interface Introduce {
   readonly type: 'introduce';
   /** The random identity that the sender's disk got when it was first used. */
@@ -143,7 +143,10 @@ export interface Page {
   readonly isVoting?: boolean | undefined;
 }
 
-/** The phase of a register operation that a message belongs to; undefined for those about disks. For fault emulation. */
+/**
+ * The phase of a register operation that a message belongs to; undefined for those about disks and layouts. For fault
+ * emulation.
+ */
 export function phaseOf({ type }: RegisterMessage): 'read' | 'write' | undefined {
   switch (type) {
     case 'read':

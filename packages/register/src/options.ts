@@ -10,7 +10,10 @@ export type { Replication };
 
 /** All in milliseconds. */
 export interface Timing {
-  /** The least interval after which a request is resent to a node that has not answered. Backoff may lengthen it. */
+  /**
+   * The base timeout after which a request is resent to a node that has not answered. Backoff may lengthen it, and a
+   * node that reconnects is asked again sooner.
+   */
   readonly resendMs: number;
   /**
    * An operation that found no quorum for this long fails with `no_quorum`, or with `not_ready` if it is still waiting
@@ -68,7 +71,7 @@ export interface RegisterOptions {
      * stored one.
      */
     readonly fetched?: Layout | undefined;
-    /** Makes an empty disk wait for a layout that lists this node. */
+    /** Makes an empty disk wait for a layout from the running cluster, instead of bootstrapping. */
     readonly isNewNode?: boolean | undefined;
     /** Receives the layout at the start if it has ever changed, and after each change, before it is durable. */
     readonly onLayout?: (layout: Layout) => void;

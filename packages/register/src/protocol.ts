@@ -97,7 +97,7 @@ export interface LayoutReport extends VoteState {
   readonly copyPosition?: number | undefined;
   /** The peers that share registers with the node, but currently have no link to it. */
   readonly unlinked?: readonly NodeId[] | undefined;
-  /** The latest replacement of each node that had one, removed nodes included. */
+  /** Each node's latest replacement, as far as the reporting node knows, removed nodes included. */
   readonly replaced?: readonly LayoutNode[] | undefined;
   /**
    * The layout's nodes with their stored addresses. A server sets this when it replaces the addresses in `layout` with
@@ -125,11 +125,11 @@ export interface WriteCommand {
 export type RegisterResult =
   | ReadResult
   /**
-   * In order of the keys. A reply is undefined if the key is invalid or not held here, if this node is not ready, or if
-   * the earlier values already fill the answer.
+   * In order of the keys. A reply is undefined if the key is invalid or not held here, if this node may not answer for
+   * it yet, or if its value does not fit beside the earlier ones.
    */
   | { readonly type: 'consulted'; readonly replies: readonly (ReplicaReply | undefined)[] }
-  /** The write or deletion is durable on a majority of the replicas. */
+  /** The write or deletion, or a later one that overwrites it, is durable on a majority of the replicas. */
   | { readonly type: 'written'; readonly tag: Tag }
   /** Undefined: this node holds no cell of that key. */
   | { readonly type: 'cell'; readonly cell: Cell | undefined }
@@ -167,7 +167,7 @@ export interface RegisterStatus {
   readonly standing: MemberState;
   /** Whether this node is admitted to all its replica sets. Even then, it does not serve keys that are moving. */
   readonly ready: boolean;
-  /** Set while a change of layout is in progress, during which the keys that move are not served. */
+  /** Set while this node's layout is sealed: a change has been chosen, and the keys that move are not served yet. */
   readonly isSealed?: true;
   /** Set while this node has yet to copy keys that a layout has given it. */
   readonly isIncomplete?: true;

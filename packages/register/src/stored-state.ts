@@ -41,8 +41,8 @@ export function recordOfNode(records: readonly StoredRecord[]): NodeRecord | und
 
 /**
  * The state in which a disk starts. Normally that is the stored one. An empty disk starts as `waiting` if the node is
- * started as a replacement or a new node, and otherwise as an unconfirmed `member`. Such a start also makes a disk
- * without cells wait if it is `lost`, or has stored no confirmation, replacement or layout.
+ * started as a replacement or a new node, and otherwise as an unconfirmed `member`. Starting as a replacement or a new
+ * node also makes a disk without cells wait if it is `lost`, or has stored no confirmation, replacement or layout.
  */
 export function stateAtStart(records: readonly StoredRecord[], hasCells: boolean, isReplacement = false): MemberState {
   const stored = recordOfNode(records)?.standing;

@@ -24,7 +24,7 @@ export interface CoordinatorParts {
   readonly nextNumber: () => number;
   /** Collects requests to peers, which are sent at the end of the turn. */
   readonly questions: Questions;
-  /** Called when a quorum holds this cell. */
+  /** Called when a quorum holds this cell or a newer one. */
   readonly confirmed: (key: string, cell: Cell) => void;
   readonly witness?: ReplyWitness | undefined;
 }
@@ -41,7 +41,7 @@ export abstract class Coordinator<O extends Operation> {
   /** One timeout per kind of phase, because one may carry large values while the other does not. */
   readonly #retransmit: { readonly read: RetransmitTimeout; readonly write: RetransmitTimeout };
   readonly #lanes = new ChurnMap<string, Lane<O>>();
-  /** The lanes whose next round begins at the end of the turn. */
+  /** The lanes whose next round begins at the end of the turn, if this node may serve their keys. */
   #ready: Lane<O>[] = [];
   /** The rounds by the request number of their current phase, so that replies to earlier phases find nothing. */
   readonly #rounds = new SequenceMap<Round<O>>();
@@ -61,14 +61,12 @@ export abstract class Coordinator<O extends Operation> {
     return this.#lanes.size === 0;
   }
 
-  /** Whether any round begins at the end of this turn. */
+  /** Whether any round is scheduled for the end of this turn. */
   get isReady(): boolean {
     return this.#ready.length > 0;
   }
 
-  /**
-   * Queues an operation. Its round begins at the end of the turn, so that a turn's operations on one register share it.
-   */
+  /** Queues an operation. No round begins here, so that a turn's operations on one register can share one. */
   add(key: string, set: ReplicaSet, operation: O): void {
     let lane = this.#lanes.get(key);
     if (!lane) this.#lanes.set(key, (lane = new Lane<O>(key, set)));
@@ -162,7 +160,7 @@ export abstract class Coordinator<O extends Operation> {
   protected abstract start(round: Round<O>, effects: Effects<RegisterProtocol>, now: Time): void;
   /** Called when a quorum has answered the read phase. */
   protected abstract consulted(round: Round<O>, effects: Effects<RegisterProtocol>, now: Time): void;
-  /** Called when a quorum holds the imposed cell. */
+  /** Called when a quorum holds the imposed cell or a newer one. */
   protected abstract imposed(round: Round<O>, effects: Effects<RegisterProtocol>): void;
   /** The error for an operation that ran, or waited, too long without a quorum. */
   protected abstract noQuorum(round: Round<O> | undefined, key: string): SynodError;

@@ -1,8 +1,9 @@
 import type { NodeId } from '@synod/kernel';
 
 /**
- * Tracks which peers are connected, and which of them have let a request time out and have neither replied nor
- * reconnected since. This only guides the choice of replicas to ask first, so safety does not depend on it.
+ * Tracks which peers are connected, and which are lagging. A peer lags if it was slow to answer a read phase that asked
+ * only a quorum, and has neither replied nor reconnected since. This only guides the choice of replicas to ask first,
+ * so safety does not depend on it.
  */
 export class Reach {
   readonly #linked = new Set<NodeId>();

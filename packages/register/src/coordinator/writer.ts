@@ -7,7 +7,7 @@ import type { RegisterProtocol } from '../protocol.js';
 import type { Round, WriteOperation } from './round.js';
 import { counterOf, isNewer, type Timestamp } from '../timestamp.js';
 
-/** When a key gets a new writer, its counter jumps to a multiple of this number. See `Writer.#leap`. */
+/** When a key gets a new writer, its counter jumps past a multiple of this number. See `Writer.#leap`. */
 const leapSize = 1_000_000_000;
 
 /**
@@ -76,7 +76,7 @@ export class Writer extends Coordinator<WriteOperation> {
   /**
    * The counter above which a key is written once its writer has changed. Say that the former writer S1 left a failed
    * write with counter 9 on a minority, and the new writer S2 sees only 7. If S2 wrote with 8, a later read could bring
-   * back the failed write. So S2 jumps to the next multiple of `leapSize`.
+   * back the failed write. So S2 jumps at least to the next multiple of `leapSize`.
    */
   #leap({ isHandedOver, writer }: ReplicaSet, highest: Timestamp | undefined): number {
     if (!isHandedOver) return 0;

@@ -106,8 +106,8 @@ function* choose(learn: Layout, target: Target, nonce: string): Polls<Layout> {
     for (const newcomer of newcomers) refuseForeign(newcomer, learn);
     const usable = [...voters(reports), ...newcomers];
     const atNewAddresses = moved.length > 0 ? yield { nodes: moved, request: { learn } } : [];
-    // A node whose address changes only has to answer at the new one. It cannot be ready before the change, because its
-    // peers dial the old address.
+    // A node whose address changes only has to answer at the new one. It may be unable to become ready before the
+    // change, while its peers dial the old address.
     const haveMoved = undisputed([...reports, ...atNewAddresses]).filter((report) => atNewAddresses.includes(report));
     const stay = usable.filter(({ node }) => !moved.some(({ id }) => id === node));
     const present = [...stay, ...haveMoved];

@@ -58,8 +58,8 @@ export class Handover {
   }
 
   /**
-   * Starts the copy over. All pages must come from one configuration, so this is called whenever the configuration id
-   * changes.
+   * Starts an unfinished copy over. All pages must come from one configuration, so this is called whenever the
+   * configuration id changes.
    */
   restart(): void {
     this.#recovery.begin();

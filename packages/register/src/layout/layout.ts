@@ -17,8 +17,9 @@ export interface LayoutNode {
   /** The node's disk when the layout was proposed, if that was known. A replacement of the node takes precedence. */
   readonly disk?: Incarnation | undefined;
   /**
-   * Set if the node was once replaced, was later left without keys, and is added again with another disk. Peers never
-   * forget a replacement, and would refuse that disk. So this entry counts as a further replacement, with this version.
+   * In a list of replacements, the replacement's version. In a layout's `nodes`, it is set if the node was once
+   * replaced, was later left without keys, and is added again with another disk. Peers never forget a replacement, and
+   * would refuse that disk. So this entry counts as a further replacement, with this version.
    */
   readonly version?: number | undefined;
   /**

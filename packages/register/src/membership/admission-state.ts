@@ -150,8 +150,8 @@ export class AdmissionState {
   }
 
   /**
-   * Whether this node had another disk before. Unfinished writes of that disk may still be on a minority or in flight,
-   * with timestamps that this disk has never seen.
+   * Whether this disk was admitted as the successor of a lost or replaced one. Unfinished writes of the former disk may
+   * still be on a minority or in flight, with timestamps that this disk has never seen.
    */
   get hadAnother(): boolean {
     return this.isReplacement || this.isHealed;

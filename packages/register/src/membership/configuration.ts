@@ -43,7 +43,8 @@ export interface StoredLayouts {
   /** The latest layout. Absent before the first change. */
   readonly layout: Layout | undefined;
   /**
-   * Whether this disk has the cluster id. A new disk gets it when a node of its group sends it the layout over a link.
+   * Whether this disk has both a layout and the cluster id. A new disk gets the id when a node of its group sends it
+   * the layout over a link.
    */
   readonly isInHistory: boolean;
   readonly vote: StoredVote | undefined;

@@ -59,7 +59,7 @@ const successors: Readonly<Record<MemberState, readonly MemberState[]>> = {
  * - Any state to `member`: a layout adds a once replaced node again with this disk (`#isAddedWith`).
  * - `copying` to `member`: the `Refill` is complete.
  * - `lost` to `member`: a layout leaves the node without peers, so there is nothing to copy.
- * - `waiting` to `member`: a layout adds the node, so there is no former disk whose keys it must copy.
+ * - `waiting` to `member`: a layout arrives that names this disk. For a disk started as a new node, any layout will do.
  */
 export class Membership {
   readonly registration: DiskRegistration;
@@ -86,8 +86,8 @@ export class Membership {
   }
 
   /**
-   * Derives this node's peers and replica sets from a layout. This changes only memory, and `meetLayout` stores the
-   * results.
+   * Derives this node's peers and replica sets from a layout, and restarts any refill. This changes only memory.
+   * `meetLayout` then updates the stored records of the peers.
    */
   setLayout(layout: Layout): void {
     const members = this.standing.setLayout(layout);
@@ -135,8 +135,8 @@ export class Membership {
   }
 
   /**
-   * Called when all stored records are loaded. Reports this disk and the known replacements to the transport, which
-   * needs them before it opens links.
+   * Called when all stored records are loaded. Reports this disk and the operator's replacements to the transport,
+   * which needs them before it opens links.
    */
   recovered(): void {
     this.#reportDisk();
@@ -305,7 +305,8 @@ export class Membership {
     const { mark } = this.standing;
     const former = this.#configuration.of(this.#self);
     const changed = this.#replacements.take(replacements, effects);
-    // A disk that has finished copying can supply pages from now on.
+    // A replacement also counts as changed when it finishes. That peer's new disk ignored requests for pages while it
+    // was copying, so an outstanding request is repeated without waiting for its timeout.
     for (const { node } of changed) this.#refill.askAgain(node);
     if (this.standing.mark === mark) return false;
     this.registration.renew(changed, this.standing.otherReplicas, effects);
@@ -380,8 +381,8 @@ export class Membership {
       this.#endCopying(effects);
     } else if (state === 'lost' && this.#refill.mayClaim) {
       this.#replacements.claim(this.#identity, effects);
-      // Forget the peers' answers. If this claim reaches nobody, it is repeated only after they have all answered
-      // again.
+      // Forget the peers' answers. If this claim reaches nobody, it is repeated only when fresh answers satisfy
+      // `Refill.mayClaim`.
       this.#refill.restart();
     } else if (state === 'copying' && this.#refill.isComplete) {
       this.#endCopying(effects);

@@ -77,7 +77,7 @@ export class Recovery {
     return this.#disks.has(peer);
   }
 
-  /** Whether any peer that has sent a page has a disk on record for this node. */
+  /** Whether any peer that has sent a page has a disk on record for the given node. */
   isOnRecord(node: NodeId): boolean {
     return [...this.#disks.values()].some(({ peers }) => peers.some((peer) => peer.node === node));
   }

@@ -64,7 +64,10 @@ export class Replacements {
     );
   }
 
-  /** Stores new replacements and sends them to all peers, even those that know them. Returns the new ones. */
+  /**
+   * Stores and returns the replacements that are new or have changed, for example by finishing. If there are any, sends
+   * the configuration to all peers.
+   */
   take(replacements: readonly Replacement[], effects: Effects<RegisterProtocol>): readonly Replacement[] {
     const changed = this.#configuration.merge(replacements.map((each) => this.#recogniseClaim(each)));
     if (changed.length === 0) return changed;

@@ -44,7 +44,10 @@ export class Registers {
     this.#cells.keep(key, cell.set, cell);
   }
 
-  /** Ends recovery. Throws `SynodError` `config` if a stored register has other replicas than are configured now. */
+  /**
+   * Ends the recovery of a node whose layout has never changed. Throws `SynodError` `config` if a stored register's
+   * writer or replicas differ from the configured ones.
+   */
   recovered(): void {
     for (const [key, set] of this.#cells.sets()) this.#demandSet(key, this.#sets.numbered(set));
   }

@@ -152,7 +152,7 @@ export class LayoutOperator {
     return drawSets(this.#shape, this.#nodes, kept, random);
   }
 
-  /** Runs the command until it ends, or is killed after `forMs`. With `done`, it waits for every node. */
+  /** Runs the command until it ends, or is killed after `forMs`. With `done`, it never sets `allowsMissing`. */
   apply(sets: Sets, forMs: number, random: Random, done?: (layout: Layout) => void): void {
     const [simulation, name] = [this.#around.simulation(), `file ${++this.#commands}`];
     const allowsMissing = !done && random() < impatientShare;

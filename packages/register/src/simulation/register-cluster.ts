@@ -50,8 +50,9 @@ export interface RegisterClusterOptions extends Pick<
 }
 
 /**
- * A simulated cluster with three keys. In the default shape, `one` is written only by S1, and `any` by every node.
- * `part` is written by all its replicas, which leave out the last node if there are three or more.
+ * A simulated cluster with three keys. In the default shape, and without changes of layout, `one` is written only by
+ * S1, and `any` by every node. `part` is written by all its replicas, which leave out the last node if there are three
+ * or more.
  */
 export class RegisterCluster {
   readonly nodes: readonly NodeId[];
@@ -164,8 +165,8 @@ export class RegisterCluster {
   }
 
   /**
-   * Starts a read that asks a majority of the replicas directly, beginning with `node`. Falls back to an ordinary read
-   * if they do not agree.
+   * Starts a read that asks a majority of the replicas directly, beginning with `node` if that is one of them. Falls
+   * back to an ordinary read if they do not agree.
    */
   consult(node: NodeId, key: string, pauseMs: number, { replicas } = this.#believed(key)): boolean {
     const place = this.#moves.placeFor(node);
@@ -232,7 +233,7 @@ export class RegisterCluster {
     this.simulation.restart(place);
   }
 
-  /** A fault is about to take the node's disk, or some of what is on it. */
+  /** Notes that a fault or the operator takes the node's disk, or some of its contents. */
   strike(node: NodeId): void {
     this.#disks.strike(node);
   }

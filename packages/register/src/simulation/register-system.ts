@@ -31,7 +31,7 @@ interface Access {
   readonly node: NodeId;
 }
 
-/** A read by a client that asks the replicas directly, beginning with `node`. */
+/** A read by a client that asks the replicas directly, beginning with `node` if that is one of them. */
 interface Consult {
   readonly type: 'consult';
   readonly key: string;
@@ -62,7 +62,7 @@ interface Apply {
 
 /** The number of client operations in a run of 30 virtual seconds. */
 const operations = 400;
-/** The share of operations that start together with another one. */
+/** The chance that an operation starts together with the previous one, if that one's node holds the key. */
 const togetherShare = 0.4;
 /**
  * The share of reads that ask the replicas directly, and the longest pause between two of their requests, in virtual
