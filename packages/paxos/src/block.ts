@@ -37,7 +37,10 @@ export interface Block<T> {
   readonly entries: readonly Entry<T>[];
   /** Replaces a server from the next height on. */
   readonly change?: Change;
-  /** When it was first proposed, in Unix milliseconds, if blocks are dated. Never less than that of the block before. */
+  /**
+   * About when the block was first proposed, in Unix milliseconds, if blocks are dated. Never less than that of the
+   * block before.
+   */
   readonly time?: number;
   /** Hexadecimal SHA-256 of all the above in canonical bytes. */
   readonly hash: string;

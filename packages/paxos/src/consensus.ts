@@ -17,7 +17,7 @@
 //
 // - A promise carries its sender's local log, and the proposer makes its value of these logs. It does so only if no promise
 //   carries an accepted block, and then P2c allows any value.
-// - The proposer waits for more promises than a majority (`Gathering`). P2c holds for any set that contains a majority.
+// - The proposer may wait for more promises than a majority (`Gathering`). P2c holds for any set with a majority.
 // - If there is nothing to put into a block, it proposes nothing and sends Withdraw. A proposer may abandon a ballot at any
 //   time, and Withdraw releases no promise.
 // - There is no distinguished proposer (section 2.4), and phase 1 runs for every height (unlike section 3), because it gathers
@@ -391,8 +391,9 @@ export class Consensus<T> {
   }
 
   /**
-   * Whether a round ended without this server's log, because its promise came too late. Later rounds of others may end
-   * the same way, so it must lead one itself, or its entries might never be committed.
+   * Whether this server has uncommitted entries, and a round ended without its log because its promise was late or
+   * missing. Later rounds of others may end the same way, so it must lead one itself, or its entries might never be
+   * committed.
    */
   #isLeftOut(message: PaxosMessage<T>): boolean {
     if ((message.type !== 'commit' && message.type !== 'withdraw') || !message.survey) return false;

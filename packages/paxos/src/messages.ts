@@ -40,7 +40,7 @@ export interface PromiseMessage<T> {
   readonly accepted: { readonly ballot: Ballot; readonly block: Block<T> } | undefined;
   /** The oldest entries of the local log, up to the gather limit. Empty if `accepted` is set. */
   readonly log: readonly Entry<T>[];
-  /** Whether the local log holds more entries than fit into `log`. */
+  /** Whether the local log holds more entries than fit into `log`. False if `accepted` is set. */
   readonly more: boolean;
   /**
    * Whether the sender asks to lead a round itself: it has a replacement to propose, or the rounds of others miss logs
@@ -213,7 +213,7 @@ export interface Introduce {
   readonly height: number;
   /** The identity of the sender's disk, as 16 hexadecimal digits. */
   readonly identity: string;
-  /** Whether enough peers know this disk for it to vote. */
+  /** Whether the sender's disk has been admitted to vote. */
   readonly established: boolean;
 }
 

@@ -25,7 +25,7 @@ import { Syncs } from './log/syncs.js';
 export interface LogProtocol<T> {
   command:
     | { readonly type: 'append'; readonly value: T }
-    /** Committed blocks from a height on, as this server has them. */
+    /** Reads one page of committed blocks from a height on, as this server has them. */
     | { readonly type: 'read'; readonly from: number }
     /**
      * Runs a round without appending a value. Afterwards this server holds every block that was committed before the
@@ -47,7 +47,7 @@ export interface LogProtocol<T> {
     | { readonly type: 'blocks'; readonly height: number; readonly blocks: readonly Block<T>[] }
     /** No block above `height` had been committed when `sync` was called. */
     | { readonly type: 'synced'; readonly height: number }
-    /** `ready`: enough peers know its disk for it to vote. `linked`: peers whose links are up. */
+    /** `ready`: this server's disk is admitted, and has not been replaced. `linked`: peers whose links are up. */
     | { readonly type: 'status'; readonly height: number; readonly ready: boolean; readonly linked: readonly NodeId[] }
     | ReplaceResult;
   message: PaxosMessage<T>;
@@ -57,7 +57,7 @@ export interface LogProtocol<T> {
 export interface ReplicatedLogOptions<T> extends Omit<ConsensusOptions<T>, 'application'> {
   /**
    * Receives every block once, in order, when it is committed, except those that a snapshot skips (see `state`). Blocks
-   * from before a restart are not repeated: get them with `read` (the package's README shows how).
+   * that were durable before a restart are not repeated: get them with `read` (the package's README shows how).
    */
   readonly onBlock?: (block: Block<T>) => void;
   /**

@@ -38,8 +38,8 @@ const commitLateMs = 20;
 export class Voter<T> {
   readonly #context: VoterContext<T>;
   /**
-   * The last request for a height above the open one. It is answered when the chain has caught up. `at` is when the
-   * wait for the missing Commit began, or infinity if the missing blocks are left to `CatchUp`.
+   * The last request for a height above the open one. It is answered if its height becomes the open one. `at` is when
+   * the wait for the missing Commit began, or infinity if the missing blocks are left to `CatchUp`.
    */
   #early: { readonly from: NodeId; readonly message: Prepare | Accept<T>; readonly at: Time } | undefined;
   /** The last promise or refusal that each proposer was sent. */

@@ -19,7 +19,7 @@ export interface Handled {
   readonly height: number | undefined;
   /** How a reply relates to the receiver's own attempt; undefined if that began before the narration. */
   readonly standing: ReplyRelevance | undefined;
-  /** The replies to the running phase so far, this one and the receiver's own included. */
+  /** How many servers have answered the latest phase of the receiver's attempt, after this delivery. */
   readonly heard: number;
   /**
    * Whether `heard` includes the receiver's reply to itself. That reply waits for the disk, so it may come after those

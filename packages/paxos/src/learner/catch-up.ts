@@ -36,7 +36,7 @@ export class CatchUp<T> {
 
   /**
    * Notes that the peer `from` has committed up to the height `theirs`, and asks it for the missing blocks unless a
-   * request is pending.
+   * request is pending or its link is down.
    */
   fetch(from: NodeId, theirs: number, ballot: Ballot, effects: PaxosEffects<T>, now: Time): void {
     this.#known = Math.max(this.#known, theirs);

@@ -164,7 +164,10 @@ export class DiskRegistration<T> {
     if (own?.disk === this.#identity && this.#state !== 'established') this.#save('established', effects);
   }
 
-  /** Sends this disk's identity to those of `peers` that have not confirmed it since this process started. */
+  /**
+   * Sends this disk's identity to those of `peers` that have not confirmed it since this process started. A waiting
+   * replacement sends nothing.
+   */
   introduce(peers: Iterable<NodeId>, effects: PaxosEffects<T>): void {
     if (this.waits) return;
     const strangers = [...peers].filter((peer) => this.#others.includes(peer) && !this.#acquainted.has(peer));

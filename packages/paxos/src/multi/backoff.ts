@@ -57,7 +57,7 @@ export class Backoff {
 
   /**
    * Measures a write or round trip that began at `since` and has just ended. One that took more than half the election
-   * timeout raises it.
+   * timeout normally raises that timeout.
    */
   measure(since: Time): void {
     const { now, timeoutMs } = this.#context;

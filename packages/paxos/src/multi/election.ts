@@ -31,14 +31,14 @@ export class Election {
    * this time, and checks instead that a majority still answers it.
    */
   #suspectAt: Time;
-  /** The election timeout from which `#suspectAt` was computed. */
+  /** The election timeout that `#waitFor` last used, or the longer one that `excuse` has since allowed for. */
   #waitMs = Infinity;
   /**
-   * The highest ballot that a peer has reported as promised, in a nack or in the answer to a probe. The next ballot of
-   * this server must exceed it, or it would be refused.
+   * A ballot with the highest round that peers have reported as promised, in a nack or in the answer to a probe. This
+   * server's next ballot takes a higher round, so that it exceeds those promises.
    */
   #highest: Ballot = noBallot;
-  /** Peers that reach the leader through this server, and when they last probed. */
+  /** The peers that have probed this server while it followed a leader, and when. Each may be using it as a relay. */
   readonly #dependents = new Map<NodeId, Time>();
 
   constructor(context: Context) {
@@ -67,7 +67,10 @@ export class Election {
     return this.#state.name === 'probing';
   }
 
-  /** When this server gives up waiting for the leader or for an election. Undefined while it leads or probes. */
+  /**
+   * When this server gives up waiting for the leader or for an election. Undefined while it leads, and normally while
+   * it probes.
+   */
   get timeoutAt(): Time | undefined {
     const isWaiting = !this.leader && this.#suspectAt < Infinity;
     return isWaiting ? this.#suspectAt : undefined;
@@ -78,8 +81,8 @@ export class Election {
   }
 
   /**
-   * Follows the leader that has sent a heartbeat or proposal under `ballot`. Returns false if this server knows a
-   * higher ballot, and then sends that leader a nack.
+   * Follows the leader that has sent a heartbeat or proposal under `ballot`. Returns false if this server has promised
+   * a higher ballot or hears a leader with one. A peer that is refused gets a nack.
    */
   follow(ballot: Ballot): boolean {
     const { log, self } = this.#context;
@@ -183,7 +186,7 @@ export class Election {
     if (candidacy && now - candidacy.at > tuning.heartbeatMs) this.#sendPrepare(candidacy);
   }
 
-  /** Passes the news of a commit on to the peers that do not hear the leader. */
+  /** Passes the news of a commit on to the peers that have probed recently, and so may not hear the leader. */
   committed(): void {
     for (const [peer, at] of this.#dependents) {
       if (this.#context.now - at < this.#context.timeoutMs) this.#answerProbe(peer, notForElection);

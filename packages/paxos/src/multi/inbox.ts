@@ -25,7 +25,7 @@ interface Parts {
 }
 
 /**
- * Checks the disk of each message's sender, drops the messages that this disk may not send, and passes the others to
+ * Checks the disk of each message's sender, drops the messages that the sender may not send, and passes the others to
  * their handlers.
  */
 export class Inbox {

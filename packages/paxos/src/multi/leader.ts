@@ -13,7 +13,7 @@ import { LeaderReads } from './leader-reads.js';
 import { commitNoticeRound, divergedDelayMs, type Body, type Message } from './protocol.js';
 import { Reconfiguration } from './reconfiguration.js';
 
-/** Followers without a batch in a block hear of its commit this much later, unless the next block comes first. */
+/** How long the leader may put off announcing a commit to the followers that have no batch in the block. */
 const announceMs = 5;
 /**
  * A leader is slow if its delay is more than `factor` times that of a follower, plus `marginMs`. A counter rises with
@@ -151,7 +151,9 @@ export class Leader {
     this.#reads.answer();
   }
 
-  /** Steps down in favour of the voter `to`, or else the quickest other one, if it is in reach. */
+  /**
+   * Picks the voter `to` as successor, or the quickest other voter if `to` is not given. Only one in reach is picked.
+   */
   handOver(to?: NodeId): void {
     this.successor = this.#quickest(to)?.id;
   }

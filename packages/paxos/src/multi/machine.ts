@@ -14,7 +14,7 @@ import { stopEchoAt, type MultiProtocol } from './protocol.js';
 import { Requests } from './requests.js';
 import { MultiOutput } from './step.js';
 
-/** The idle only member of a cluster ticks just once in this many heartbeat intervals. */
+/** While it is idle, a cluster's only member ticks just once in this many heartbeat intervals. */
 const idleHeartbeats = 10;
 
 /** One server of the log. It passes each input to the part that handles it, and then lets all parts act on the result. */

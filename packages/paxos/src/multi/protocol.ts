@@ -87,13 +87,13 @@ interface Bodies {
   synced: { id: number; height: number };
   /**
    * Requests a change of membership. Only the leader of `ballot` may propose it, and only while the membership is that
-   * of height `base`, so a delayed copy has no effect.
+   * of height `base`, so a delayed copy cannot undo a later change.
    */
   change: { origin: NodeId; id: number; ballot: Ballot; base: number; change: Change };
   declined: { origin: NodeId; id: number; ballot: Ballot; code: ErrorCode; reason: string };
   fetch: { from: number };
   blocks: { blocks: readonly Block[] };
-  /** The blocks that were asked for are deleted; this snapshot replaces them. */
+  /** Offers the sender's current snapshot, in place of requested blocks or chunks that it has discarded. */
   offer: { manifest: Manifest };
   pull: { id: number; index: number };
   chunk: { id: number; index: number; data: Uint8Array };
@@ -229,7 +229,9 @@ export interface MultiOptions {
   readonly join?: { readonly address: string; readonly learner: boolean } | undefined;
   /** With `join`: this is one of several identical instances, which found the cluster and assign its votes themselves. */
   readonly instance?: { readonly voters: number; readonly removeAfterMs: number; readonly found: boolean } | undefined;
-  /** @internal While this is false, an instance neither seeks to lead nor becomes ready: a copy of it may be serving. */
+  /**
+   * @internal While this is false, an instance neither wins a pre-vote nor becomes ready: a copy of it may be serving.
+   */
   readonly mayServe?: (() => boolean) | undefined;
   /**
    * @internal While this is true, the server gives no peer its snapshot, and as the leader it hands over to a healthy

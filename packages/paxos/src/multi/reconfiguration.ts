@@ -65,7 +65,7 @@ export class Reconfiguration {
 
   /**
    * The membership that the next block should carry, or undefined for no change. At most one requested change is
-   * granted. The others are dropped, and their senders repeat them.
+   * granted. Requests that are neither granted nor refused are dropped, and their senders repeat them.
    */
   next(): Member[] | undefined {
     if (!this.hasWork) return undefined;

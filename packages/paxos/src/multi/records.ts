@@ -19,7 +19,7 @@ interface Records {
   log: { head: Head; promised: Ballot; accepted: Ballot | undefined; applied: number };
   /** A committed block, or the accepted one after the head. */
   block: { block: Block };
-  /** A text that the application has attached to a block. */
+  /** A text that the application has attached to a block or to the whole store. `MostVoters` uses this type too. */
   note: { text: string };
   /**
    * `first`: the oldest block that is not marked for deletion. `drafts`: unfinished snapshots, which a restart turns

@@ -51,7 +51,10 @@ export class ProposerBackoff {
     return now < until ? this.randomTimeAfter(until) : undefined;
   }
 
-  /** Yields to another server's round for the open height or the next. Each ballot gets one round timeout. */
+  /**
+   * Yields to another server's round at an uncommitted height, for one round timeout. Only a higher ballot restarts
+   * that wait.
+   */
   yieldTo(ballot: Ballot, height: number, now: Time): void {
     if (ballot.server === this.#self) return;
     if (this.#rival && compareBallots(ballot, this.#rival.ballot) <= 0) return;

@@ -5,7 +5,8 @@ import type { Attempt } from './attempt.js';
 /**
  * - `idle`: it leads no round. A request starts one at once, unless the server may not vote yet or must wait for a
  *   rival.
- * - `backingOff`: it leaves the open height to a rival until a certain time. Requests wait, and the rival's round may cover them.
+ * - `backingOff`: it puts off its next attempt, usually to leave the open height to a rival. Requests wait, and the
+ *   rival's round may cover them.
  * - `preparing`: phase 1. It has sent Prepare, and collects promises.
  * - `accepting`: phase 2. It has sent Accept, and collects votes.
  * - `chosen`: a majority has accepted its block. It has sent Commit to all servers, and waits for its own copy, on which the

@@ -355,7 +355,7 @@ export class Proposer<T> {
       this.#backoff.lost();
       until = this.#backoff.randomTimeAfter(now);
     }
-    // No peer votes for a server that lacks blocks, so leave time for them to arrive.
+    // The peer has committed blocks that this server lacks, and would refuse again. Leave time for them to arrive.
     if (message.committed > chain.height) until = now + timing.resendMs;
     this.#enter({ name: 'backingOff', until });
   }

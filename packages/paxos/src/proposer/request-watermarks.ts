@@ -43,7 +43,9 @@ export class RequestWatermarks {
     return this.#last > this.#before ? all.set(this.#self, this.#last) : all;
   }
 
-  /** Whether another server has a request that a round with the numbers `asked` does not cover. */
+  /**
+   * Whether any server, this one included, has last reported an open request whose number is not the one in `asked`.
+   */
   isAhead(asked: ReadonlyMap<NodeId, number>): boolean {
     return [...this.#heard].some(([server, number]) => asked.get(server) !== number);
   }

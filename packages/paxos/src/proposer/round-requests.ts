@@ -72,7 +72,7 @@ export class RoundRequests {
     return this.needLogs && this.#isNew;
   }
 
-  /** Called when this server sends its log with a promise. */
+  /** Called when this server sends a promise. */
   promised(): void {
     this.#isNew = false;
   }
@@ -91,7 +91,10 @@ export class RoundRequests {
     return this.#want?.gather;
   }
 
-  /** The start of the no-quorum timeout: when a quorum last answered, or when the requests began to wait. */
+  /**
+   * The start of the no-quorum timeout: when a quorum was last seen to work, or when the requests began to wait if that
+   * is later.
+   */
   get since(): Time {
     return Math.max(this.#since, this.#responsiveness.quorum());
   }

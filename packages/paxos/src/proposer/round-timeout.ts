@@ -16,8 +16,8 @@ interface Question {
 /** Bounds the remembered requests, because some are never answered. */
 const mostQuestions = 32;
 /**
- * The cap on the measured delay by which timeouts grow. A block of half a million transfers takes this long to reach
- * four servers at 50 Mbit/s.
+ * The most extra time that the timeouts allow for one phase of a round. A block of half a million transfers takes this
+ * long to reach four servers at 50 Mbit/s.
  */
 const mostLateMs = 20_000;
 

@@ -45,9 +45,9 @@ export class SharedRounds {
   readonly #watermarks: RequestWatermarks;
   /** Whether this server must lead a round itself, because those of others do not gather the logs that it needs. */
   #mustLead = false;
-  /** The other servers that must lead a round themselves. */
+  /** The servers whose last promise asked to lead a round, and that this server has not given the turn since. */
   readonly #mustLeadToo = new Set<NodeId>();
-  /** When this server last led a round, which asks all peers, including those known to be slow. */
+  /** When a round of this server last gathered logs. Such a round asks all peers, including those known to be slow. */
   #ledAt: Time = Number.NEGATIVE_INFINITY;
 
   constructor(context: SharingContext) {
@@ -85,7 +85,7 @@ export class SharedRounds {
     else this.#mustLeadToo.delete(from);
   }
 
-  /** Called when a round of this server ends its phase 1. */
+  /** Called when a round of this server ends its phase 1, unless the round serves only to finish an earlier block. */
   led(attempt: Attempt<unknown>, now: Time): void {
     this.#ledAt = now;
     this.#mustLead = attempt.missing(this.#context.requests.gather ?? []).length > 0;
@@ -120,11 +120,14 @@ export class SharedRounds {
     return coverage;
   }
 
-  /** The servers whose logs a round of this server would wait for. */
+  /**
+   * The servers whose logs a peer's round must gather to cover this server's requests: the connected ones, without
+   * those that are known to be slow.
+   */
   #inReach(now: Time): readonly NodeId[] {
     const { gathering, timing } = this.#context;
-    // A peer counts as slow for only one round timeout, because only this server's own rounds can show that it has
-    // recovered.
+    // Leave slow peers out only within one round timeout of this server's last round, because only its own rounds can
+    // show that a peer has recovered.
     const knowsWhoIsSlow = now - this.#ledAt < timing.roundTimeoutMs;
     return knowsWhoIsSlow ? gathering.responsive(now) : gathering.connected;
   }

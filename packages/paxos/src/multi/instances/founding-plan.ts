@@ -58,7 +58,7 @@ export function isChosen(plan: Plan, statements: Statements): boolean {
   return countVotes(plan, statements).yes >= quorumSize(plan.founders);
 }
 
-/** Whether the plan can never be chosen. Nothing else frees a server from its pledge. */
+/** Whether the statements show that the plan can never be chosen. Nothing else frees a server from its pledge. */
 export function hasFailed(plan: Plan, statements: Statements): boolean {
   const possibleYes = plan.founders - countVotes(plan, statements).no;
   if (possibleYes < quorumSize(plan.founders)) return true;

@@ -64,8 +64,8 @@ export class Progress {
   };
 
   /**
-   * Whether a live member has reached the height that the leader had one to two ticks ago. Only such a member can take
-   * over the leadership without a pause.
+   * Whether a live member is close enough to take over the leadership without a pause. Normally it must have reached
+   * the height that the leader had at its last tick but one.
    */
   isCloseBehind(member: Member): boolean {
     // A leader with a busy event loop needs several ticks for a round trip, so under load every reported height seems
