@@ -36,15 +36,14 @@ export interface Application<P extends ServedProtocol> {
   onOtherFingerprint?(): void;
   /**
    * @internal Whether a peer may have another cluster id, because it shares no data with this server and bootstraps
-   * separately.
+   * separately. A link with another id is still refused, but that is not reported as a fault.
    */
   mayHaveOtherId?(peer: NodeId): boolean;
   /** The oldest version of the peer protocol that this server accepts. The result may rise while the server runs. */
   oldestLinkVersion?(): number | undefined;
   /**
-   * Set if the membership can change. The links then follow `Members.setPeers`, and accept unknown servers as guests.
-   * `join` holds the addresses (`host:port`) at which a new server asks for the members; it is empty for an initial
-   * member.
+   * Set if new servers can ask to join the cluster. The links then accept unknown servers as guests. `join` holds the
+   * addresses (`host:port`) at which a new server asks for the members; it is empty for an initial member.
    */
   readonly dynamic?: { readonly join: readonly string[]; readonly instances?: Instances | undefined };
   readonly store: StoreConfiguration;
@@ -80,7 +79,7 @@ export interface Application<P extends ServedProtocol> {
    * this observer.
    */
   readonly observer?: Pick<Observer<P>, 'released'>;
-  /** Permanently assigns a new disk and address to another server. Without it, servers cannot be replaced. */
+  /** Durably assigns a new disk and address to another server. Without it, servers cannot be replaced. */
   replace?(replacement: Replacement): Promise<Replaced>;
   /** How to take a consistent backup. If this is omitted, the server refuses requests for backups. */
   readonly backup?: {

@@ -23,8 +23,8 @@ export interface ClientPortOptions
 export type ClientPort = Pick<GrpcHost, 'address' | 'setServing' | 'close'>;
 
 /**
- * Opens a second port of a server, for clients only, with the server's certificates and access rules. Peers have no role
- * there. Rejects with `SynodError` `config`.
+ * Opens a second port of a server, for clients only, with the server's certificates and access rules. The ids of the
+ * cluster's servers grant no role there by themselves. Rejects with `SynodError` `config`.
  */
 export async function openClientPort(options: ClientPortOptions): Promise<ClientPort> {
   const { id, tls: given, access, clientCertificate, events } = options;
@@ -34,7 +34,8 @@ export async function openClientPort(options: ClientPortOptions): Promise<Client
     const { ca, cert, key } = current;
     return { ca, cert, key, clientCertificate: clientCertificate ?? current.clientCertificate };
   };
-  // Skip the check for the server's id and all logging: the peer port uses the same certificate, and does both already.
+  // The argument `{}` lets the certificate name any service instead of the server's id, and the empty callback drops
+  // the log lines. The server's own `ServerTls` has the same certificate, and already checks it and logs its problems.
   const tls = given && new ServerTls(certificates, id, () => {}, {});
   const audit = new AuditLog(events);
   const report: GrpcHostOptions['report'] = (...event) => events.add(...event);

@@ -24,13 +24,11 @@ export const configurationKey = 'server/configuration';
  */
 export const generationKey = historyRecord.generationKey;
 
-/**
- * The settings that a store was created with. They must not change, because servers that differ in them cannot agree.
- */
+/** The settings that a store was created with. A start with conflicting settings is refused. */
 export interface StoreConfiguration {
   /** The name and version of the format of the state machine's records, such as `ledger-2`. */
   readonly format: string;
-  /** The settings as text. This is saved when the store is created, and passed to `difference` at every later start. */
+  /** The settings as text. This is saved when the store is created, and passed to `difference` at later starts. */
   readonly configuration: string;
   /**
    * Describes how the stored configuration conflicts with this one, as text that follows `was created with`; undefined

@@ -21,7 +21,7 @@ interface Counter {
 /**
  * Kills the process at a chosen point, for crash tests: before a group of state machine steps is written, after that,
  * or after its outputs are released. A failpoint is named `<input type>:<point>`, and each step with such an input hits
- * it once.
+ * it once. A group that writes nothing skips `after-write`.
  */
 export class Failpoints<P extends ServedProtocol> implements FailpointsPort<P> {
   readonly #counters: ReadonlyMap<string, Counter>;

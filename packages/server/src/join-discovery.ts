@@ -10,8 +10,8 @@ import type { Instruments } from './observation/instruments.js';
 const retryMs = { first: 100, longest: 1_000 };
 const askTimeoutMs = 3_000;
 /**
- * A joining server waits this long before it warns that it is stuck, because servers that start together need a moment
- * to answer.
+ * A joining server waits this long before it emits the process warning that it is stuck, because servers that start
+ * together need a moment to answer.
  */
 const quietMs = 5_000;
 

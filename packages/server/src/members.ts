@@ -16,8 +16,9 @@ export type MemberLinks = Pick<PeerLinks<unknown>, 'setDisk' | 'setMember'> &
   };
 
 /**
- * Tracks the addresses of a cluster's servers, and keeps the links up to date with them. The configuration applies
- * until the application replaces a server or changes the membership.
+ * Tracks the addresses of a cluster's servers, and keeps the links up to date with them. The configuration lists the
+ * servers until the application calls `setPeers`. A server's configured address stays first among its addresses, unless
+ * that server was replaced or removed.
  */
 export class Members {
   readonly #self: NodeId;

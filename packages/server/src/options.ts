@@ -41,9 +41,9 @@ export interface RunOptions {
   /** Whether the log goes to standard output as well. Default false. */
   readonly console?: boolean;
   /**
-   * Which disk IO may run on the event loop while the server serves. `auto`: all of it, syncs only while the disk is
-   * quick. `async-writes`: only reads; a SIGKILL may then lose the last lines of the log. `async`: none; the store is
-   * also held in memory. Default `auto`.
+   * Which disk IO may run on the event loop while the server serves. `auto`: all of it, but syncs only while they are
+   * quick, or short compared with a turn of the loop. `async-writes`: only reads; a SIGKILL may then lose the last
+   * lines of the log. `async`: none; the store is also held in memory. Default `auto`.
    */
   readonly diskIo?: DiskIo;
   /**

@@ -45,9 +45,12 @@ export interface ServerParts extends Instruments {
 /** A started server. It ends either gracefully through `stop`, or at once through `fail`. */
 export class RunningServer {
   readonly id: NodeId;
-  /** The `host:port` on which the server listens for clients and peers. */
+  /** The `host:port` on which the server listens for clients and peers. A single-node store has a placeholder text. */
   readonly address: string;
-  /** Resolves when the server has ended: to the error if it has failed, or to undefined if it was stopped. */
+  /**
+   * Resolves when the server has ended: to the error if it has failed, or to undefined if it was stopped. After a
+   * failure, its ports and its store may still be closing.
+   */
   readonly ended: Promise<Error | undefined>;
   readonly #parts: ServerParts;
   #resolveEnded!: (error: Error | undefined) => void;

@@ -25,8 +25,8 @@ export function unsealCheckpoint(sealed: Uint8Array): JournalPosition {
  * and `covers`, the last journal entry that they include. Both must be in one synced write: LevelDB may leave an old
  * log file unsynced, so a separately synced position could survive a crash that loses the keys.
  *
- * The batch is built over many turns of the event loop, so that a large checkpoint does not stall the node. `perTurn`
- * returns how many operations to add in the next turn. `changes` must not be modified meanwhile.
+ * The batch can be built over many turns of the event loop, so that a large checkpoint does not stall the node.
+ * `perTurn` returns how many operations to add in the next turn. `changes` must not be modified meanwhile.
  */
 export async function prepareCheckpoint(
   table: Table,

@@ -69,7 +69,7 @@ export class CommitQueue {
     return new Promise((resolve) => this.append([], 0, () => resolve()));
   }
 
-  /** Fails the queue because another write of this store failed. Returns the error that all later writes get. */
+  /** Fails the queue after a failure of the journal or of LevelDB. Returns the error that all later writes get. */
   fail(cause: unknown): SynodError {
     const message = `writing to the store in ${this.#place} failed: ${(cause as Error).message}`;
     this.#failure ??= new SynodError('storage_failed', message, { cause, definite: false });

@@ -1,7 +1,7 @@
 import { errorFields, type FieldsOfErrors } from '@synod/kernel/internal/error-fields';
 
 export interface StoreErrorFields {
-  /** The directory of the store, if the message names it. */
+  /** The store's directory. If this is set, the message names it already. */
   readonly store?: string;
   /** The cluster and node to which the store belongs. Set if the caller tried to open it for another cluster. */
   readonly storedIdentity?: { readonly cluster: string; readonly node: string };

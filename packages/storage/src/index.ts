@@ -8,7 +8,7 @@
  * @packageDocumentation
  */
 
-// What applications use.
+// The API for applications.
 export type { StoreIdentity } from './identity.js';
 export { LevelStorage, type DiskIo, type LevelStorageOptions } from './level-storage.js';
 

@@ -24,8 +24,9 @@ import { Table } from './table.js';
  */
 const FEWEST_PER_TURN = 500;
 /**
- * In each turn, a checkpoint also prepares at least this share of the number of keys that have changed since it began.
- * At a fixed rate it could fall ever further behind a heavy load, and the pending changes would fill the memory.
+ * The limit of operations for a turn of `prepareCheckpoint` rises to this share of the number of keys that have changed
+ * since the checkpoint began. At a fixed rate a checkpoint could fall ever further behind a heavy load, and the pending
+ * changes would fill the memory.
  */
 const SHARE_PER_TURN = 1 / 4;
 
@@ -43,10 +44,10 @@ const BEHIND = { bytesPerMs: 10_000, mostCheckpoints: 4 };
 
 export interface CheckpointLimits {
   /**
-   * A checkpoint starts when about this many bytes have been written to the journal since the last one. Default 8 MiB.
+   * A checkpoint is due when about this many bytes have been written to the journal since the last one. Default 8 MiB.
    */
   readonly checkpointBytes?: number;
-  /** A checkpoint also starts when this many keys have changed since the last one. Default 20,000. */
+  /** A checkpoint is also due when this many keys have changed since the last one. Default 20,000. */
   readonly checkpointOperations?: number;
 }
 

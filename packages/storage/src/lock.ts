@@ -39,8 +39,8 @@ export async function lockDirectory(directory: string): Promise<Unlock | undefin
 }
 
 /**
- * Like `lockDirectory`, for the directory of a LevelDB. Where that lock cannot be had, it warns and leaves the store to
- * LevelDB's own, which a second open in the same process drops.
+ * Like `lockDirectory`, for the directory of a LevelDB. If the platform or the file system does not support that lock,
+ * it warns and leaves the store to LevelDB's own, which a second open in the same process drops.
  */
 export async function lockStore(directory: string): Promise<Unlock | undefined> {
   try {

@@ -22,7 +22,7 @@ const CHECKED_FILE = 'CHECKED.synod';
 export interface Mended {
   /** The keys that were repaired, at this open or any earlier one. */
   readonly keys: readonly string[];
-  /** Whether the store's owner has opened the store since the last repair, and so has been told of these keys. */
+  /** Whether the store's owner has opened the store since the last repair, and so has received these keys. */
   readonly isReported: boolean;
 }
 
@@ -63,7 +63,10 @@ export function readMended(table: Table): Mended {
   return { keys, isReported };
 }
 
-/** Like `readMended`, but also marks the keys as reported, so that the store's owner is told of them only once. */
+/**
+ * Like `readMended`, but also marks the keys as reported, so that the store's owner need not warn of them at every
+ * open.
+ */
 export async function reportMended(table: Table): Promise<Mended> {
   const mended = readMended(table);
   if (!mended.isReported) await table.write([recordOf({ ...mended, isReported: true })]);

@@ -19,8 +19,8 @@ export class Reclaimer {
   readonly #table: Table;
   readonly #fail: (error: unknown) => void;
   /**
-   * The highest removed key of each family. A compaction runs from the start of the family up to this key, so it also
-   * frees keys that were removed before a crash.
+   * For each family, the highest removed key that awaits compaction. A compaction runs from the start of the family up
+   * to this key, so it also frees keys that were removed before a crash.
    */
   readonly #ends = new Map<string, string>();
   #running: Promise<void> | undefined;

@@ -39,7 +39,7 @@ export async function copyStore(directory: string, copy: string): Promise<void> 
   throw new SynodError('unavailable', `the store in ${directory} changes faster than its files can be copied`);
 }
 
-/** A text that changes with every write to the store. */
+/** The sizes and modification times of the journal and the control files, as a text to compare for signs of a write. */
 export async function stampOfStore(directory: string): Promise<string> {
   const journals = await stampsOf(directory, journalNames);
   return `${await controlStampsIn(directory)} ${[...journals].join()}`;

@@ -8,7 +8,7 @@ const peer: Role = { type: 'peer' };
 
 /**
  * Returns a function that maps a certificate to its role, or undefined if the server has no access rules. That function
- * calls `servers` anew each time, because the membership may change. Throws `SynodError` `config`.
+ * calls `servers` for each check of a possible peer, because the membership may change. Throws `SynodError` `config`.
  */
 export function rolesFor(
   { cluster, tls, access = cluster.access }: Pick<ServerOptions, 'cluster' | 'tls' | 'access'>,

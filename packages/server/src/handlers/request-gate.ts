@@ -80,7 +80,7 @@ export class RequestGate<P extends ServedProtocol> {
 
   /**
    * Sends a command as part of a larger request that the gate has already admitted, so it also works while the server
-   * drains. Throws `SynodError` `unavailable` once the loop has ended.
+   * drains. Throws `SynodError` `unavailable` once the loop is stopping or has ended.
    */
   protected invokeWithin(command: P['command'], done: (result: Answer<P>) => void): void {
     this.#loop!.invoke(command, done); // the gate has been open, so there is a loop

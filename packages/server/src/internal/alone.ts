@@ -7,7 +7,7 @@ import type { ServerOptions } from '../options.js';
  */
 export const alone = { cluster: '(alone)', address: 'alone.invalid:1' };
 
-/** What to do about a damaged store that has no peer to be refilled from. */
+/** The advice for a damaged store that has no peer to be refilled from. */
 export const whenDamagedAlone =
   'A single-node store has no other copy: move its data directory aside, keep it, and restore the last backup with ' +
   '`synod restore FILE --data DIR --bump-revision 1000000000`. Without a backup, see docs/operating/replacing.md';

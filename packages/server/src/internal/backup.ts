@@ -46,7 +46,7 @@ export interface NewCluster<R> {
   fill(server: NodeId, store: NewStore<R>): Promise<void>;
 }
 
-/** What a backup or a data directory holds. */
+/** A description of the contents of a backup or a data directory. */
 export interface Contents {
   /** The contents in a few words, such as `12 blocks`. */
   readonly summary: string;

@@ -60,7 +60,7 @@ interface Contents {
 }
 
 /**
- * Replaces a store with one that holds only `records` and the old cluster's identity, so that it cannot join another
+ * Replaces a store with a new one that gets `records` and the old cluster's identity, so that it cannot join another
  * cluster. Resolves to the path to which the old store was moved, or to undefined if that store was empty and has been
  * deleted.
  */

@@ -36,8 +36,8 @@ const socketName = 'socket';
 const maxSocketBytes = 103;
 const onlyOwner = 0o700;
 /**
- * `find` polls for a server every `everyMs`, and for at least `leastMs`, because nobody holds the lock for a moment
- * during a takeover.
+ * `find` polls for a server every `everyMs`. A free lock ends the search only after `leastMs`, because nobody holds the
+ * lock for a moment during a takeover.
  */
 const search = { leastMs: 500, everyMs: 50 };
 

@@ -64,7 +64,7 @@ export class Monitor {
 
   /**
    * Collects the server's status. Never rejects, and reports a stall if the application has not answered within two
-   * seconds.
+   * seconds of this call.
    */
   async observe(): Promise<Observation> {
     this.#asking ??= this.#ask().finally(() => (this.#asking = undefined));
@@ -92,8 +92,8 @@ export class Monitor {
   }
 
   /**
-   * Warns of discovered servers with this cluster's name but another id. They are not peers, so the status does not
-   * list them under `peers`, and `otherHistoryPeers` gives only their number.
+   * Warns of discovered servers with this cluster's name but another id. Such servers are normally not peers, so the
+   * status does not list them under `peers`, and `otherHistoryPeers` gives only their number.
    */
   get #otherHistoryWarning(): string | undefined {
     if (!this.#application.dynamic?.instances) return undefined;

@@ -10,7 +10,7 @@ const leastChecks = 3;
 
 export type Readiness = Pick<Observation, 'problem' | 'peers' | 'clockWrong' | 'timeAhead'>;
 
-/** Checks readiness and the clocks every second. Logs each problem when it begins, and again when it is over. */
+/** Checks readiness and the clocks every second. Logs clock problems and lasting unreadiness, and their end. */
 export class ReadinessLog {
   readonly #observe: () => Promise<Readiness>;
   readonly #clock: EpisodeClock;

@@ -32,8 +32,8 @@ export class Slowdowns {
   readonly #loopStalls = new Stalls(leastStallMs.loop);
   #writesInFlight = 0;
   /**
-   * When the disk began the oldest pending write, by `diskTime.waited`, a clock that stands still while the thread runs
-   * other code.
+   * When a write last ended, or began with no other pending. Read from `diskTime.waited`, a clock that stands still
+   * while the thread runs other code.
    */
   #writingSince = 0;
   #cancelTick = (): void => {};

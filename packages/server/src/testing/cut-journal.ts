@@ -1,7 +1,7 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** The size of the header of both journal files. */
+/** The size of the header of each journal file. */
 const header = 4096;
 
 /**

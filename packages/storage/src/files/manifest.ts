@@ -9,7 +9,7 @@ export interface Manifest {
   readonly tables: ReadonlyMap<number, TableEntry>;
 }
 
-/** What the manifest says of one table. */
+/** The manifest's description of one table. */
 export interface TableEntry {
   readonly level: number;
   /** The size of the table's file in bytes. */

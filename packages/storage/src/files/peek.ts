@@ -5,8 +5,9 @@ import { checkTable } from './table-file.js';
 import { versionOf, versionsInTable, writesInLog } from './versions.js';
 
 /**
- * Returns some value that the key has had, not necessarily its newest. It reads tables from their start, so it is fast
- * only for a key that sorts before most others. Changes no file. Throws `Damage` or `SynodError`.
+ * Returns some value that the key has had, not necessarily its newest, or undefined if none is found. It reads tables
+ * from their start, so it is fast only for a key that sorts before most others. Changes no file. Throws `Damage` or
+ * `SynodError`.
  */
 export async function peek(directory: string, key: string): Promise<Uint8Array | undefined> {
   const manifest = await manifestOf(directory);

@@ -43,8 +43,8 @@ export class ClusterChoice {
   }
 
   /**
-   * Why this instance must not bootstrap a cluster even if all listed servers are empty. Undefined if nothing speaks
-   * against it.
+   * Why this instance must not bootstrap a cluster even if all listed servers are empty. Undefined if there is no such
+   * reason, or if it has chosen a cluster to join.
    */
   get problem(): string | undefined {
     if (this.#ambiguity !== undefined) return this.#ambiguity;
@@ -87,7 +87,7 @@ export class ClusterChoice {
   }
 
   /**
-   * Whether this instance may join the cluster with the id `founding`: `discover` leads to it, or the instance has
+   * Whether this instance may join the cluster with the id `founding`: `discover` has led to it, or the instance has
    * agreed to bootstrap it.
    */
   allows(founding: readonly string[], own: OwnState): boolean {

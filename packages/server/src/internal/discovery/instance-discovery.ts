@@ -6,8 +6,7 @@ import type { DiscoveryPorts, InstanceDescription, OwnState, Sighting } from './
 import { Survey } from './survey.js';
 
 /**
- * The pause between two rounds of discovery starts at `step` milliseconds, and grows by `step` each time, up to
- * `longest`.
+ * The pause between two calls of `#tick` starts at `step` milliseconds, and grows by `step` each time, up to `longest`.
  */
 const pauseMs = { step: 100, longest: 1_000 };
 /** How often an instance of a healthy cluster looks for servers with another cluster id. */

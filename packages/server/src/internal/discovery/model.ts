@@ -3,7 +3,7 @@
 import { historyRecord, type Clock, type NodeId } from '@synod/kernel';
 import type { InstanceDescription, NodeDescription, ServerAddress } from '@synod/rpc/server';
 
-/** What a server says about itself to an instance that has discovered it. */
+/** A server's description of itself, for an instance that has discovered it. */
 export type Profile = Pick<NodeDescription, 'cluster' | 'server' | 'disk' | 'servers'> & InstanceDescription;
 export type { InstanceDescription };
 
@@ -27,7 +27,7 @@ export interface LogState extends Pick<InstanceDescription, 'height' | 'isSoleVo
   readonly pledgedDisks: readonly string[];
 }
 
-/** What an instance knows about itself. */
+/** An instance's view of its own state. */
 export interface OwnState extends LogState, Pick<Profile, 'cluster' | 'server' | 'disk' | 'founding'> {
   /** Whether the instance's disk has no cluster id yet, and would adopt that of any cluster that admits it. */
   readonly isEmpty: boolean;
@@ -38,8 +38,8 @@ export interface OwnState extends LogState, Pick<Profile, 'cluster' | 'server' |
  */
 export interface DiscoveryResult {
   /**
-   * Whether the instance has passed the check for running copies of its disk. Until then it neither leads nor becomes
-   * ready.
+   * Whether the instance has passed the check for running copies of its disk, and has not been superseded since. While
+   * this is false, it neither leads nor becomes ready.
    */
   readonly mayServe: boolean;
   /**
@@ -52,10 +52,13 @@ export interface DiscoveryResult {
    * empty. If so, this instance must never bootstrap a cluster.
    */
   readonly hasMetMember: boolean;
-  /** The largest number of voters that the cluster has had at once, according to the discovered members. */
+  /**
+   * The largest number of voters that the cluster has had at once, according to the discovered members. 0 while this
+   * instance is empty.
+   */
   readonly mostVoters: number;
   /**
-   * The members whose hosts refuse connections, which shows that no process listens there. See
+   * The peers whose hosts refuse connections, which suggests that no process listens there. See
    * `DiscoveryPorts.notListening`.
    */
   readonly notListening?: readonly NodeId[];
@@ -63,10 +66,15 @@ export interface DiscoveryResult {
 
 export interface DiscoveryPorts {
   readonly clock: Clock;
-  /** Identifies this start of the server. Later starts sort after earlier ones. See `InstanceDescription.run`. */
+  /**
+   * Identifies this start of the server. The values sort by the time of the start, on each server's own clock. See
+   * `InstanceDescription.run`.
+   */
   readonly run: string;
   own(): OwnState;
-  /** Whether discovery should poll often, because the instance is not ready or cannot reach a member. */
+  /**
+   * Whether discovery should poll often, because the instance is not ready, knows too few members, or cannot reach one.
+   */
   isNeeded(): boolean;
   /**
    * Looks up the addresses of the option `discover`. `done` gets them or an error message, and is never called if the
@@ -80,7 +88,7 @@ export interface DiscoveryPorts {
   /** The peers whose links are up. */
   linked(): readonly ServerAddress[];
   /**
-   * The members whose hosts refuse connections, which shows that no process listens there. Members that only time out
+   * The peers whose hosts refuse connections, which suggests that no process listens there. Peers that only time out
    * are not included.
    */
   notListening(): readonly NodeId[];
