@@ -51,7 +51,7 @@ import { LockQueues } from './locks/waiters.js';
 import { OutageWarner } from './outage-warner.js';
 import { Watches } from './watches.js';
 
-/** How long `close` waits for the tasks of locks, and for revocations. */
+/** The longest that `close` waits, after any grace period, for the tasks of locks and for revocations. */
 const closeMs = 3_000;
 const changesKeys: readonly Method[] = ['put', 'deleteRange', 'txn', 'leaseRevoke', 'lockJoin', 'lockLeave'];
 

@@ -27,7 +27,7 @@ interface Wait {
 
 /**
  * Warns when a client's waits cannot reach a working store. A wait cannot tell an outage from a busy lock or a quiet
- * key, so while any call waits, this class probes the store with a periodic linearizable read.
+ * key, so while a wait is registered, this class probes the store with a periodic linearizable read.
  */
 export class OutageWarner {
   readonly #backend: Backend;

@@ -50,10 +50,11 @@ export interface JobAttempt {
   readonly endedAt?: number | undefined;
   /**
    * The state of the attempt. `stuck`: the task is still running, long after its signal or its expected time.
-   * `interrupted`: its process was stopping. `lost`: its process has died, or has lost the lock.
+   * `interrupted`: its worker was stopping, or its task was never called. `lost`: its process has died, or has lost the
+   * lock.
    */
   readonly outcome: 'running' | 'stuck' | 'done' | 'failed' | 'interrupted' | 'lost';
-  /** The first line of what the task has thrown, with its code and its first cause. */
+  /** The first line of the task's error, with its code and its first cause, or the reason why the task was stopped. */
   readonly error?: string | undefined;
 }
 

@@ -30,7 +30,7 @@ const lateRunnerMs = 1_000;
  * - `queued`: the attempt waits for the lock.
  * - `reading`: it holds the lock, and reads the record.
  * - `awaitingLateRunner`: the record shows another attempt without an end. Its runner may be alive and done, because an
- *   outage can end a lock just before the last write arrives. That runner gets a second to say so.
+ *   outage can end a lock just before the last write arrives. That runner gets up to a second to say so.
  * - `settling`: it records what has become of the attempt before, and the end of the run if that follows.
  * - `starting`: the task is needed. After a job's backoff, the start is recorded, so that a crash in the task leaves a
  *   trace.
@@ -110,13 +110,13 @@ export interface Run<T> {
   /** Waits for the lock. For `runOnce`, resolves to undefined if the lock has stayed busy but the task is done. */
   acquire(): Promise<Contender | undefined>;
   recordUnder(guard: Condition): GuardedRecord;
-  /** Reads the record. Resolves to whether the run is still open. */
+  /** Loads the record into `hold.record`. Resolves to whether the run is still open. */
   read(hold: Hold): Promise<boolean>;
   /** How much longer this process may wait before the task, and the signal that ends such a wait. */
   waitLimit(): { readonly ms: number; readonly signal: AbortSignal };
   /** Records what is known of earlier attempts. Resolves to whether the task is still needed. */
   settle(hold: Hold): Promise<boolean>;
-  /** Records the start of this attempt. Resolves to whether the record has this attempt, so that the task may start. */
+  /** Records the start of this attempt. Resolves to whether the task may start, which requires that record. */
   recordStart(hold: Hold): Promise<boolean>;
   /** Calls the task. `observed` is `hold.held`, but tells the attempt what the task reads. */
   callTask(hold: Hold, observed: Holding): T | PromiseLike<T>;
@@ -212,8 +212,8 @@ export class Attempt<T> {
     const isOpen = await this.#run.read(hold);
     if (!isOpen) return false;
     // If the record has an unfinished attempt, its process may be about to record a completion. Waiting for that is
-    // pointless if the attempt is our own (`unrecorded` is set), or if the lock was free, so that the process is long
-    // gone.
+    // pointless if the attempt is our own (`unrecorded` is set), and is skipped if the lock was free, because the
+    // process is then probably long gone.
     const followsAnother = hold.contender.wasBlocked && this.#run.unrecorded === undefined;
     const mayHaveLateRunner = followsAnother && openAttemptOf(hold.record.record) !== undefined;
     const { ms, signal } = this.#run.waitLimit();
@@ -293,8 +293,8 @@ export class Attempt<T> {
   }
 
   /**
-   * Records at once that the client has begun to close. If the process is killed during its grace period, the next
-   * holder then counts the attempt as interrupted, and not as lost.
+   * Records at once that the client has begun to close, unless the attempt is overdue. If the process is killed during
+   * its grace period, the next holder then counts the attempt as interrupted, and not as lost.
    */
   #beginToStop(hold: Hold): void {
     if (this.#state === 'overdue') return;

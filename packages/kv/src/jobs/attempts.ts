@@ -15,8 +15,8 @@ export interface StoredAttempt extends JobAttempt {
   /** The token of the lock under which the attempt runs, which no other attempt has. */
   readonly token: number;
   /**
-   * The attempt's process has begun to close its client. If it then dies, the attempt counts as interrupted, and not as
-   * lost.
+   * The attempt's process has begun to close its client, or to stop working for the job. If it then dies, the attempt
+   * counts as interrupted, and not as lost.
    */
   readonly isStopping?: boolean;
 }
@@ -32,7 +32,9 @@ export interface RunRecord {
   readonly completedBy?: number | undefined;
   /** Only for `runOnce`: how many starts the callers that wait together have made. */
   readonly round?: number;
-  /** Only for a job: the revision at which the run was first queued, once that is no longer its key's create revision. */
+  /**
+   * Only for a job: the revision at which the run was first queued, once that is no longer its key's create revision.
+   */
   readonly order?: number;
   /** Only for a job: how the run has ended, and when. */
   readonly end?: { readonly state: EndState; readonly at: number };

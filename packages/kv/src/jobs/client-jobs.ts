@@ -100,7 +100,8 @@ export class ClientJobs {
   #startWorker<T>(definition: Definition<T>): JobWorker<T> {
     const { name } = definition;
     const defined = this.#defined.get(name) ?? { order: new TickOrder(), workers: 0 };
-    // A worker that stops by its signal behaves as under a `close` whose grace period never ends.
+    // A worker that stops by its signal behaves as under a `close` whose grace period never ends, except that its
+    // task's signal fires at once.
     const { context } = this.#parts;
     const draining = this.#endOf(definition, context.draining);
     const store = definition.signal

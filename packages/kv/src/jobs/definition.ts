@@ -26,7 +26,10 @@ export interface Definition<T> {
   readonly keep: number;
   readonly attempts: number;
   readonly pauseMs: number;
-  /** The time limit of one attempt, or undefined for none. `Infinity` also turns off the report of a stuck attempt. */
+  /**
+   * The time limit of one attempt, or undefined for none. `Infinity` also keeps an attempt from being reported as stuck
+   * after an hour.
+   */
   readonly limitMs: number | undefined;
   readonly overlap: 'wait' | 'skip';
   readonly signal: AbortSignal | undefined;

@@ -89,7 +89,7 @@ export class GuardedRecord {
       await this.read(limits);
       await this.update(change, limits);
     } catch {
-      // The note is best effort. Without it, the attempt counts as lost.
+      // The note is best effort. Without it, the attempt may count as lost.
     }
   }
 

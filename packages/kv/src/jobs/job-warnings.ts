@@ -35,8 +35,8 @@ export class JobWarnings {
   }
 
   /**
-   * Warns that the last attempt in the record has ended without success. `thrown` is its task's error, if it ran in
-   * this process.
+   * Warns that the last attempt in the record has ended without success. An interruption is reported only if it recurs.
+   * `thrown` is the task's error, if it ran in this process.
    */
   attemptEnded(id: string, record: RunRecord, thrown?: Thrown): void {
     const last = record.attempts.at(-1);
@@ -48,7 +48,7 @@ export class JobWarnings {
   }
 
   /**
-   * Warns that the task has thrown an error of its own, which uses up no attempt because the client was closing or the
+   * Warns that the task has thrown an error of its own, which uses up no attempt because the worker was stopping or the
    * run is gone.
    */
   threwAfterStop(id: string, thrown: Thrown): void {

@@ -14,7 +14,7 @@ export interface Facts {
   readonly isBlind: boolean;
   /** The attempt's lock is lost, or was not renewed in time and may be lost. */
   readonly isLockLost: boolean;
-  /** The client began to close while the task was running, and before the task was overdue. */
+  /** The client began to close, or the job's own signal fired, before the task ended or became overdue. */
   readonly isStopping: boolean;
   /** The closing client has refused a call, such as one of `lock`. The task may have made it, and left out that work. */
   readonly wasCallRefused: boolean;
@@ -25,9 +25,10 @@ export interface Facts {
 /** The one point in which `runOnce` and `defineJob` judge the same facts differently. */
 export interface OutcomeRules {
   /**
-   * After which signals a blind task (one that has not read its signal, guard or token) that returns is still done. A
-   * job's task gets its orders only through its context, so it is done after any. The task of `runOnce` is a closure of
-   * its caller, and may have heard of a stop in other ways.
+   * Decides whether a blind task (see `Facts.isBlind`) counts as done if it returns after its signal has fired. Jobs
+   * use `anySignal`: the reason does not matter, because their tasks are expected to learn of a stop through their
+   * context. `runOnce` uses `lostLock`: the task is done only if the lock was lost, because it is a closure of its
+   * caller, and may have learnt of any other stop without reading its signal.
    */
   readonly blindTaskIsDoneAfter: 'anySignal' | 'lostLock';
 }

@@ -52,8 +52,7 @@ interface LeaseOwner {
  *
  * - `starting`: the lease is not granted yet, or was granted ahead and waits for its first renewal.
  * - `active`: it is renewed, and its holder may rely on it.
- * - `inDoubt`: its deadline has passed, so its signal has fired. It is still renewed, because a store that was down has
- *   kept it.
+ * - `inDoubt`: its deadline has passed, so its signal has fired. It is still renewed, in case the store has kept it.
  * - `lost`: its signal has fired, and it is no longer renewed.
  */
 type LeaseState = 'starting' | 'active' | 'inDoubt' | 'lost';

@@ -19,7 +19,10 @@ export class OwnValue {
   readonly #isOwnLease: (id: bigint) => boolean;
   #value: Buffer;
   #writtenAt = 0;
-  /** The revision at which the registration last saw the key's value change, whoever wrote it. */
+  /**
+   * The revision at which the registration last took a new value from the store, whoever wrote it. `restored` resets it
+   * to 0.
+   */
   #changedAt = 0;
   #settled: Promise<void> = Promise.resolve();
 

@@ -11,7 +11,10 @@ import { follow, sleepUnless, waitWithin } from '../../common/signals.js';
 
 const retryMs = 200;
 
-/** Puts a key under a lease, and keeps it there until the registration or the client closes. */
+/**
+ * Puts a key under a lease, and keeps it there until the signal fires, or the registration or the client closes. A key
+ * that somebody has put under another lease is left alone.
+ */
 export async function register(
   context: ClientContext,
   key: Key,
@@ -97,7 +100,7 @@ class RegisteredKey {
     return !this.#isTakenOver && this.#stored?.lease !== this.#lease.id;
   }
 
-  /** Returns when the key needs a put, the lease is lost, or the watch has missed events. */
+  /** Returns when the key needs a put, the lease is lost, `ended` fires, or the watch may have missed events. */
   async #watch(ended: AbortSignal): Promise<void> {
     const over = new AbortController();
     const unfollow = follow(over, ended, this.#lease.signal);
@@ -191,7 +194,7 @@ class RegisteredKey {
 
   /**
    * Puts the key under the current lease, unless it has changed since it was last seen. So the put overwrites neither a
-   * newer value nor a key that another client has taken over.
+   * newer value nor a key that another client has taken over. That check needs the right to read the key.
    */
   async #putIfUnchanged(signal: AbortSignal): Promise<void> {
     const key = this.#key;

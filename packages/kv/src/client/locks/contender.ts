@@ -96,7 +96,7 @@ export class Contender {
     return this.#lease.isLost;
   }
 
-  /** The lock was lost because no renewal succeeded in time. */
+  /** Whether the lease has ever missed its deadline, because no renewal succeeded in time. */
   get hasTimedOut(): boolean {
     return this.#lease.hasTimedOut;
   }

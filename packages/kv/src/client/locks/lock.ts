@@ -135,7 +135,7 @@ class Acquisition {
     }
   }
 
-  /** Takes a contender out of the queue. Resolves when it is time for the next one, and rejects if there is to be none. */
+  /** Takes a contender out of the queue. Resolves after the pause before the next one, or rejects to end the wait. */
   async #withdraw(contender: Contender, { standing, failure }: Outcome): Promise<void> {
     const { clock, spareLeases } = this.#context;
     const isOver = this.#over.aborted;

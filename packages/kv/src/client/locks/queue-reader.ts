@@ -85,7 +85,7 @@ export class QueueReader {
     return untilEvents(this.#backend, keysBelow(this.#name), view.revision, signal, take);
   }
 
-  /** Watches one key shortly before an exclusive contender, which cannot hold the lock while that key is unchanged. */
+  /** Waits until one key ahead of an exclusive contender may have changed. That key blocks the contender meanwhile. */
   async sleepUntilNear(view: QueueView, place: Place, signal: AbortSignal): Promise<void> {
     const { key, revision } = await this.#keyAhead(view, place, signal);
     await untilChanged(this.#backend, keysOf(key), revision, signal);

@@ -72,7 +72,7 @@ export class QueueView {
     return this.#revision;
   }
 
-  /** The number of contenders that it knows. */
+  /** The number of contenders in the view. */
   get size(): number {
     return this.#holders.size + this.#waiters.size;
   }

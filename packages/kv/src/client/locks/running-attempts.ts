@@ -10,8 +10,8 @@ interface Counted {
  *
  * A task may call `lock` or `runOnce` for a part of its work, and go on if that fails. A refusal would then leave a run done with
  * a part of its work missing. The client cannot tell a task's calls from the rest of the program's, so it serves all of
- * them while a task from before the close runs and the grace period lasts. It holds any later refusal against every
- * task that still runs.
+ * them while a task from before the close runs and the grace period lasts. It holds a later refusal of such a call
+ * against every task that still runs.
  */
 export class RunningAttempts {
   readonly #draining: AbortSignal;
@@ -30,8 +30,8 @@ export class RunningAttempts {
   }
 
   /**
-   * Registers a running task. `onRefusal` is called if the closing client refuses a call meanwhile. Returns the
-   * function to call when the task has ended.
+   * Registers a running task. `onRefusal` is called if the closing client refuses a call meanwhile (see `callFailed`).
+   * Returns the function to call when the task has ended.
    */
   begin(onRefusal: Counted['onRefusal']): () => void {
     const attempt = { isFromBeforeClose: !this.#draining.aborted, onRefusal };

@@ -33,8 +33,8 @@ export interface GiveUpFacts {
   /** Another contender was seen ahead of the caller's. */
   readonly wasBlocked: boolean;
   /**
-   * The store has confirmed that the contender has left. Otherwise the client may be cut off, and cannot claim that the
-   * lock is busy.
+   * The store has confirmed that the contender has left, or the contender had no lease to revoke. Otherwise the client
+   * may be cut off, and cannot claim that the lock is busy.
    */
   readonly isReachable: boolean;
   /** An outage has failed a request, and the lock was not seen to be busy afterwards. */

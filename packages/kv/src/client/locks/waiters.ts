@@ -101,8 +101,8 @@ type Activity =
   | { readonly is: 'sleeping'; readonly token: number };
 
 /**
- * One client's waiters for one lock. They are served in rounds. Each round reads the queue, and then watches all of it
- * (follows) or one key of it (sleeps), for as long as that suits the first waiter.
+ * One client's waiters for one lock. They are served in rounds. A round reads the queue, and may then watch all of it
+ * (follow) or one key of it (sleep), for as long as that suits the first waiter.
  */
 export class Waiters {
   readonly #queues: LockQueues;
@@ -177,7 +177,8 @@ export class Waiters {
   }
 
   /**
-   * Resolves the waiters that hold the lock or have lost their key, and returns what to do next for the remaining ones.
+   * Resolves waiters from the front for as long as they hold the lock or have lost their key. Returns what to do next
+   * for the remaining ones.
    */
   #serve(view: QueueView): 'idle' | 'read' | 'follow' | 'sleep' {
     if (this.#sharing > 0 && !view.hasValues) return 'read';

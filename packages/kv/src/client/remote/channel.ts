@@ -27,7 +27,7 @@ export class Channel {
     this.#queues = { reads: queue('reads'), writes: queue('writes'), renewals: queue('renewals') };
   }
 
-  /** Whether the server has shown itself to be Synod 0.3.0 or later. */
+  /** Whether the server is currently known to take batches, as Synod does from 0.3.0 on. */
   get hasBatches(): boolean {
     return this.#offer.isConfirmed;
   }
@@ -78,7 +78,7 @@ export class Channel {
     const { reads, writes, renewals } = this.#queues;
     if (call.method === 'leaseKeepAlive') return renewals;
     if (!call.readOnly) return writes;
-    // A small read joins the writes that were begun just before it, so that it does not arrive ahead of them.
+    // A small read joins a short queue of unsent writes, so that it does not arrive ahead of them.
     return writes.isGathering && this.#offer.covers(call) ? writes : reads;
   }
 

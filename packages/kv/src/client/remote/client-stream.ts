@@ -5,7 +5,7 @@ import type { Stream, Transport } from './transport.js';
 /** A stream that nobody needs is cancelled within this time. */
 const unneededMs = 10_000;
 
-/** What the streams of one connection share. */
+/** The transport and the clock that the streams of one connection share. */
 export interface StreamContext {
   readonly transport: Transport;
   readonly clock: KvClock;

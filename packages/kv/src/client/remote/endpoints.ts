@@ -61,7 +61,7 @@ export class Endpoints {
   #current: Link;
   /** The link that `retryNow` has replaced. Its failures say nothing about the server that is there now. */
   #outdated: Link | undefined;
-  /** Whether the current link has answered since it became current. */
+  /** Whether the current link has answered a request that needs a majority since it became current. */
   #isProven = false;
   #learnedAt = -Infinity;
   #isClosed = false;

@@ -24,7 +24,10 @@ export class Login {
   readonly #connection: Connection;
   readonly #credentials: Credentials;
   #pending: Promise<string> | undefined;
-  /** The authentication token. Undefined until a login has succeeded, and empty if the server has no authentication. */
+  /**
+   * The authentication token. Undefined before a login and after the server has rejected the token. Empty if the server
+   * has no authentication.
+   */
   #token: string | undefined;
 
   constructor(connection: Connection, credentials: Credentials) {

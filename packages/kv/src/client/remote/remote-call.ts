@@ -18,7 +18,10 @@ import type { Attempt } from './pending-call.js';
 import { follow } from '../../common/signals.js';
 
 const timing = {
-  /** A request that can be repeated also goes to the next server if this one answers nothing for so long. */
+  /**
+   * A request that can be repeated also goes to the next server if this one answers nothing for so long. The time
+   * doubles with each round over the endpoints, up to `maxSilenceMs`.
+   */
   silenceMs: 1_500,
   /** Silence is counted in so many timer ticks, so that a stall of this process counts as only one. */
   silenceTicks: 5,
@@ -27,7 +30,7 @@ const timing = {
    * would only slow it down.
    */
   transferTicks: 40,
-  /** An attempt of a call with `onLate` stays open at least this long, even after the call has timed out. */
+  /** An attempt of a call with `onLate` gets at least this long for its answer, even after the call has timed out. */
   lateMs: 10_000,
   lastAttemptMs: 50,
 };
@@ -166,8 +169,8 @@ export class RemoteCall<M extends Method> {
   }
 
   /**
-   * Fails over to the next endpoint if the server answers no request at all for a while. A server that answers other
-   * requests is only busy, and repeating its requests elsewhere would multiply the load.
+   * Fails over to the next endpoint if the server's count of answers (`Link.answers`) stands still for a while. A
+   * server that answers other requests is only busy, and repeating its requests elsewhere would multiply the load.
    */
   #watchSilence(link: Link): void {
     const round = Math.floor(this.#attempts++ / this.#endpoints.count);

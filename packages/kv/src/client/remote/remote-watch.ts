@@ -11,7 +11,10 @@ import { rangeOf, revisionOf, type Keys } from '../../protocol/requests.js';
 import type { WatchFeed, WatchReader } from './watch-reader.js';
 
 const limits = {
-  /** A stream that has been quiet for so long asks for the revision, unless its server reports it unasked. */
+  /**
+   * The period in which silence is counted. A quiet stream asks for the revision from the second period on, unless its
+   * server reports it unasked.
+   */
   quietMs: 2_000,
   /**
    * After more silent periods of `quietMs` than this, the client checks whether the server hangs. A server that sends
@@ -27,7 +30,7 @@ const limits = {
   lastingMs: 5_000,
 };
 
-/** What the watches of one client share. */
+/** The services and the state that the watches of one client share. */
 export interface WatchContext extends Pick<Backend, 'call'> {
   readonly endpoints: Endpoints;
   readonly clock: KvClock;
@@ -55,8 +58,9 @@ interface LastEvent {
  * the new one has delivered, because their servers may only be slow. Each revision is taken from the stream that
  * completes it first.
  *
- * Each watch begins with one reader, so the server checks its rights and its start. Watches of the same subject merge
- * once they have delivered the same revision. From then on, an event is sent and decoded once for all their readers.
+ * Each watch begins with one reader, so the server checks its rights and its start. Watches of the same subject can
+ * merge once they have delivered the same revision over the same link. From then on, an event is sent and decoded once
+ * for all their readers.
  */
 export class RemoteWatch implements WatchFeed {
   readonly #context: WatchContext;
@@ -305,8 +309,8 @@ export class RemoteWatch implements WatchFeed {
   }
 
   /**
-   * Throws `WentBack` if the store has lost history that this watch has seen. On a restored or re-created store, the
-   * watch would otherwise silently miss all events until the store reached its revision.
+   * Throws `WentBack` if a read shows that the store has lost history that this watch has seen. On a restored or
+   * re-created store, the watch would otherwise silently miss all events until the store reached its revision.
    */
   async #checkHistory(ofServer: bigint, signal: AbortSignal): Promise<void> {
     const [seen, last, isResumed] = [this.#seen, this.#last, this.#hasBegun];
@@ -320,7 +324,7 @@ export class RemoteWatch implements WatchFeed {
     if (isRewritten || (current && revisionOf(current) < seen)) throw new WentBack(seen);
   }
 
-  /** The first key of the watched range. Probes read it, because a client that may watch a key may also read it. */
+  /** The start key of the watched range. Probes read it, because a client that may watch a key may also read it. */
   get #ownKey(): Keys {
     return { key: this.#request.key, rangeEnd: noBytes };
   }

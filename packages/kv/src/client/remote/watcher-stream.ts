@@ -117,7 +117,7 @@ export class WatcherStream extends ClientStream implements WatcherCarrier {
   /**
    * Handles a progress notification (a report). etcd 3.4 sends a report ahead of the events that wait in its queue for
    * the stream, and some of those may be for a watcher that only seems quiet. On a busy stream, a report is therefore
-   * held until an event with a later revision arrives.
+   * held until an event with a later revision arrives, or a report on the quiet stream replaces it.
    */
   #reported(report: Report): void {
     const isBusy = this.clock.now() - this.#lastEventAt < busyMs;

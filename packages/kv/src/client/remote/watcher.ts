@@ -13,8 +13,8 @@ export const overheadBytes = 256;
 /** One watcher on one server. */
 export interface WatchCall {
   /**
-   * The server's responses. The iteration throws `SynodError` if the stream fails. It ends by the signal, or because
-   * the reader has fallen behind and must watch again.
+   * The server's responses. The iteration throws `SynodError` if the stream fails. It ends by the signal, when the
+   * server cancels the watcher, or when the reader has fallen behind and must watch again.
    */
   readonly responses: AsyncIterable<pb.WatchResponse>;
   requestProgress(): void;
@@ -54,7 +54,7 @@ export class Watcher implements WatchCall {
     if (!this.#isCancelled) this.carrier?.requestProgress(this);
   }
 
-  /** Buffers a response for the reader. `bytes` is the memory that it takes. */
+  /** Buffers a response for the reader. `bytes` estimates the memory that it takes. */
   take(response: pb.WatchResponse, bytes: number): void {
     if (this.#end) return;
     const last = this.#unread.at(-1);

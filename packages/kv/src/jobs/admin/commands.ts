@@ -149,7 +149,7 @@ export interface Resumed {
   readonly wasPaused: boolean;
   /** The ticks that have fallen into the pause. */
   readonly skipped?: TickRange | undefined;
-  /** The ticks that were missed before the pause, and that no worker has reported. */
+  /** The ticks that were missed before the pause, and that no worker has caught up or dropped. */
   readonly dropped?: TickRange | undefined;
   /** When a deploy has changed the schedule during the pause. `skipped` has only the ticks since then. */
   readonly changedAt?: number | undefined;

@@ -73,8 +73,8 @@ export interface Turn {
   /** The lock entry of the worker that holds the job's lock, if any. */
   readonly holder: Entry | undefined;
   /**
-   * Whether the run is in the backoff after a failed attempt. A worker then holds the lock without running the task,
-   * for a time that depends on its own `pauseMs`.
+   * Whether a backoff applies before the run's next attempt; its time may have passed already. During a backoff a
+   * worker holds the lock without running the task, for a time that depends on its own `pauseMs`.
    */
   readonly isPauseDue: boolean;
 }

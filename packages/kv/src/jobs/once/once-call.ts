@@ -48,7 +48,7 @@ export class OnceCall<T> implements Run<T> {
   readonly #limit: TimeLimit;
   /** Fires when the caller's signal does, or when the closing client gives no more locks. */
   readonly #cancelled = new AbortController();
-  /** The revision at which the call began. */
+  /** The revision of the call's first read. */
   #arrivedAt: number | undefined;
   #starts = 0;
   /** The end of this call's latest attempt whose task was never called. */
@@ -238,7 +238,7 @@ export class OnceCall<T> implements Run<T> {
       await this.#noteUncalled(held.token);
       throw error;
     }
-    // The failure can be recorded only under the lock. If that is gone, the next holder records the attempt as lost.
+    // The failure can be recorded only under the lock. If that is gone, the next holder ends the attempt.
     if (contender.isKept) await this.#recordFailure(hold, endingOf(held.token, outcome, this.#store.now, error));
     // If the lock was lost after the task failed, the call may start the task again, and its caller would never see
     // this error. So report it in a warning.
@@ -254,7 +254,7 @@ export class OnceCall<T> implements Run<T> {
         'It runs again only if a process calls runOnce for it; with defineJob, the next worker would take it up';
       warn('job-interrupted', `${this.subject} was interrupted, because the client has closed. ${advice}`);
     }
-    // If this write fails, the next holder of the lock records the attempt as lost.
+    // If this write fails, the next holder of the lock records the attempt as lost or interrupted.
     await record.update((before) => withEnding(before, ending), { timeoutMs: failureMs }).catch(() => {});
   }
 
@@ -280,7 +280,7 @@ export class OnceCall<T> implements Run<T> {
 
   /**
    * Writes the record of completion. It retries even after the lock's deadline has passed on this client's clock,
-   * because a store that was down has kept the lock. If the lock is really lost, the guard fails the write.
+   * because a store that was down may have kept the lock. If the lock is really lost, the guard fails the write.
    */
   async #writeDone({ contender, held, record }: Hold, completedBy: number): Promise<void> {
     const key = this.#key;

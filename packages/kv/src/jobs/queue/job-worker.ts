@@ -17,8 +17,8 @@ import type { TickOrder } from './tick-order.js';
 
 const timing = {
   /**
-   * A worker that has asked for no run leaves a new one to the others for this long. So the task's value usually
-   * reaches a caller, and usually only one worker queues for the lock at a tick.
+   * A worker leaves a new run to the others for this long, unless a run that it has asked for is still open. So the
+   * task's value usually reaches a caller, and usually only one worker queues for the lock at a tick.
    */
   deferMs: 1_000,
   /**
@@ -47,7 +47,7 @@ export class JobWorker<T> {
   readonly #calls = new Map<string, Set<RunCall<T>>>();
   /** The run of the latest attempt. It may have ended. */
   #current: QueuedRun<T> | undefined;
-  /** The id of the latest run that this process's scheduler has queued. No call of `run` waits for such a run. */
+  /** The id of the latest run that this process's scheduler has queued. Usually no call of `run` waits for it. */
   #queuedId: string | undefined;
   #hasEndedAttempt = false;
   #isPaused = false;

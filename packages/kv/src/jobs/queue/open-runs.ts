@@ -19,13 +19,16 @@ export interface OpenRun {
 }
 
 export interface OpenRunsListener {
-  /** The list has changed. `ended` are the ids that have left it, and undefined if some may have come and gone unseen. */
+  /**
+   * The list may have changed. `ended` are the ids that have left it, and undefined if some may have come and gone
+   * unseen.
+   */
   changed(ended: readonly string[] | undefined): void;
   /** The store has refused the list or the watch. Both are tried again. */
   refused(error: unknown): void;
 }
 
-/** Follows the runs of one job that have not ended, with one watch, until the client begins to close. */
+/** Follows the runs of one job that have not ended, with one watch, until the worker begins to stop. */
 export class OpenRuns {
   /** The revision of the first listing of the runs; `Infinity` until then. */
   startRevision: number = Infinity;

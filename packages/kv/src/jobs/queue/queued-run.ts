@@ -100,7 +100,7 @@ export class QueuedRun<T> implements Run<T> {
 
   /**
    * Records, without holding the lock, that an attempt's task was never called. Otherwise the next holder of the lock
-   * would count the attempt as lost, which uses up one of the run's attempts.
+   * could count the attempt as lost, which uses up one of the run's attempts.
    */
   async #noteUncalled(ending: Ending): Promise<void> {
     const record = new GuardedRecord(this.#store, this.#key, [this.#hasPlace], () => Infinity);
@@ -181,7 +181,7 @@ export class QueuedRun<T> implements Run<T> {
 
   /**
    * Records how the latest attempt has ended, and ends the run if it is done or has no attempt left. Resolves to
-   * whether the task should start under this lock.
+   * whether that is recorded and the run needs another attempt.
    */
   async settle(hold: Hold): Promise<boolean> {
     const own = this.unrecorded;

@@ -115,7 +115,7 @@ export class RunCall<T> {
     }
   }
 
-  /** Tries once to queue the run, without overtaking an earlier call of this client. */
+  /** Tries once to queue the run, without overtaking an earlier call of this client for the same job. */
   async #putInOrder({ turn, previousKey }: TickPlace, limits: CallOptions): Promise<Found> {
     if (turn) {
       // First try at once, on the condition that the previous call's run is queued. On a healthy store the earlier

@@ -6,7 +6,7 @@
 // does a worker, which need not be B, warn of the ticks that nobody has queued.
 import { isTime, Ticks, type TickRange } from './ticks.js';
 
-/** A running worker queues a tick that is less late than this. */
+/** A worker that was running at a tick queues it as usual until it is this late. After that, the tick is missed. */
 export const liveMs = 60_000;
 
 const reasons = ['once', 'skip', 'newSchedule', 'pause'] as const;

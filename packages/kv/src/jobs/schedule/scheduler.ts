@@ -107,8 +107,8 @@ export class Scheduler {
   }
 
   /**
-   * Reads the stored schedule, and does the next thing that is due, with at most one write. If another worker has
-   * written first, that write fails, and the next step reads again.
+   * Reads the stored schedule, and does the next thing that is due, with at most one successful write. If another
+   * worker has written first, that write fails, and the next step reads again.
    */
   async #step(limits: CallOptions): Promise<void> {
     const { kv, store, job, schedule, worker } = this.#parts;
@@ -213,8 +213,8 @@ export class Scheduler {
   }
 
   /**
-   * Queues a tick that has come due while this worker was running, unless it is already handled. Resolves to false if
-   * the store has changed since it was read.
+   * Queues a tick that has come due while this worker was running, unless it is already handled. Resolves to false if a
+   * write was needed, and the store had changed since it was read.
    */
   async #queueLive(stored: StoredSchedule, tick: number, limits: CallOptions): Promise<boolean> {
     const own = this.#ownRecordIn(stored);

@@ -15,12 +15,15 @@ export const graceMs = 120_000;
 export interface ScheduleRecord {
   readonly pattern: string;
   readonly timeZone: string;
-  /** Every tick up to this time was queued, dropped or paused. Before the first tick, it is the start of the first worker. */
+  /**
+   * Every tick up to this time was queued, dropped or paused. A new or changed schedule begins with the start time of
+   * the worker that records it.
+   */
   readonly lastTick: number;
   /**
-   * The latest ticks that were dropped. `by` names the worker that must warn, which can thus find that out even if the
-   * answer to its write was lost. It is `nobody yet` until a worker claims the warning, and `resume` if that command
-   * has reported the ticks.
+   * The latest ticks that were dropped. `by` names the worker that has last claimed a warning, so that it learns of its
+   * claim even if the answer to its write was lost. It is `nobody yet` until a worker claims the warning, and `resume`
+   * if that command has reported the ticks.
    */
   readonly dropped?: (TickRange & { readonly by: string }) | undefined;
   /** The drops of which no worker has warned yet, oldest first. */
