@@ -13,7 +13,7 @@ export interface Position extends Partial<Readonly<Record<'index' | 'origin' | '
   readonly height: number;
   /**
    * True for the last command of its block that reaches `apply`. State saved at this point can be resumed with
-   * `after: height`.
+   * `after: height`. If a block's last command cannot be decoded, this is false for the whole block.
    */
   readonly last: boolean;
 }
@@ -171,9 +171,9 @@ export interface ReplicaOptions<Command, Result>
   /** Encodes commands. Default: JSON. `structuredCodec` keeps bytes, BigInt, Date, Map and Set. */
   readonly codec?: Codec<Command>;
   /**
-   * The version of `apply` and of the snapshot format. Every command and snapshot records it. Servers that have no
-   * version in common refuse each other, and a server ends if it would have to read data of a version that it lacks.
-   * Default: no version.
+   * The version of `apply` and of the snapshot format. Commands and snapshots record the version that is to read them.
+   * Servers that have no version in common refuse each other, and a server ends if it would have to read data of a
+   * version that it lacks. Default: no version.
    */
   readonly version?: string | number;
   /**

@@ -35,8 +35,8 @@ export interface ReplicaStatus {
   readonly hasMajority: boolean;
   /**
    * Whether this replica can serve calls, for a readiness probe. The field is always set, and follows `/readyz`. With
-   * `discover`, it means that the replica reaches a majority, and since its start has caught up and taken any vacant
-   * vote.
+   * `discover`, it means that the replica reaches a majority, is not refusing calls as diverged, and since its start
+   * has caught up and taken any vacant vote.
    */
   readonly ready?: boolean;
   /** With `discover`: why this replica is not ready, and what to do if that lasts. */

@@ -29,7 +29,10 @@ interface Waiter {
 
 export interface AnswersOwner {
   settle(call: Call, outcome: Outcome): void;
-  /** Called after delayed answers have been given, so that the owner can schedule {@link Answers.wakeWaiters}. */
+  /**
+   * Called after delayed answers have been given, if there are waiters, so that the owner can schedule
+   * {@link Answers.wakeWaiters}.
+   */
   onGiven(): void;
 }
 

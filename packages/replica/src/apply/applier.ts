@@ -76,9 +76,9 @@ export class Applier<Command> implements Progress {
   /** The blocks up to this height were on disk when the server started. Applying them is the replay. */
   readonly #storedAtStart: number;
   /**
-   * Whether no peer can have more blocks than this server had at its start. That holds on the first start of a cluster
-   * with at most three initial members, because none of them is admitted without all the others. Four or more can begin
-   * to commit while one is absent.
+   * Whether this server assumes that no peer had more blocks than it had at its start. That holds on the first start of
+   * a cluster with at most three initial members, because none of them is admitted without all the others. Four or more
+   * can begin to commit while one is absent.
    */
   readonly #hasWholeLog: boolean;
   /**
@@ -145,7 +145,7 @@ export class Applier<Command> implements Progress {
     return this.#activity === 'restoring';
   }
 
-  /** Whether the state is exactly that after the last committed block. */
+  /** Whether the applier is live, and the state is exactly that after the block `#head`. */
   get isAtHead(): boolean {
     if (!this.#parts.library.isLive || !this.#isStateWhole) return false;
     return this.height === this.#head.height && this.height >= this.#state.after;
@@ -353,7 +353,7 @@ export class Applier<Command> implements Progress {
 
   #restored({ head }: Manifest): void {
     this.#snapshots.countFrom(head);
-    // `Restorer` has just called the application's logger, from which a test may have crashed this server.
+    // `Restorer` may just have called the application's logger, from which a test can crash this server.
     if (this.#hasEnded) return;
     this.#enter('yielding');
     this.#resumeSoon();

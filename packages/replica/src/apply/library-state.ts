@@ -15,7 +15,7 @@ import { Versions, type PeerVersions, type VersionedMachine } from '../versions/
 import type { StoreNote } from './store-note.js';
 
 export interface LibraryOwner extends NoticePort {
-  /** Whether the application's state includes every block that is committed here. */
+  /** Whether the server is live, and the application's state is at the head of this server's committed log. */
   isAtHead(): boolean;
   readonly peerVersions: PeerVersions | undefined;
   /** Called when the active version or the divergence status has changed, and when the server has caught up. */

@@ -151,8 +151,8 @@ export class ReplayCheck {
   }
 
   /**
-   * Handles a command that first threw but returns on replay. This only warns, because an `apply` that keeps its state
-   * on disk may have skipped a command which that state already includes.
+   * Handles a command that first threw but returns on replay. This warns but does not fail the start, because an
+   * `apply` that keeps its state on disk may have skipped a command which that state already includes.
    */
   #takeMissingThrow(place: number, firstMessage: string): void {
     const { acceptsChanges } = this.#options;

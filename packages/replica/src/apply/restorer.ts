@@ -24,7 +24,7 @@ export interface RestorerParts<Command> {
 }
 
 /**
- * Restores one snapshot at a time. The snapshot's height is never below that of the state, and never above the head of
+ * Restores one snapshot at a time. The snapshot's height is never below `state.height`, and never above the head of
  * the log.
  */
 export class Restorer<Command> {

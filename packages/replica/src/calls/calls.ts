@@ -1,8 +1,8 @@
 // The open calls of a replica, from the caller's side.
 //
 // A call that fails must say whether it may have taken effect, because only then does its caller know whether a retry is safe. So
-// a command or a change of membership notes when it is handed to the log. Until then its failure is definite, and
-// afterwards its outcome is unknown.
+// a command or a change of membership notes when it is handed to the log. If the call gives up before then, its failure
+// is definite. If it gives up later, its outcome is unknown.
 //
 // An open command is in one of four places: held for its version (`HeldCommands`), queued for a batch or sent in one
 // (`Submissions`), or applied, with an answer that waits for a write (`Answers`).
@@ -89,8 +89,8 @@ export class Calls {
   }
 
   /**
-   * Registers a new call with its deadline. Throws `SynodError` if an option is invalid, the signal has fired, or the
-   * replica is stopping.
+   * Registers a new call with its deadline. Throws `SynodError` if an option is invalid, the signal has fired, or new
+   * calls are refused, as during a stop.
    */
   open<T>(request: CallRequest, settle: Settle<T>, { signal, timeoutMs }: CallOptions): Call {
     if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {

@@ -218,7 +218,7 @@ export class Submissions implements NoticePort {
     const covered = [...this.#syncs.keys()];
     this.#isSyncing = true;
     this.#ports.invoke({ type: 'sync' }, (result) => {
-      if (result.type === 'error') return; // the replica is ending
+      if (result.type === 'error') return; // this server is ending
       this.#isSyncing = false;
       this.#mayBeRemoved = false;
       const waiting = covered.map((call) => [call, this.#syncs.get(call)] as const);

@@ -27,7 +27,7 @@ import { Comparison, comparisonFrom, type LocalServer } from './comparison.js';
 import { hasCommandsIn, Periods } from './periods.js';
 import { DivergenceTracker } from './divergence-tracker.js';
 
-/** How long a server collects further evidence before it sends its next report. */
+/** How long a server normally collects further evidence before it sends its next report. */
 const reportMs = 300;
 /**
  * No digest is taken at a block that is more than this much older than the head of the server's log. The other servers
@@ -57,7 +57,7 @@ export class Comparer {
   readonly #storedAtStart: number;
   /** The evidence and the reports. `skipTo` replaces this object when a snapshot replaces the state. */
   #comparison: Comparison;
-  /** The height of the last digest that this process has taken of its present state. */
+  /** The height of this server's last attempt at a digest. A restore or a reported retraction resets it to 0. */
   #digested = 0;
   #hasDigestFailed = false;
   #isSending = false;
@@ -191,7 +191,8 @@ export class Comparer {
   }
 
   /**
-   * Updates this server's divergence status from the comparison, and saves and logs any change. Call between blocks.
+   * Updates this server's divergence status from the comparison, and saves and logs a change of `finding`. Call between
+   * blocks.
    */
   review(): void {
     const comparison = this.#comparison;

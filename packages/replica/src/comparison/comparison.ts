@@ -313,7 +313,7 @@ export class Comparison {
 
   #isMember({ server, report }: Witness): boolean {
     const disk = memberOf(this.#self.config(), server)?.disk;
-    // Until the first change of membership, an initial member is listed with an empty disk id, which matches any disk.
+    // Until a block names its disk, an initial member is listed with an empty disk id, which matches any disk.
     return disk === report.disk || disk === '';
   }
 }

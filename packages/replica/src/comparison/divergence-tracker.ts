@@ -12,7 +12,7 @@ const disputeMs = 3_000;
 /**
  * The states of a server in the comparison with its peers.
  *
- * - `agreeing`: the server knows of no difference.
+ * - `agreeing`: the server knows of no undecided difference, and of no verdict against itself.
  * - `differing`: it differs from a member, or a member says that it differs from another, and no majority has decided
  *   that. The deciding reports are usually on their way, so nobody is alarmed yet. Automatic snapshots are put off in
  *   this state and in `disputed`, so that the log is kept.
@@ -32,8 +32,8 @@ export type DivergenceState = 'agreeing' | 'differing' | 'disputed' | 'suspected
  * - From `differing` or `disputed` to `agreeing`: a majority has sided with this server, later digests are equal, or the member
  *   that differed has left, has admitted its divergence or has withdrawn its evidence. A retraction, or a snapshot that
  *   replaces either server's state, can end a difference too.
- * - From `suspected` or `diverged` to any other: `acceptChangedOutcomes` has retracted the evidence, or a snapshot has replaced
- *   the state together with its comparison.
+ * - From `suspected` or `diverged` back to a milder state: `acceptChangedOutcomes` has retracted the evidence, or a
+ *   snapshot has replaced the state together with its comparison.
  */
 const successors: Readonly<Record<DivergenceState, readonly DivergenceState[]>> = {
   agreeing: ['differing', 'suspected', 'diverged'],

@@ -43,7 +43,10 @@ interface Answer {
   readonly observation: Observation;
 }
 
-/** Compares this server's evidence with the reports. Heights go in order, so a verdict names the first difference. */
+/**
+ * Compares this server's evidence with the reports. Heights go in order, so a verdict names the first difference that a
+ * majority decides against this server.
+ */
 export function judge(given: JudgeInput): Judgement {
   return new Trial(given).run();
 }

@@ -21,7 +21,10 @@ interface Header {
   readonly version: number;
 }
 
-/** Like `v8.serialize`, but with the header of version 15. Version 16 differs only for buffers of 4 GiB or more. */
+/**
+ * Like `v8.serialize`, but gives V8's format the header of version 15. Version 16 differs only for buffers of 4 GiB or
+ * more.
+ */
 export function serializePortably(value: unknown): Buffer {
   const bytes = serialize(value);
   if (isPortable(bytes)) bytes.set(portableHeader);

@@ -55,8 +55,8 @@ export class ReplicaDriver<Command, Result> {
   /** The latest node. It is kept after it has ended, so that the program can still call methods such as `status`. */
   #node: ReplicaNode<Command, Result> | undefined;
   /**
-   * Whether this server has asked for its own removal. This is a flag and not a `Phase`, because the node keeps serving
-   * meanwhile, and usually enters `stopping` before it learns of the removal.
+   * Whether this server is leaving, or has left, through `leave`. This is a flag and not a `Phase`, because the node
+   * keeps serving meanwhile, and usually enters `stopping` before it learns of the removal.
    */
   #isLeaving = false;
   /** For each running `#waitAtMost`, the function that ends the wait. All are called when the loop ends. */
@@ -72,12 +72,12 @@ export class ReplicaDriver<Command, Result> {
     return this.#node;
   }
 
-  /** Whether this server has asked for its own removal, after which it must not join again. */
+  /** Whether this server is leaving, or has left, through `leave`. Such a server must not join again. */
   get isLeaving(): boolean {
     return this.#isLeaving;
   }
 
-  /** Whether the program has begun to stop this replica. */
+  /** Whether an orderly stop of this replica has begun. */
   get isStopRequested(): boolean {
     return this.#node?.phase === 'stopping' || this.#node?.phase === 'stopped';
   }
@@ -141,7 +141,7 @@ export class ReplicaDriver<Command, Result> {
     this.#resign(resignMs, undefined, stepDone);
   }
 
-  /** Hands over the vote, and removes this server from the cluster. If that fails, the server stays a member. */
+  /** Hands over the vote, and removes this server from the cluster. A failure does not stop the server. */
   leave(options: CallOptions, settle: Settle<void>): void {
     const { node } = this;
     const { timeoutMs = Infinity, signal } = options;
@@ -194,7 +194,7 @@ export class ReplicaDriver<Command, Result> {
     this.#host.onEnded?.(this.#errorFor(cause));
   }
 
-  /** Whether a server ends only because of a removal that it has asked for, or after which it joins again. */
+  /** Whether a server ends only because of a harmless removal, such as one by `leave`, or one before a rejoin. */
   isRoutineEnd(cause: Error): boolean {
     return this.#rejoinsAfter(cause) || this.#errorFor(cause) === undefined;
   }
@@ -222,7 +222,7 @@ export class ReplicaDriver<Command, Result> {
   /** The error with which `replica.ended` resolves, or undefined if the end is not a failure. */
   #errorFor(cause: Error | undefined): Error | undefined {
     if (!cause || !isRemoval(cause)) return cause;
-    // A removal is no failure for a server that has asked for it, or for an instance that stops anyway.
+    // A removal is no failure for a server that has called `leave`, or for an instance that stops anyway.
     if (this.#isLeaving) return undefined;
     if (!this.#options?.log.instance) return cause;
     if (this.isStopRequested) return undefined;

@@ -436,7 +436,7 @@ export class ReplicaNode<Command, Result> {
    * `done` may never be called, so the caller needs a time limit.
    */
   resign(done: () => void): void {
-    // The loop of a server that has learned of its removal no longer answers.
+    // Once the membership of this disk has ended, the loop fails commands, or stops without answering them.
     if (!this.#options.log.instance || this.#log.context.identity.end) return done();
     this.#invoke({ type: 'resign', isRevoked: false }, () => done());
   }

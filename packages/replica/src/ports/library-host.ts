@@ -8,7 +8,7 @@ export interface Host {
   /** The replay is over, and the server has not ended. */
   readonly isLive: boolean;
   readonly hasEnded: boolean;
-  /** The state includes every block that is committed on this server. The cluster may have more. */
+  /** The server is live, and its state is at the head of its own committed log. The cluster may have more blocks. */
   readonly isAtHead: boolean;
   /**
    * Whether this server has caught up since its start: it has learned the height of the cluster's log, and reached it.
@@ -18,7 +18,7 @@ export interface Host {
    * Asks the leader for the height of the log, so that `hasLatestLog` can become true. Does nothing if one is known.
    */
   catchUp(): void;
-  /** Appends a notice to the log, as `NoticePort.announce` does. `version` defaults to one that all members can run. */
+  /** Appends a notice to the log, as `NoticePort.announce` does. `version` defaults to `Versions.common`. */
   announce(notice: Notice, done: () => void, version?: VersionTag): (() => void) | undefined;
   save(): void;
   onChange(): void;

@@ -15,8 +15,8 @@ export function hostOf(address: string): string {
 /** Resolves the option `discover` to addresses. `own` is this server's address, and `listen` the one that it binds. */
 export async function addressesOf(discover: Discover, own: string, listen: string = own): Promise<readonly string[]> {
   if (typeof discover === 'string') {
-    // Look up only the IP version that this server uses. No instance would answer at the addresses of the other
-    // version, and a listed address that stays silent prevents the bootstrap of a cluster.
+    // If this server's addresses show which IP version it uses, look up only that one. No instance would answer at the
+    // addresses of the other version, and a listed address that stays silent prevents the bootstrap of a cluster.
     const version = isIPv4(hostOf(listen)) ? 4 : isIP(hostOf(own));
     const found = await lookup(hostOf(discover), { all: true, family: version });
     const port = discover.slice(discover.lastIndexOf(':'));

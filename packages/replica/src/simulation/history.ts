@@ -93,7 +93,7 @@ export class History {
   }
 
   /**
-   * Submits a word, and checks the answer. `done` is told whether the command got its result, and otherwise the error.
+   * Submits a word, and checks the answer. `done` receives whether the command got its result, and any error.
    */
   submit(
     replica: Replica,

@@ -9,7 +9,7 @@ import { drawCalls, type ReplicaOperation } from './replica-system.js';
 export const changes = ['start', 'stop', 'kill', 'leave', 'move'] as const;
 
 /**
- * An operation of the schedule. With `wipes`, a stopped or killed node also loses its disk, if a majority remains.
+ * An operation of the schedule. With `wipes`, a stopped or killed node also loses its disk, if that is safe.
  * `move` restarts all running nodes at newly drawn addresses.
  */
 export type Operation =

@@ -162,7 +162,7 @@ export class OperatedCluster<Command> {
 }
 
 /**
- * Draws the operator's actions. Servers that are not initial members join early. Three runs of four also have random
+ * Draws the operator's actions. Servers that are not initial members join early. Most runs also have random
  * joins, removals, replacements and restarts.
  */
 function drawChanges({ random, nodes, scaled, moment }: OperationDraw, founders: number): Timed<MembershipOperation>[] {

@@ -20,7 +20,7 @@ export class Operator<Command> {
   readonly #count: (answer: string) => void;
   readonly #isTainted: (node: NodeId) => boolean;
   /**
-   * The changes of membership that were requested and whose outcome is not known yet, by the server that they concern.
+   * The changes of membership that were requested and are still being attempted, by the server that they concern.
    */
   readonly #changing = new Map<NodeId, Change>();
   readonly #starts = new Map<NodeId, Start>();
@@ -156,8 +156,8 @@ export class Operator<Command> {
   }
 
   /**
-   * Requests a change from random members until its outcome is known. Returns false, without asking, if the server
-   * already has an open change, or if the change would endanger the majority.
+   * Requests a change from random members until it succeeds or is rejected as invalid. Returns false, without asking,
+   * if the server already has an open change, or if the change would endanger the majority.
    */
   #change(change: Change, answer: string, then?: () => void): boolean {
     const { simulation } = this.#cluster;

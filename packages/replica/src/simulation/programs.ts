@@ -10,7 +10,8 @@ import { restartNow, type SimulatedCluster } from './simulated-cluster.js';
 
 /**
  * - `halt`: the next command fails on one server, which throws a `HaltError`.
- * - `spoil`: the next command leaves one server with a wrong state, and unless `isSilent`, with the opposite outcome.
+ * - `spoil`: the next new command that one server applies while it is live leaves that server with a wrong state.
+ *   Unless `isSilent` is set, the command also has the opposite outcome there.
  * - `deploy`: one server restarts with that release of the program.
  */
 export type ProgramOperation =

@@ -150,7 +150,7 @@ export class SimulatedCluster<Command, Result> {
     return this.simulation.isUp(node) ? this.driver(node).node : undefined;
   }
 
-  /** @internal Whether a node has ended its replay. */
+  /** @internal Whether a node is running, has ended its replay, and is not stopping. */
   isLive(node: NodeId): boolean {
     return this.replica(node)?.phase === 'live';
   }

@@ -71,7 +71,7 @@ export class SnapshotTaker {
   readonly #slowAlarm: Alarm;
   #writer: SnapshotWriter | undefined;
   #requests: Request[] = [];
-  /** The index at the last snapshot, and how many bytes of blocks have followed. */
+  /** The index at which a snapshot was last begun or restored, and how many bytes of blocks have followed. */
   #index = 0;
   #logBytes = 0;
 

@@ -47,9 +47,9 @@ export class SnapshotTurns {
   }
 
   /**
-   * Joins the queue, unless this server is in it, and returns whether it may begin its snapshot. For each `patienceMs`
-   * that it has waited, it ignores one server ahead of it. So the servers behind a hanging snapshot still go one by
-   * one.
+   * Returns whether this server may begin its snapshot. If it is one of several voters, it joins the queue first. For
+   * each `patienceMs` that it has waited, it ignores one server ahead of it. So the servers behind a hanging snapshot
+   * still go one by one.
    */
   ask({ config }: Head, patienceMs: number): boolean {
     const { clock, context } = this.#ports;

@@ -14,7 +14,7 @@ import type { Ports } from '../ports/ports.js';
 import type { StateMachine } from '../ports/state-machine.js';
 
 /**
- * While its own version is not active, a server checks at this interval whether it leads and may propose the switch.
+ * While its own version needs a switch, a server checks at this interval whether it leads and may propose that switch.
  */
 const pollMs = 100;
 /**
@@ -91,7 +91,7 @@ export class Versions {
     return this.#earlier.includes(inForce);
   }
 
-  /** The version that every running member has. Snapshots and reports name it. */
+  /** The version that every running member is assumed to have. Snapshots and reports name it. */
   get common(): VersionTag {
     if (!this.isWaiting) return this.own;
     const { inForce } = this.history;
@@ -166,8 +166,8 @@ export class Versions {
   }
 
   /**
-   * Called for each batch of commands. A version that the log has not had before becomes active with its first command,
-   * because releases up to 0.4.0 log no explicit switch.
+   * Called for each batch of commands. A version that `history.past` does not list becomes active with its first
+   * command, because releases up to 0.4.0 log no explicit switch.
    */
   seeCommands(version: VersionTag): void {
     const { inForce, past } = this.history;
