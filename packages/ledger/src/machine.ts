@@ -39,7 +39,7 @@ const latestTime = 8.64e15;
 
 /**
  * Defines the state machine of one ledger server, which a `NodeLoop` runs. Throws `SynodError` `config` if an option is
- * invalid. Recovery throws the same error if the disk was written with another configuration.
+ * invalid. Recovery throws the same error if it finds that the disk was written with another configuration.
  */
 export function ledgerMachine(options: LedgerOptions): MachineDefinition<LedgerProtocol> {
   checkOptions(options);

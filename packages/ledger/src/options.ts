@@ -27,8 +27,8 @@ export interface LedgerOptions {
    */
   readonly logEntries?: number;
   /**
-   * A server starts a round at most this many milliseconds after it executed a transfer that is still in no block, even
-   * if no account is short of money. From 1 to 86,400,000. By default there are no such rounds.
+   * A server requests a round at most this many milliseconds after it executed a transfer that is still in no block,
+   * even if no account is short of money. From 1 to 86,400,000. By default there are no such rounds.
    */
   readonly commitIntervalMs?: number;
   /**

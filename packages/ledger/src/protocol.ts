@@ -242,7 +242,7 @@ export interface TransferOutcome {
    * - `withdrawn`: it was withdrawn while it was pending.
    */
   readonly reasonCode?: ReasonCode;
-  /** Whether a committed block holds the transfer. */
+  /** Whether the server knows that a committed block holds the transfer. */
   readonly committed: boolean;
   /** The server's committed height when it answered. */
   readonly height: number;

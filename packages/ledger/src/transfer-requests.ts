@@ -59,7 +59,7 @@ export class TransferRequests {
 
   /**
    * Handles a `transfer` command. Each id of an account is decided at most once, and an account's transfers are
-   * executed in order of arrival. No round is needed if the money suffices and no earlier transfer waits.
+   * executed in order of arrival. Execution needs no round if the money suffices and no earlier transfer waits.
    */
   #transfer(id: OperationId, command: TransferCommand, effects: LedgerEffects, now: Time): void {
     const { self, members, consensus, state, shortage, upgrade, unready } = this.#context;

@@ -104,6 +104,6 @@ export type Durability = 'local' | 'committed';
 
 /**
  * The servers whose local logs a round must collect. With `undefined`, a round collects those of a majority, and waits
- * up to 500 ms for the other connected servers.
+ * a limited time, usually up to 500 ms, for the other connected servers.
  */
 export type GatherFrom = readonly NodeId[] | undefined;

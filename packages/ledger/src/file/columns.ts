@@ -19,8 +19,8 @@ interface Cell {
 export class Columns {
   readonly #roles: readonly Role[];
   /**
-   * Whether the header's columns are in the default order, so that a row may also be read by the positions of its
-   * cells.
+   * Whether the header begins with the set and a known column, and has the default order, so that a row may also be
+   * read by the positions of its cells.
    */
   readonly #allowsPositions: boolean;
   readonly #servers: Names;

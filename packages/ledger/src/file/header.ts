@@ -18,7 +18,10 @@ import { quote, refusal, type Problems } from './problems.js';
 
 type Reading = 'by position' | 'by name' | 'refused';
 
-/** Returns the role of each column if rows are read by name. Undefined if they are read by position, or after a refusal. */
+/**
+ * Returns the role of each column if rows are read by name. Undefined if they are read by position, or if the header
+ * does not say which column is which.
+ */
 export function readHeader(header: CsvRecord, problems: Problems): Role[] | undefined {
   const { line } = header;
   const names = namesIn(header);

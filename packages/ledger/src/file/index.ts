@@ -18,7 +18,7 @@
  * Choices of this reader:
  * - A server named twice in a live list counts once; the order in a live list means nothing.
  * - Set numbers are compared as numbers (`01` is `1`) and reported as first written; they need not ascend.
- * - A command row belongs to the set whose rows stand before it, also if more rows of that set follow.
+ * - A command row without a set number belongs to the set above it, also if more rows of that set follow.
  *   A command without its argument means `all`, where `all` is allowed.
  * - A row with set and live list but without transaction is a set that moves no money.
  * - Names that hold commas, parentheses, brackets or quotes cannot be written in a file.

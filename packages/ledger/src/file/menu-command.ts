@@ -70,8 +70,8 @@ export class CommandReader {
   }
 
   /**
-   * Whether to read a row as a command. That includes an unknown word with at most one argument and no brackets, which
-   * cannot be a transfer, and is best reported as an unknown command.
+   * Whether to read a row as a command. That includes an unknown word in the first cell with at most one argument and
+   * no brackets, which cannot be a transfer, and is best reported as an unknown command.
    */
   recognises(record: CsvRecord): boolean {
     const { cells } = record;

@@ -33,8 +33,8 @@ const nouns =
  * Whether the headings of separate sender and receiver columns are in the wrong order. `headings` begins at the column
  * of the set number.
  *
- * @param isCertain - The row is known to be a header, so one misplaced party is enough. In a title or a comment, both
- *   parties must be misplaced.
+ * @param isCertain - The row is known to be a header, so one misplaced party can be enough. In a title, a comment or
+ *   a short row, both parties must be misplaced.
  */
 export function headingsReverseParties(headings: readonly string[], isCertain: boolean): boolean {
   const [first = '', second = '', third = ''] = headings;

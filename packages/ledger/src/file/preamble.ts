@@ -20,7 +20,8 @@ type IsName = (word: string) => boolean;
  * - `skipped`: a comment or a title.
  * - `doubtful`: a title if a header follows it, and otherwise the first row of data.
  * - `header`: it names the columns. Of several, the last one counts.
- * - `commented header`: the same, but it counts only if there is no other, and makes no doubtful row a title.
+ * - `commented header`: a comment that names the columns. The first one counts if there is no `header`. It makes no
+ *   doubtful row a title.
  * - `data`: it ends the preamble.
  */
 type RowKind = 'skipped' | 'doubtful' | 'header' | 'commented header' | 'data';
@@ -161,8 +162,8 @@ function placesIn(text: string): { readonly set: string; readonly transfer: read
 }
 
 /**
- * A row that begins with `#` or `//`. `#1` may be meant as a set number, and spreadsheets write `#N/A`, `#REF!` or `###`
- * in place of one: these are no comments.
+ * Whether a row is a comment, which begins with `#` or `//`. `#1` does not count, because it may be meant as a set
+ * number. Nor does `#N/A`, `#REF!` or `###` before other filled cells, which spreadsheets write in place of a number.
  */
 export function isComment({ cells }: CsvRecord): boolean {
   const first = cells[0]?.trim() ?? '';

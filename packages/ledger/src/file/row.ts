@@ -12,7 +12,7 @@ export interface WrittenTransfer {
 /** One row of a set, its names and numbers still as written. */
 export interface SetRow {
   readonly line: number;
-  /** The set number. It is empty if the row continues the set of the previous row. */
+  /** The set number, or an empty string if the row has none. Such a row continues the set of the previous row. */
   readonly set: string;
   readonly transfers: readonly WrittenTransfer[];
   /** The names of the live servers, or undefined if this row lists none. */

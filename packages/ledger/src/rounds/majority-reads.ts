@@ -6,7 +6,7 @@ import type { Transfer } from '../transfer.js';
 type LedgerEffects = Effects<LedgerProtocol>;
 
 /**
- * A read stops waiting this long after its arrival or after the last new block, whichever is later. A round waits
+ * A read waits at most this long after its arrival or after the last new block, whichever is later. A round waits
  * equally long for a majority.
  */
 const quietMs = 2000;
@@ -19,8 +19,8 @@ interface Read {
 }
 
 /**
- * Delays reads until this server holds every block that was committed before they arrived. To find that out, the server
- * polls a majority for their heights. Many reads share one poll.
+ * Delays reads until this server holds every block that was committed before they arrived, or until they time out. The
+ * server polls a majority for their heights. Many reads share one poll.
  */
 export class MajorityReads {
   readonly #consensus: Consensus<Transfer>;

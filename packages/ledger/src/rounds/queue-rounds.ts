@@ -3,9 +3,7 @@ import type { Random, Time } from '@synod/kernel';
 /** The backoff between rounds for pending transfers starts at `firstRetryMs`, and doubles up to `lastRetryMs`. */
 const firstRetryMs = 1000;
 const lastRetryMs = 10_000;
-/**
- * The shortest time between two rounds for pending transfers, so that a burst of newly queued transfers shares a round.
- */
+/** The shortest time between two scheduled rounds, so that a burst of newly queued transfers shares a round. */
 const closestMs = 50;
 
 /**

@@ -75,7 +75,10 @@ export class Shortage {
     this.#replies = context.replies;
   }
 
-  /** Makes a transfer that cannot be executed now wait for a round, behind earlier ones of its account. */
+  /**
+   * Makes a transfer that cannot be executed now wait for a round, behind earlier ones of its account. A transfer whose
+   * `gather` names no majority gets no round, and is decided as soon as it is first in line.
+   */
   add(command: TransferCommand, asker: OperationId, effects: LedgerEffects, now: Time): void {
     const { transfer, short, durability, gather } = command;
     const askers = [{ id: asker, durability }];

@@ -72,7 +72,7 @@ const judgeMs = 5000;
  * - A final statement never changes, and any other statement of an ended period warns.
  * - The times of blocks never decrease, and one wrong clock cannot advance them.
  * - A call fails only if a fault explains it.
- * - After the faults end, all chains are equal, each kind of call succeeds, and no queue's first transfer is payable.
+ * - After the faults end, all chains are equal, new calls succeed, and no queue's first transfer is payable.
  */
 export const ledgerSystem: System<LedgerOperation> = {
   name: 'ledger',
@@ -187,7 +187,7 @@ export const ledgerSystem: System<LedgerOperation> = {
   },
 };
 
-/** Picks, in about half of the runs, a server that stops permanently when the faults end. */
+/** Picks, in about half of the runs, a server to stop permanently when the faults end, if it can be spared. */
 function serverToAbandon(seed: number, nodes: readonly NodeId[]): NodeId | undefined {
   const random = seededRandom(seed, 'abandoned');
   return random() < 0.5 ? nodes[drawIndex(random, nodes.length)] : undefined;

@@ -46,7 +46,7 @@ export class Readers {
     bank.onBlock = (block) => this.#committed(block);
   }
 
-  /** Reads an account while the run goes on. Returns whether it exists and its home is up. */
+  /** Reads an account while the run goes on. Returns whether it exists, and its home is up and has its disk. */
   read(account: AccountId): boolean {
     const home = this.#bank.audit.homeOf(account);
     if (home === undefined || !this.#bank.isUp(home) || this.#bank.isLost(home)) return false;

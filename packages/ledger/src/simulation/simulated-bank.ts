@@ -48,13 +48,16 @@ export class SimulatedBank {
   readonly simulation: Simulation<LedgerProtocol>;
   readonly audit: LedgerAudit;
   readonly clocks: WallClocks;
-  /** @internal The transfers that clients know to be executed, each with the time of the chain when they first learned that. */
+  /**
+   * @internal The transfers that clients know to be executed, each with the time of the chain when they first learned
+   * that. A server's transfers are removed when it is replaced.
+   */
   readonly payments = new Map<string, Payment>();
   readonly disturbances = new Disturbances();
   readonly causes = new FailureCauses(this);
   /** How often each node has started. */
   readonly lives = new Map<NodeId, number>();
-  /** Called when a block first replaces a server. */
+  /** Called at the first commit of each block that replaces a server. */
   onReplaced: (server: NodeId) => void = () => {};
   /** Called when the first server commits a block. */
   onBlock: (block: LedgerBlock) => void = () => {};
@@ -64,7 +67,7 @@ export class SimulatedBank {
   readonly #outdated: Set<NodeId>;
   readonly #startedOutdated = new Set<NodeId>();
   readonly #isAlwaysDated: boolean;
-  /** The identity of the disk that each node started with. */
+  /** The identity of each node's original disk. */
   readonly #identities = new Map<NodeId, string | undefined>();
   /** Maps each replaced server to the simulated node that acts as that server, according to the longest chain. */
   readonly #current = new Map<NodeId, NodeId>();
@@ -168,7 +171,10 @@ export class SimulatedBank {
     return this.#startedOutdated.has(node);
   }
 
-  /** Installs today's release on a server's first node, and restarts it if it runs. Returns whether it was outdated. */
+  /**
+   * Installs today's release on a server's first node, and restarts it if it runs and has its disk. Returns whether it
+   * was outdated.
+   */
   upgrade(server: NodeId): boolean {
     const { simulation } = this;
     if (!this.#outdated.delete(server)) return false;

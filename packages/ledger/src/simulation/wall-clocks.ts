@@ -12,7 +12,7 @@ const yearMs = 365 * 86_400_000;
 /**
  * Simulates the servers' wall clocks, and checks the times in blocks. Each reading has its own skew, so clocks also
  * step back. In two runs of three, one server's clock is a year ahead or behind. In one run of five, all clocks are
- * also a year ahead for some seconds, which permanently advances the time of the chain.
+ * also a year ahead for some seconds, which can permanently advance the time of the chain.
  */
 export class WallClocks {
   readonly #elapsed: () => number;
@@ -58,7 +58,9 @@ export class WallClocks {
     if (!this.#began.has(showBallot(ballot))) this.#began.set(showBallot(ballot), this.now);
   }
 
-  /** Checks that a newly committed block is dated between the start of its ballot and now, allowing for clock skew. */
+  /**
+   * Checks that a newly committed block is dated between the start of its ballot and now, allowing for clock errors.
+   */
   check({ height, ballot, time }: LedgerBlock, quorum: number): void {
     if (time === undefined) return;
     const commonError = this.now >= this.#allAhead.from ? yearMs : 0;

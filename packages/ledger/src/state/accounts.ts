@@ -107,8 +107,8 @@ export class Accounts {
   }
 
   /**
-   * Checks the accounts after the last stored record has been restored. Throws `SynodError` `config` if the disk was
-   * written with other accounts.
+   * Checks the accounts after the last stored record has been restored. Throws `SynodError` `config` if the disk names
+   * an unknown account, or if the balances do not add up to the configured total.
    */
   recovered(): void {
     const refuse = (why: string) =>
@@ -240,9 +240,9 @@ export class Accounts {
   }
 
   /**
-   * Applies a committed block, and returns the balances that changed. The amounts that `self` had reserved for its own
-   * transfers are released. `self` is undefined while a replacement reads its predecessor's transfers, for which it has
-   * reserved nothing.
+   * Applies a committed block, and returns the balances of the accounts that it debits or credits. The amounts that
+   * `self` had reserved for its own transfers are released. `self` is undefined while a replacement reads its
+   * predecessor's transfers, for which it has reserved nothing.
    *
    * The loop runs for every transfer on every server, so it looks up each of the two accounts only once.
    */

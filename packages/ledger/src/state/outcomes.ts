@@ -16,7 +16,7 @@ const mostRecent = 256;
  * repeated transfer whose id was forgotten would be paid twice.
  *
  * A key costs the store much more than an outcome does, so consecutive ids share one record, called a bucket
- * (docs/internals/ledger-paxos.md#transfers). A bucket can fill up if many accounts use the same ids. Each further
+ * (docs/internals/ledger-paxos.md#transfers). A bucket can overflow if several accounts use the same ids. Each further
  * outcome then gets a key of its own.
  */
 export class Outcomes {

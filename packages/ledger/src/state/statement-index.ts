@@ -53,7 +53,7 @@ export interface IndexContext {
 
 /**
  * Indexes the movements (committed debits and credits) of this server's accounts. They are stored in numbered pages, so
- * that any part of a statement is found without a search.
+ * that a movement is found by its number without a search.
  *
  * The index reads the stored chain in *slices* of bounded size. The pages of a slice are written atomically with the
  * cursor, the position reached in the chain, so no movement is indexed twice after a crash.

@@ -13,8 +13,8 @@ interface Mark {
 
 /**
  * Finds the payments of an account that are in no block yet, so that a statement can warn of them. Such payments have
- * no time of their own, so this class remembers the time of the last block before each. That needs no clock and no
- * write. After a restart, this time is unknown for the entries that were already in the log.
+ * no time of their own, so this class remembers the time of a block that was committed before each. That needs no clock
+ * and no write. After a restart, this time is unknown for the entries that were already in the log.
  */
 export class Uncommitted {
   readonly #accounts: Accounts;

@@ -10,7 +10,10 @@ export interface PlayedTransfer {
   fate: TransferDisposition;
   /** The reason why the transfer was skipped, is pending or was rejected; empty if it was executed. */
   reason: string;
-  /** The transfer's sequence number in the log of the sender's home; 0 if it was not executed. */
+  /**
+   * The transfer's sequence number in the log of the sender's home; 0 if it was skipped, rejected or queued, even if it
+   * was later executed from the queue.
+   */
   sequence: number;
 }
 

@@ -18,7 +18,7 @@ export interface PlayOptions {
   readonly earlier: ReadonlyMap<string, PlayedTransfer>;
 }
 
-/** The limit on transfers in flight. */
+/** The limit on pipelined transfers when a set is played in file order. */
 const sentAheadMost = 10_000;
 
 /** Plays one set on a running cluster. */
@@ -173,7 +173,7 @@ export class SetPlay {
 
   /**
    * Sends a transfer, and reports its result. The returned `height` is the home's committed height when it responded,
-   * or 0 if it refused the transfer as invalid.
+   * or 0 if it refused the transfer as invalid or for a conflicting id.
    */
   async #send(
     transfer: FileTransfer,
