@@ -169,7 +169,7 @@ export class KvNode implements Omit<Backend, 'close'> {
     this.#storeReplaced();
   };
 
-  /** Resolves once `machine.state` can be read. Only the restore of a large snapshot makes it wait. */
+  /** Resolves once `machine.state` can be read. Waits only if the store was dropped to make room for a snapshot. */
   async untilReadable(options: CallOptions): Promise<void> {
     while (this.#isDropped) await this.#sync(options);
   }
@@ -235,7 +235,7 @@ export class KvNode implements Omit<Backend, 'close'> {
     validateSize(method, request, this.quotaBytes);
     this.#upkeep.expireAfterStall(this.#replica);
     // After a stall of this process, expiries of leases may be on their way through the log. A write is ordered behind
-    // them, but a read must wait, or it would see the keys of expired leases.
+    // them, but a linearizable read must wait, or it would see the keys of expired leases.
     const { expiring } = this.#upkeep;
     const mustWait = expiring && isRead(method, request) && !isLocal(method, request);
     const limited = mustWait ? { ...options, ...(await waitWithin(this.clock, expiring, options)) } : options;

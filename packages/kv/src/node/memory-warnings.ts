@@ -6,7 +6,7 @@ import { inMiB, largerHeap, whyLowered, type Quota } from './quota.js';
 
 /** The share of the quota from which a store counts as nearly full. */
 const nearlyFull = 0.75;
-/** A warning whose cause remains, or returns, is repeated after this time. */
+/** A warning about the store's size is repeated after this time, if its cause remains or returns. */
 const repeatMs = 60 * 60_000;
 /**
  * The memory that a process needs outside its heap: the runtime, LevelDB's buffers, and blocks and snapshots in flight.

@@ -21,7 +21,7 @@ export interface Quota {
    * the workers of queued jobs get some extra room (see backlog-room.ts).
    */
   readonly bytes: number;
-  /** The server compacts so that the store stays within this size, as far as the current keys allow that. */
+  /** Automatic compactions aim to keep the store within this size. It is a target, and not a limit. */
   readonly preferredBytes: number;
   /** Whether the quota is below the usual default because the heap is too small for that. */
   readonly isLowered: boolean;

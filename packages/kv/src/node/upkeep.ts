@@ -56,7 +56,7 @@ export class Upkeep {
   #isCompacting = false;
   /** Whether the log already had commands when this server started, which means that the store is not new. */
   #hadCommands = false;
-  /** Whether this server was a voter when the timer last ran. */
+  /** Whether this server was a voter when last checked, at its start or by the timer. */
   #isVoter = false;
   /** `start` sets this field and `#memoryWarnings`, so both are undefined while the log is replayed before that. */
   #replica: Replica<Command, unknown> | undefined;

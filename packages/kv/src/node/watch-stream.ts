@@ -18,15 +18,13 @@ const limits = {
   /** Takes the place of `unreadBytes` while the streams together have too much unread. */
   pressedBytes: 2 << 10,
   /**
-   * The fraction of the heap that the unread responses of all streams may fill. An event's real size is up to four
-   * times its counted size.
+   * Once the counted size of all streams' unread responses reaches this fraction of the heap, each stream buffers less.
+   * This is a threshold, and not a limit. An event's real size is up to four times its counted size.
    */
   unreadShare: 1 / 32,
   /** The smaller target size of a response while the unread responses of all streams exceed `unreadShare`. */
   pressedResponseBytes: 8 << 10,
-  /**
-   * The most event objects that are built at once. If one large revision has more, each is built only when it is read.
-   */
+  /** If a response and its fragments have more events than this, each event object is built only when it is read. */
   eagerEvents: 4_096,
   /**
    * The memory limit for all watchers of a port. A watcher with long keys is already refused at `longWatcherBytes`, so
@@ -48,7 +46,7 @@ const noResponse = pb.WatchResponse.create();
 export interface WatchSink {
   /** Sends a response to the client, and calls `taken` once the response has left this server's memory. */
   send(response: pb.WatchResponse, taken: () => void, bytes: number): void;
-  /** Whether events of this size may be sent now. If not, it calls `retry` when they may. Default: always. */
+  /** Whether events of this size may be sent now. If not, the sink calls `retry` when they may. Default: always. */
   admits?(bytes: number, retry: () => void): boolean;
   /**
    * Converts a change to an event, and may return the same object to several watchers. By default each watcher gets a
@@ -67,7 +65,7 @@ export interface WatchSink {
   readonly watchers?: { bytes: number };
 }
 
-/** What a stream needs from its server. */
+/** The parts of its server that a stream uses. */
 export interface WatchSource {
   readonly index: WatchIndex;
   readonly clock: Clock;
@@ -84,7 +82,7 @@ interface Watcher extends Subscriber {
   readonly bytes: number;
   /** The first revision whose events the watcher may still need. */
   next: number;
-  /** Whether the watcher has had no events since the last periodic progress report. */
+  /** Whether the watcher has had no events since the last call of `reportProgress`. */
   isIdle: boolean;
   /** The revision in the watcher's last progress report. Initially the revision before its start. */
   reported: number;
@@ -274,7 +272,10 @@ export class WatchStream {
     this.#flush();
   };
 
-  /** Sends one response, if there are events. Returns how many changes it has looked at. */
+  /**
+   * Sends a watcher its next events if the sink has room, or cancels it if a compaction has passed it. Returns the
+   * number of changes in the log by which the watcher has advanced.
+   */
   #sendEvents(watcher: Watcher): number {
     const { store, revision } = this.#source.index;
     if (watcher.next < store.compacted) {

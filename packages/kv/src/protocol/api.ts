@@ -95,8 +95,8 @@ export type Operation =
   | { readonly delete: Key; readonly prefix?: boolean };
 
 /**
- * The conditions and the two branches of {@link Kv.transaction}. Each list has at most 128 items, and a branch may
- * write a key only once.
+ * The conditions and the two branches of {@link Kv.transaction}. Each list has at most 128 items, and a branch must not
+ * put a key twice, or both put and delete it.
  */
 export interface Transaction {
   readonly if?: readonly Condition[];
@@ -145,7 +145,7 @@ export interface Lease {
   readonly id: bigint;
   /** The time to live that the store has granted, in seconds. */
   readonly ttl: number;
-  /** Fires before the lease can expire, and when it is revoked. */
+  /** Fires before the lease can expire, and when this client revokes it or finds at a renewal that it has ended. */
   readonly signal: AbortSignal;
   /**
    * Ends the lease, deletes its keys and fires its signal. If the store is out of reach, this rejects with the error of
@@ -241,7 +241,7 @@ interface HoldingMethods {
   readonly setValue: (value: Value, options?: CallOptions) => Promise<void>;
 }
 
-/** A key that stays in the store while this client lives. */
+/** A key that this client keeps in the store, and puts back if it vanishes. See `register`. */
 export interface Registration {
   /**
    * Ends the registration and deletes the key. Waits up to a second for the store, and then goes on trying in the
@@ -335,8 +335,8 @@ export interface Kv<H extends Held = Held> {
   /**
    * Runs `then` if all conditions hold, and otherwise `else`, atomically and in one revision.
    *
-   * @throws `SynodError` `invalid_argument` if a list is too long or a branch writes a key twice, or the errors of
-   * {@link Kv.put}. A condition that does not hold is not an error.
+   * @throws `SynodError` `invalid_argument` if a list is too long or a branch has conflicting writes of a key, or the
+   * errors of {@link Kv.put}. A condition that does not hold is not an error.
    *
    * @example
    * ```ts

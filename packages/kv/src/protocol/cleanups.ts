@@ -23,7 +23,7 @@ export class Cleanups {
   readonly #clock: KvClock;
   readonly #stopped = new AbortController();
   readonly #failed: Job[] = [];
-  /** The running retry loop, which resolves when no failed clean-up is left. Undefined while none has failed. */
+  /** The running retry loop, which resolves when no failed clean-up is left. Undefined while no loop runs. */
   #repeats: Promise<void> | undefined;
   #open = 0;
   #onIdle = (): void => {};

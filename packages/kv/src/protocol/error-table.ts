@@ -69,7 +69,7 @@ const refusals = {
 const table = {
   ...refusals,
 
-  // An increment, which only Synod has, is refused before it reaches the log.
+  // The errors of an increment, which only Synod has. The key stays unchanged.
   notACounter:        [INVALID_ARGUMENT,    'value is not a counter',   'invalid_argument', 'none', 'cluster'],
   overflow:           [OUT_OF_RANGE,        'increment would overflow', 'invalid_argument', 'none', 'cluster'],
 

@@ -58,7 +58,7 @@ function outcomeOf({ code }: ErrorRow, definite: boolean): Outcome | undefined {
   return code === 'no_quorum' ? outcomes.nothingDone : undefined;
 }
 
-/** Ends a call with a status that etcd has no text for. */
+/** Ends a call with exactly this gRPC status and text, without a look-up in the error table. */
 export class StatusError extends Error {
   readonly code: status;
 

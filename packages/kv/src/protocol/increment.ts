@@ -1,4 +1,5 @@
-// What an increment does to a value, and how it travels in a batch. proto/synod/kv/v1/batch_service.proto has the layout.
+// The effect of an increment on a value, and its encoding in a batch. proto/synod/kv/v1/batch_service.proto has the
+// layout.
 import type { KeyValue, ResponseHeader } from '@synod/rpc/etcd';
 import { EtcdError } from './errors.js';
 

@@ -53,13 +53,16 @@ export interface EmbeddedOptions extends Omit<
 > {
   /** The `host:port` at which this server also speaks etcd's protocol to other programs. Default: no client port. */
   readonly client?: string | undefined;
-  /** The `host:port` that the member list names as this server's client address. Default: `client`. */
+  /**
+   * The `host:port` that the member list names as this server's client address. Default: `client`, with a wildcard host
+   * replaced by this server's own.
+   */
   readonly advertiseClient?: string | undefined;
   /** Whether clients must show a certificate on the client port. Needs `tls`. Default `required`. */
   readonly clientCertificate?: 'required' | 'optional' | undefined;
   /**
-   * Writes through this server are refused if the store would exceed this size. Default 512 MiB, or what this
-   * server's heap can hold if that is less: 42 MiB in a heap of 128 MiB.
+   * Puts, leases and locks through this server are refused if the store would exceed this size. Default 512 MiB, or
+   * what this server's heap can hold if that is less: 42 MiB in a heap of 128 MiB.
    */
   readonly quotaBytes?: number | undefined;
   /**

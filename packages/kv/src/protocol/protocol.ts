@@ -38,7 +38,8 @@ export interface BackendOptions<M extends Method = Method> extends CallOptions {
   readonly maxSilenceMs?: number | undefined;
   /**
    * Receives successful responses that arrive after the call has ended, so that the caller can undo their effect, such
-   * as a second granted lease.
+   * as a second granted lease. If the outcome of a grant is unknown, an embedded store passes a response with the id of
+   * the lease that it may have granted.
    */
   readonly onLate?: ((response: Response<M>) => void) | undefined;
 }
@@ -86,7 +87,7 @@ export function isRead(method: Method, request: object): boolean {
   return success.every(reads) && failure.every(reads);
 }
 
-/** Whether one server answers the request without a majority. */
+/** Whether the request is for the status or is a serializable range, which a server can answer without a majority. */
 export function isLocal(method: Method, request: object): boolean {
   return method === 'status' || (request as Partial<pb.RangeRequest>).serializable === true;
 }

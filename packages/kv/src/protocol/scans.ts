@@ -21,8 +21,8 @@ export interface Listing<T = KeyValue> {
 }
 
 /**
- * Reads a range at one revision: in pages if it is in the order of the keys, and otherwise at once. `convert` runs page
- * by page, so that a long list does not block the event loop at its end.
+ * Reads a range at one revision: in pages if it has the default order, by ascending key, and otherwise at once.
+ * `convert` runs page by page, so that a long list does not block the event loop at its end.
  */
 export async function scan<T = KeyValue>(
   backend: Reader,

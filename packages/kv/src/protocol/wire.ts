@@ -22,7 +22,7 @@ export const batchedMethods: readonly Method[] = [
 
 /**
  * `calls` and `bytes` limit a message that carries several calls. A server stops reading a stream that has more than
- * `openCalls` unanswered calls.
+ * `openCalls` calls that are running or whose answers are unread.
  */
 export const batchLimits = { calls: 256, bytes: 128 << 10, openCalls: 4_096 };
 

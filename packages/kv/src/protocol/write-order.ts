@@ -7,8 +7,9 @@ export interface Place {
 }
 
 /**
- * Keeps one client's writes in the order in which they were begun, when one of them has to wait: in the client for its lease
- * or for the start of a watch, and in the server for memory or for a check of its rights.
+ * Keeps one client's writes in the order in which they were begun, when one of them has to wait. In the client, a write
+ * may wait for its lease, for the start of a watch or for an update of its key. In the server, it may wait for memory
+ * or for a check of its rights.
  */
 export class WriteOrder {
   /** Resolves when every write in the queue has left it. Undefined while the queue is empty. */

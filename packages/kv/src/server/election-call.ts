@@ -99,8 +99,8 @@ export class ElectionCall {
   #release = (): void => {};
 
   /**
-   * Counts `message` against the port's memory for unread responses, and releases the previous one. Undefined only
-   * releases.
+   * Releases the message that was held before, and counts `message` against the port's memory for unread responses if
+   * it is larger than `callBytes`. Pass undefined only to release.
    */
   hold(message: unknown): void {
     const bytes = weightOf(message);

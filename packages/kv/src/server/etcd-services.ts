@@ -19,7 +19,7 @@ import { lacksLeader, unary } from './unary-call.js';
 
 /** How often an idle watcher with `progressNotify` is sent the current revision. */
 const progressMs = 5_000;
-/** A stream is not read while so many of its requests wait for their response. */
+/** A stream of lease renewals is not read while so many of its requests wait for their response. */
 const maxWaiting = 1_024;
 /** The bytes that are counted for a lease renewal until the client has read its response. */
 const renewalBytes = 2 << 10;

@@ -35,7 +35,7 @@ const mayBeQueued = new StatusError(
   'the call was interrupted, and its key may still win: repeat the call with the same lease, or revoke the lease',
 );
 
-/** What the requests of Lock and Campaign have in common. */
+/** The fields of a request of Lock or Campaign. Only Campaign has a `value`. */
 export interface LockCallRequest {
   readonly name: Buffer;
   readonly lease: bigint;
@@ -79,7 +79,7 @@ class LockCall {
   readonly #name: Buffer;
   readonly #lease: bigint;
   readonly #key: Buffer;
-  /** Whether a put has ended with an unknown outcome. */
+  /** Whether a put with an unknown outcome may have left the key in the store. */
   #hasDoubtfulPut = false;
 
   constructor(node: KvNode, call: ElectionCall, name: Buffer, lease: bigint) {

@@ -19,7 +19,7 @@ export const callOptions = { timeoutMs: 7_000 };
  */
 const reservedBytes = 32 << 20;
 
-/** What the calls of one client port share. */
+/** The state that the calls of one client port share. */
 export interface Port {
   readonly node: KvNode;
   readonly turns: Turns;
@@ -37,7 +37,7 @@ export interface Caller {
   readonly order?: WriteOrder;
   /**
    * Waits until the bytes that `measure` returns are free, and reserves them. Resolves to the function that releases
-   * them.
+   * them. A read in a batch is rejected instead of waiting.
    */
   reserve(measure: () => number, lane?: Lane): Promise<() => void>;
 }
@@ -111,8 +111,8 @@ export function decode<M extends Method>(method: M, bytes: Buffer): Request<M> {
 }
 
 /**
- * Counts a request's memory until the returned function is called. Throws `tooManyRequests` if there is no room: the
- * request is already in memory, so making it wait would free nothing.
+ * Counts the memory of a request above `tinyBytes` until the returned function is called. Throws `tooManyRequests` if
+ * there is no room: the request is already in memory, so making it wait would free nothing.
  */
 function keep({ backlog }: Turns, bytes: number): () => void {
   if (bytes <= tinyBytes) return () => {};

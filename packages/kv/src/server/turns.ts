@@ -39,7 +39,7 @@ export interface Account {
    * `admits` again synchronously, or the turn is lost.
    */
   readonly admits: (bytes: number, retry: () => void, lane?: Lane) => boolean;
-  /** Counts bytes until the returned function is called, or the account is closed. */
+  /** Counts bytes until the returned function is called. Closing the account also releases those of a response. */
   readonly hold: (bytes: number, lane?: Lane) => () => void;
   /**
    * Releases the memory of the call's responses, and runs its pending `retry`. A closed account admits everything, and
@@ -53,15 +53,15 @@ function laneOf(responseBytes: number): Lane {
 }
 
 /**
- * Makes calls wait while the port's memory for messages is used up. Connections are served round-robin, each in the
- * order of its calls.
+ * Makes calls wait while the port's memory for messages is used up. Within one `Lane`, connections are served
+ * round-robin, and each one's waiting calls in order. A call may overtake those that wait in another lane.
  */
 export class Turns {
   readonly backlog = new Backlog(limits);
   readonly #clock: Clock;
   /**
-   * The bytes that each connection holds. Streams are counted apart, so that an unread watch does not delay unary
-   * calls.
+   * The bytes that each connection holds. Streams of watches and renewals are counted apart, so that an unread watch
+   * does not delay unary calls.
    */
   readonly #connections = { unary: new WeakMap<object, BytesByLane>(), stream: new WeakMap<object, BytesByLane>() };
   readonly #queues: Record<Lane, Map<BytesByLane, Set<() => void>>> = {

@@ -19,7 +19,7 @@ export function lacksLeader({ hasMajority }: Port, { metadata }: { readonly meta
 
 export type Call = Omit<ServerUnaryCall<unknown, unknown>, 'request'>;
 
-/** Counts the memory of a call that has one request. */
+/** Counts the memory of a call that has one request, or of a batch stream. */
 export function memoryOf(
   port: Port,
   call: EventEmitter & Pick<Call, 'cancelled'>,

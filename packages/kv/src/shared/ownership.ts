@@ -35,7 +35,7 @@ export interface OwnershipOptions {
 
 /** One process's part in running a shared store: it runs the server while it has the lock, and otherwise stands by. */
 export class Ownership {
-  /** Called when this process or another one has taken the store over. */
+  /** Called when an attempt to take over ends with the store served, by this process or another one. */
   onServedAgain = (): void => {};
   readonly #options: OwnershipOptions;
   /**

@@ -43,7 +43,8 @@ export const ceilings: Readonly<Record<Excuse, Ceiling>> = {
 };
 
 /**
- * A lock whose `timeoutMs` is at most this may time out without any fault, because of a slow network and slow disks.
+ * A lock whose `timeoutMs` is above 0 and at most this may time out without any fault, because of a slow network and
+ * slow disks.
  */
 const shortLimitMs = 500;
 /** The error codes with which a server may end. Its embedded client's calls then fail with the same code. */
@@ -57,7 +58,7 @@ export interface FailureFacts {
   readonly outage: Excuse | undefined;
   /** Whether another key was in the queue of the call's lock. */
   readonly wasContended: boolean;
-  /** Whether somebody else has written or deleted the call's lock key, or revoked its lease. */
+  /** Whether somebody else has tried to write or delete the call's lock key, or to revoke its lease. */
   readonly wasIntruded: boolean;
 }
 

@@ -52,7 +52,7 @@ export class JobWorkers {
     for (let index = 0; index < jobWorkers; index++) this.#start(index);
   }
 
-  /** The clients that have lived to the end. */
+  /** The latest client of each worker, and that of the operator if there is one. */
   get clients(): Client[] {
     return this.#operator ? [...this.#current, this.#operator] : [...this.#current];
   }

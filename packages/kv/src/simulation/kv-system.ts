@@ -58,9 +58,9 @@ const shortQueues: QueueLimits = { windows: [3, 5], near: 1, wakeAhead: 2 };
 /**
  * Simulates the store, its lease clock and its clients, under the faults and the operator of the replica. Clients are
  * cut off, slow, repeated, stalled and crashed. Every run checks for linearizable keys, mutual exclusion, rising
- * tokens, exact guards and counts, gapless watches, and jobs that are never lost. A call fails, and a watch ends, only
- * for an injected fault. After healing every call ends, each kind of call succeeds, and closed clients leave no
- * temporary key behind, and no lease that they could have revoked.
+ * tokens, exact guards and counts, gapless watches, and jobs that are never lost. A failed call or watch needs an
+ * excuse, such as an injected fault or a busy lock (see failures.ts). After healing every call ends, each kind of call
+ * succeeds, and closed clients leave no temporary key behind, and no lease that they could have revoked.
  */
 export const kvSystem: System = {
   ...replicaSystem,
@@ -336,7 +336,7 @@ class Run implements RunningSystem<Operation> {
 
   /**
    * Waits until `left` returns nothing, and fails after three simulated minutes. Meanwhile the client `janitor` removes
-   * the keys that dead clients have left under long leases, as their expiry would.
+   * the keys that would outlast the run, such as those that dead clients have left under long leases.
    */
   async #untilNone(goal: string, left: () => readonly unknown[], janitor?: Client): Promise<void> {
     const deadline = this.simulation.now + 180_000;

@@ -8,7 +8,7 @@ import type { Truth } from './truth.js';
 /** Checks the calls of `runOnce` against what has been committed. No record expires during a simulation. */
 export class OnceJobs {
   readonly #truth: Truth;
-  /** For the token of each run that has returned before its signal fired: the id of its call. */
+  /** For the token of each run that has returned before its signal fired, or without reading it: the id of its call. */
   readonly #completed = new Map<number, string>();
 
   constructor(truth: Truth) {

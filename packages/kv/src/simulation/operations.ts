@@ -52,7 +52,7 @@ type Action =
    */
   | { readonly type: 'observe' | 'other-calls'; readonly name: string }
   | (OnLock & { readonly type: 'lock' | 'elect'; readonly id: string; readonly permits: number })
-  /** Takes a lock once for each of `ids`, with a pause after each release. */
+  /** Takes a lock once for each of `ids`, with a pause after each release. Stops at the first failure. */
   | (OnLock & {
       readonly type: 'lock-often';
       readonly ids: readonly string[];
@@ -71,7 +71,7 @@ type Action =
     })
   /** Somebody else writes or deletes a contender's key, or revokes its lease. */
   | { readonly type: (typeof intrusions)[number]; readonly name: string; readonly which: number }
-  /** A fault of the client's process or network, which heals after `forMs`. */
+  /** A fault of the client's process or network, which heals after `forMs`. A crashed client is replaced at once. */
   | { readonly type: (typeof troubles)[number]; readonly ms: number; readonly forMs: number };
 
 type JobVariant = Pick<Extract<Action, { type: 'run-once' }>, 'attempts' | 'isBlind'>;

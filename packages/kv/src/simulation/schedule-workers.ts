@@ -106,7 +106,7 @@ export class ScheduleWorkers {
   readonly #certainPauses: { readonly from: number; readonly until: number }[] = [];
   #starts = 0;
   #sleptMs = 0;
-  /** The first tick after all faults have ended and all workers are back. Its run must end. */
+  /** The first tick after all faults and any pause have ended, and all workers are back. Its run must end. */
   #healedTick: number | undefined;
 
   constructor(simulation: SimulationControls, workload: Workload, connect: (index: number) => Client) {

@@ -178,7 +178,7 @@ export class Workload {
     invariant(!failed, () => `reads and writes are linearizable, not ${failed!.verdict}\n${failed!.explanation}`);
   }
 
-  /** Resolves to whether the calls have succeeded. A failure that no injected fault explains is a violation. */
+  /** Resolves to whether the calls have succeeded. An unplanned failure without an excuse is a violation. */
   async #judged(attempt: Attempt, calls: () => Promise<unknown>): Promise<boolean> {
     try {
       await calls();
@@ -383,8 +383,8 @@ export class Workload {
   }
 
   /**
-   * Checks mutual exclusion as a task starts: the holders whose signals have not fired must not outnumber the permits
-   * of any of them. Also checks that tokens rise.
+   * Checks mutual exclusion as a task starts: the holders that can still rely on their lock (`#isSafe`) must not
+   * outnumber the permits of any of them. Also checks that tokens rise.
    */
   #begin(hold: Hold): void {
     this.#queues.began(hold.name, hold.held);

@@ -60,7 +60,7 @@ type RequestCommand = {
   [M in LoggedMethod]: { readonly type: M; readonly request: Request<M>; readonly quotaBytes: number };
 }[LoggedMethod];
 
-/** What the state machine applies. */
+/** A command of the log, which the state machine applies. */
 export type Command =
   | RequestCommand
   /** Revokes a lease, unless it has been renewed since the command with the index `renewal`. */
@@ -77,7 +77,7 @@ export type Command =
   | { readonly type: 'enable'; readonly level: number }
   /**
    * This command makes a lease end when it loses its last key, and needs feature level 2. From level 4 on, the lease
-   * ends some time after that loss.
+   * ends some time after that loss, unless it gets another key.
    */
   | { readonly type: 'bind'; readonly id: bigint }
   /**

@@ -36,7 +36,7 @@ export function markEmptied(state: State, leases: readonly Lease[], index: numbe
  */
 export function ageEmptied(state: State, since: number, ms: number, end: EndLease): void {
   for (const [id, emptied] of state.emptied ?? []) {
-    // It is not known when in this interval the lease was emptied, so none of it counts.
+    // The log does not say when in this interval the lease was emptied, so none of the interval counts.
     if (emptied.index > since) continue;
     emptied.ms += ms;
     if (emptied.ms >= emptiedLimits.ms) end(id);

@@ -32,7 +32,7 @@ interface CreateQuery {
  */
 export class KeyIndex {
   /**
-   * The most entries in a node, and also the most leaves that `sweep` cleans in one turn of the event loop. Tests lower
+   * The most entries in a node, and also the most leaves that one call of `sweep` cleans if `defer` is set. Tests lower
    * it to get a deep tree.
    */
   width = 64;

@@ -13,8 +13,8 @@ export interface Lease {
    */
   ageMs?: number;
   /**
-   * Whether the lease ends when it loses its last key, or some time after that. Set for the leases of writes with
-   * `ttl`.
+   * Whether the lease ends when it loses its last key, or some time after that. From feature level 2 on, this is set
+   * for the leases of writes with `ttl`.
    */
   isBound?: boolean;
   /**

@@ -79,8 +79,8 @@ export function returnedSizeOf(change: Change, keysOnly = false): number {
 }
 
 /**
- * Refuses the ranges of a transaction if their results are too large together, or if they take `store.scanned` beyond
- * `scanLimit`. `putBytes` is what the transaction writes: any range may return that too.
+ * Refuses a transaction with several ranges if their results are too large together, or if they take `store.scanned`
+ * beyond `scanLimit`. `putBytes` is what the transaction writes: any range may return that too.
  */
 export function refuseRanges(
   store: Revisions,

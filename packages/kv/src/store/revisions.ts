@@ -124,7 +124,7 @@ export class Revisions {
   }
 
   /**
-   * Visits the keys that existed at a revision, in order. `visit` must not change the store. It stops once
+   * Visits the keys that existed at a revision, in order. `visit` must not change the store. The walk stops once
    * `scanned` has passed `scanLimit`.
    */
   forEach(span: Span, revision: number, visit: (change: Change) => void, scanLimit = Infinity): void {

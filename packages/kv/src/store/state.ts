@@ -51,8 +51,8 @@ export interface Import {
   verifiedKeys: number;
   verifiedTo: string;
   /**
-   * The keys and leases imported so far, or undefined once the import has ended. Until then, the state's own store is
-   * empty, and is not served.
+   * The keys and leases imported so far, or undefined once the import has ended. During the import, the state's own
+   * store is empty, and is not served.
    */
   readonly copy: Contents | undefined;
 }

@@ -9,7 +9,7 @@ import type { Cleanups } from '../protocol/cleanups.js';
 import { checkTtl, invalid, rangeOf, type Keys } from '../protocol/requests.js';
 import { scan } from '../protocol/scans.js';
 
-/** After a delete, only the leases of this many keys are revoked. The rest expire. */
+/** `sweepBefore` reads at most this many keys. The leases of any further ones are left to expire. */
 const maxSweptKeys = 10_000n;
 /**
  * The most leases that may wait to be revoked. Beyond this number the oldest are revoked early, because a closing
