@@ -57,7 +57,7 @@ describe.each(testedReleases)('what was written for %s', (release) => {
       const compilerOptions = { composite: false, declaration: false, declarationMap: false, customConditions: [] };
       writeFileSync(
         join(root, 'tsconfig.json'),
-        JSON.stringify({ extends: './tsconfig.base.json', compilerOptions, files }),
+        JSON.stringify({ extends: './tsconfig.base.json', compilerOptions, files, include: [] }),
       );
       const { error, output } = await run(process.execPath, [tsc, '--noEmit', '--pretty', 'false'], root);
       const errors = output.split('\n').filter((line) => /^\S/.test(line));

@@ -12,6 +12,9 @@ const subprocessModule = {
   file: 'packages/server/src/internal/subprocess.js',
 };
 
+/** Internal entry points that the ledger has taken over, with their tests. No program may rely on an internal one. */
+const movedInternals = ['@synod/kernel/internal/statement-warnings', '@synod/kernel/internal/transfer-reasons'];
+
 /**
  * A test qualifies if each name that it or one of its helpers imports from the product is exported by an entry point of
  * that release. Today's packages play no part in the choice, so a lost export fails a test instead of excluding it.
@@ -23,6 +26,7 @@ const subprocessModule = {
  */
 export function extractPublicTests(root, projects) {
   const entries = new Map(projects.flatMap((project) => entryPointsOf(join(root, project))));
+  for (const specifier of movedInternals) entries.delete(specifier);
   const tests = readdirSync(root, { recursive: true, encoding: 'utf8' }).filter((file) => /\.test\.tsx?$/.test(file));
   const program = ts.createProgram([...entries.values(), ...tests.map((file) => join(root, file))], {
     module: ts.ModuleKind.NodeNext,
