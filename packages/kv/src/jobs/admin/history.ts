@@ -1,5 +1,6 @@
 // Reads the stored runs of jobs, for `Job.runs` and `synod kv jobs`. It needs no definition of a job.
 import type { CallOptions } from '@synod/replica';
+import { isQueued } from '../../client/locks/queue.js';
 import type { Entry, Kv } from '../../protocol/api.js';
 import type { JobAttempt, JobRun } from '../api.js';
 import {
@@ -149,14 +150,17 @@ async function newestEnded(kv: Kv, prefix: string, limit: number, options: CallO
 }
 
 async function onceRunOf(kv: Kv, name: string): Promise<JobRun> {
+  const lock = oncePrefixes.lock + name;
   const { results } = await kv.transaction({
     then: [
       { get: oncePrefixes.record + name },
       { get: oncePrefixes.attempts + name },
-      { get: `${oncePrefixes.lock}${name}/`, prefix: true },
+      { get: `${lock}/`, prefix: true },
     ],
   });
-  const [[done] = [], [entry] = [], contenders = []] = results;
+  const [[done] = [], [entry] = [], keysBelowLock = []] = results;
+  // The prefix also covers the locks of longer names, such as `NAME/step`.
+  const contenders = keysBelowLock.filter((key) => isQueued(lock, key));
   const run = runOf(name, parseRecord(entry?.value ?? ''), contenders);
   const last = run.attempts.at(-1);
   if (done) return { ...run, state: 'done', endedAt: last?.endedAt ?? last?.startedAt };

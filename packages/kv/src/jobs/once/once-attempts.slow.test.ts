@@ -41,6 +41,18 @@ describe('the record of attempts', () => {
     ]);
   });
 
+  test('shows a name as failed while a longer name below it runs', async () => {
+    const { observer, worker } = await startWorkers();
+    const { kv } = worker();
+    await settled(runOnce(kv, 'job', fail));
+    expect(await runOnce(kv, 'job/step', () => onceRunsOf(observer, '', 10))).toMatchObject({
+      value: [
+        { id: 'job/step', state: 'running' },
+        { id: 'job', state: 'failed' },
+      ],
+    });
+  });
+
   test('shows a task that a close has cut short as interrupted, and the process warns', async () => {
     const { store, observer, worker } = await startWorkers();
     const { kv, warnings } = worker();
