@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { compareNatural, SynodError, type NodeId } from '@synod/kernel';
-import { showTransfer, type BalanceMap, type ShortPolicy, type Transfer } from '@synod/ledger';
+import { showTransfer, type AccountId, type BalanceMap, type ShortPolicy, type Transfer } from '@synod/ledger';
 import type { TransactionFile, TransactionSet } from '@synod/ledger/file';
 import { homeIsDown } from '@synod/ledger/internal/pending-reasons';
 import { SetPlay } from '@synod/ledger/internal/set-play';
@@ -127,12 +127,7 @@ export class Player {
     for (const played of this.pending) {
       const { id, from } = played.transfer;
       if (stillPending.has(id) || !this.#cluster.isRunning(this.#cluster.homes.get(from)!)) continue;
-      const found = await this.#cluster.ledger.lookup(from, this.#prefix + id);
-      const isWithdrawn = found?.status === 'rejected';
-      this.#waiting.delete(id);
-      played.fate = isWithdrawn ? 'rejected' : 'consensus';
-      played.reason = isWithdrawn ? found.reason : '';
-      this.#options.observer.leftQueue?.(played, ofLastSet.has(id));
+      await this.#noteLeftQueue(played, ofLastSet.has(id));
     }
   }
 
@@ -172,7 +167,7 @@ export class Player {
     this.#settlement ??= new Settlement(await this.#view.initialBalances());
     await this.#settlement.update(this.#view);
     this.#standing = { money: locateMoney(this.#cluster, maps, this.#settlement), waiting };
-    const late = this.#leaveQueues(set, play, new Set(pending));
+    const late = await this.#leaveQueues(set, play, new Set(pending));
     const up = (server: NodeId) => this.#cluster.isRunning(server);
     const accounts = [...this.#cluster.homes];
     const spendable = new Map(
@@ -215,29 +210,49 @@ export class Player {
   }
 
   /**
-   * Marks the transfers that have left their queue as executed. Returns those from earlier sets, and from earlier runs
-   * on the same data.
+   * Records the outcomes of the transfers that have left their queue. Returns those from earlier sets, and from earlier
+   * runs on the same data.
    */
-  #leaveQueues(
+  async #leaveQueues(
     set: TransactionSet,
     play: SetPlay,
     stillPending: ReadonlySet<string>,
-  ): Record<string, TransferDisposition> {
+  ): Promise<Record<string, TransferDisposition>> {
     const late: Record<string, TransferDisposition> = {};
-    for (const id of play.waited.map((wire) => this.shortId(wire))) {
-      if (!stillPending.has(id) && !this.#played.has(id)) late[id] = 'consensus';
+    for (const { id: wireId, from } of play.waited) {
+      const id = this.shortId(wireId);
+      if (stillPending.has(id) || this.#played.has(id)) continue;
+      const { fate } = await this.#outcomeAfterQueue(from, wireId);
+      late[id] = fate;
     }
     const ofThisSet = new Set(set.transfers.map(({ id }) => id));
     for (const played of this.#waiting.values()) {
       if (stillPending.has(played.transfer.id)) continue;
-      this.#waiting.delete(played.transfer.id);
-      played.fate = 'consensus';
-      played.reason = '';
       const isOfThisSet = ofThisSet.has(played.transfer.id);
-      if (!isOfThisSet) late[played.transfer.id] = 'consensus';
-      this.#options.observer.leftQueue?.(played, isOfThisSet);
+      await this.#noteLeftQueue(played, isOfThisSet);
+      if (!isOfThisSet) late[played.transfer.id] = played.fate;
     }
     return late;
+  }
+
+  async #noteLeftQueue(played: PlayedTransfer, isOfLatestSet: boolean): Promise<void> {
+    const { id, from } = played.transfer;
+    const { fate, reason } = await this.#outcomeAfterQueue(from, this.#prefix + id);
+    this.#waiting.delete(id);
+    played.fate = fate;
+    played.reason = reason;
+    this.#options.observer.leftQueue?.(played, isOfLatestSet);
+  }
+
+  /**
+   * A transfer leaves its queue when it is paid, or when any client withdraws it, so its home is asked which of the two
+   * has happened. A crashed home cannot be asked, and the transfer then counts as paid.
+   */
+  async #outcomeAfterQueue(from: AccountId, wireId: string): Promise<Pick<PlayedTransfer, 'fate' | 'reason'>> {
+    const isHomeRunning = this.#cluster.isRunning(this.#cluster.homes.get(from)!);
+    const found = isHomeRunning ? await this.#cluster.ledger.lookup(from, wireId) : undefined;
+    if (found?.status === 'rejected') return { fate: 'rejected', reason: found.reason };
+    return { fate: 'consensus', reason: '' };
   }
 
   #inFileOrder(set: TransactionSet): PlayedTransfer[] {

@@ -37,8 +37,8 @@ export class SetPlay {
   readonly played: PlayedTransfer[] = [];
   /** The transfers reported to the observer so far. Unlike `played`, it is complete even if the set fails. */
   readonly reported: PlayedTransfer[] = [];
-  /** The ids of the transfers that were pending on live servers when the set began. */
-  readonly waited: string[] = [];
+  /** The transfers that were pending on live servers when the set began. */
+  readonly waited: { readonly id: string; readonly from: AccountId }[] = [];
   /** The accounts that the live servers know. */
   #known: ReadonlySet<AccountId> = new Set();
   #sentAhead: Promise<PlayedTransfer>[] = [];
@@ -82,7 +82,7 @@ export class SetPlay {
     for (const home of this.live) {
       const { pending } = await ledger.log(home, { after: Number.MAX_SAFE_INTEGER, timeoutMs: waitLimitMs });
       for (const { id, from } of pending) {
-        this.waited.push(id);
+        this.waited.push({ id, from });
         accounts.add(from);
       }
     }
