@@ -105,4 +105,12 @@ export const mutants = [
     replace: '',
     killedBy: { file: naturalOrder, test: 'S2 stands before S10' },
   },
+  {
+    name: 'a heap limit with the young generation',
+    rule: 'the default quota of the store fits the heap',
+    file: 'src/own-heap.ts',
+    find: 'Math.min(oldMiB * MiB, heapBytes)',
+    replace: 'heapBytes',
+    killedBy: { file: 'src/own-heap.test.ts', test: 'the old generation' },
+  },
 ];

@@ -28,7 +28,6 @@ const releases = (test) => ({ file: 'src/client/etcd-releases.slow.test.ts', tes
 const errors = (test) => ({ file: 'src/protocol/errors.slow.test.ts', test });
 const quiet = (test) => ({ file: 'src/client/remote/quiet-watches.test.ts', test });
 const quota = (test) => ({ file: 'src/node/quota.scenarios.test.ts', test });
-const heapLimit = (test) => ({ file: 'src/common/heap-limit.test.ts', test });
 const lockCommands = (test) => ({ file: 'src/store/lock-commands.slow.test.ts', test });
 const joining = (test) => ({ file: 'src/client/locks/join-and-leave.slow.test.ts', test });
 const randomRuns = { file: 'src/simulation/simulation.slow.test.ts', test: 'no call of a random run fails' };
@@ -276,14 +275,6 @@ export const mutants = [
     find: 'Math.min(defaults.quotaBytes, capacityBytes)',
     replace: 'capacityBytes',
     killedBy: quota('stays at 512 MiB'),
-  },
-  {
-    name: 'a heap limit with the young generation',
-    rule: 'the default quota fits the heap',
-    file: '../kernel/src/own-heap.ts',
-    find: 'Math.min(oldMiB * MiB, heapBytes)',
-    replace: 'heapBytes',
-    killedBy: heapLimit('the old generation'),
   },
   {
     name: 'a refusal that is silent about the heap',
