@@ -324,8 +324,10 @@ export const systems = {
       const jobs = phases.map((phase) => `${phase}-paused`);
       // Asking for the runs starts a worker at each server, which must obey the pause.
       const runs = await each(jobs, (job) => agreed((id) => cluster.call(id, 'runsOf', job)));
+      /** @type {{ paused: Record<string, unknown>[] }} */
       const { paused } = await jobsCommand(cluster);
-      return { paused, runs };
+      // Release 0.8.0 does not print the number of waiting runs, which `runs` shows anyway.
+      return { paused: paused.map(({ job, since }) => ({ job, since })), runs };
     },
   },
 };
