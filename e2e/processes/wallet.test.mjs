@@ -202,9 +202,9 @@ test(`1,000 operations under kills leave right balances, one release per hold an
       move(request.from, 'fees', request.fee);
       return 'paid';
     },
-    async hold(request) {
-      if (await isRejected('hold', { ...request, fee: undefined })) return 'rejected';
-      const { id, from, to, amount } = request;
+    async hold({ id, from, to, amount }) {
+      const request = { id, from, to, amount };
+      if (await isRejected('hold', request)) return 'rejected';
       const releases = [
         { name: 'void', path: 'void', body: { id, from }, paid: 0 },
         { name: 'capture', path: 'capture', body: { id, from }, paid: amount },
