@@ -447,13 +447,15 @@ test(
     try {
       await kv.put('key', 'before');
       hangDisks();
-      const write = kv.put('key', 'during', { timeoutMs });
+      // The hang may outlast the server's own time limit, and the caller then learns only that the outcome is unknown.
+      const write = kv.put('key', 'during', { timeoutMs }).catch((error) => expect(error.definite).toBe(false));
       await untilProbes(503);
       await cluster.untilStatus(1, /not-ready .* its disk has not finished a write/, ['--data', dataDirectory]);
       expect(await (await fetch(`http://${admin}/metrics`)).text()).toMatch(/^synod_ready\S* 0$/m);
       endFault();
       await write;
       await untilProbes(200);
+      await until(async () => (await kv.get('key'))?.value === 'during', 'the held write has taken effect');
 
       jest
         .spyOn(LevelStorage.prototype, 'write')
