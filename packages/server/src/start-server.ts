@@ -33,8 +33,8 @@ import { warnOfPlainText } from './tls.js';
  */
 const judgedWithinMs = 1_000;
 /**
- * An extra wait at startup if servers with another cluster id have stopped this one before. It gives them time to dial
- * this server, and stop it again before it serves.
+ * An extra wait at startup if servers with another cluster id have stopped this one in its last run. It gives them time
+ * to dial this server, and stop it again before it serves.
  */
 const outvotedWaitMs = 3_000;
 /** How often a server checks whether it has become ready. */

@@ -7,8 +7,8 @@ import { journalNames } from './journal/journal.js';
 import { LOCK_FILE } from './lock.js';
 
 /**
- * The interval between checks that the store's files are still in place. A new process needs longer than this to open a
- * store.
+ * The interval between checks that the store's files are still in place. `isStale` assumes that a new process needs
+ * longer than this to open a store.
  */
 const lookEveryMs = 100;
 

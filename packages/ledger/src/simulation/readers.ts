@@ -38,7 +38,7 @@ export class Readers {
   #blocksToRead = 0;
   readonly #issued: Issued[] = [];
 
-  /** `count` is called with the kind of each answer. */
+  /** `count` tallies the cases that statements have covered, such as `final`. One statement may cover several. */
   constructor(bank: SimulatedBank, count: (answer: string) => void) {
     this.#bank = bank;
     this.#count = count;

@@ -1,4 +1,4 @@
-// A token scheme names each server by one text, which is its id and was its first address. A server that has been replaced at
+// A token scheme lists each server only by its id, which is also its original address. A server that has been replaced at
 // another address keeps that id, and the scheme has no way to say where it is now. So the running cluster is asked.
 import { SynodError } from '@synod/kernel';
 import type { LayoutReport } from '../protocol.js';

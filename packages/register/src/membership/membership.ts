@@ -267,10 +267,10 @@ export class Membership {
     const isFromCopyingSuccessor = replacements.some(({ disk, done, isClaim }) => disk === sender && !done && !isClaim);
     const mustFollow = concernsThisNode || (isFromCopyingSuccessor && this.standing.idSource?.isSenderOfGroup);
     if (this.standing.isStranger(from, sender) && !mustFollow) return false;
-    // A node that is bootstrapping ignores a sender whose own list names another disk for that sender. Say that all
-    // servers start on empty disks, and S3 confirms S2. An old disk then tells S3 that S3 had another disk, which gives
-    // S3 the old cluster id but none of the data. If S2 accepted the list of S3, the empty disks would serve under that
-    // id.
+    // A node that is bootstrapping ignores `replacements` which show that their sender is not on its recorded disk,
+    // unless they also concern this node. Say that all servers start on empty disks, and S3 confirms S2. S1 then returns
+    // on its old disk, and S3 learns the old cluster id and replacements from it, but none of the data. If S2 accepted
+    // those from S3, the empty disks would serve under the old id.
     const isFromLostDisk =
       sender !== undefined && replacements.some(({ node, disk }) => node === from && disk !== sender);
     if (isFromLostDisk && this.standing.isBootstrapping && !concernsThisNode) return false;

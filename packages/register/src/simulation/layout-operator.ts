@@ -167,8 +167,8 @@ export class LayoutOperator {
       const next = simulation.now < killAt ? this.#next(polls, reports) : undefined;
       if (next && !next.done) {
         const { nodes, request, problem, isInForce } = next.value;
-        // The predecessor is taken from the proposal itself, because the command may have learned of later layouts
-        // since it began.
+        // The predecessor is taken from the request that carries the proposal, because the command may have learned of
+        // later layouts since it began.
         if (request.proposal?.fingerprints.at(-1) === name) proposed.after = numberOf(request.learn!);
         if (isInForce) this.#seenOpen(request.learn!);
         const ask = (): void => this.#poll(nodes, { type: 'layout', ...request }, random, step);

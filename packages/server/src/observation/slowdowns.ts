@@ -83,7 +83,7 @@ export class Slowdowns {
 
   /**
    * How long writes have been pending without one finishing. Each finished write resets this, so a long series of
-   * writes, such as a snapshot, does not look like a stall.
+   * writes, such as a snapshot, does not look like a stall. Time in which the thread ran other code does not count.
    */
   get writeWaitMs(): number {
     return this.#writesInFlight === 0 ? 0 : this.#clocks.disk.waited() - this.#writingSince;

@@ -1,4 +1,4 @@
-// Renewals by etcd's own method, for a server without batches.
+// Renews leases through etcd's `LeaseKeepAlive`, for a server that lacks Synod's batch service.
 import type { SynodError } from '@synod/kernel';
 import { pb } from '../../protocol/protocol.js';
 import { ClientStream, type StreamContext } from './client-stream.js';

@@ -3,8 +3,8 @@
 // job's lock starts an attempt or ends an open run.
 //
 // A run has one key, which moves from the open runs to the ended ones when an attempt is done or the last one has
-// failed. The same write keeps a copy as the job's last outcome, which outlasts `keep`, unless that belongs to a newer
-// run. The run's *place* is the create revision of its open key. Writes to that key check the place, so they cannot
+// failed. The same write stores a copy as the job's last outcome, unless a newer run is stored there. The copy outlasts
+// `keep`. The run's *place* is the create revision of its open key. Writes to that key check the place, so they cannot
 // affect a run that was deleted and queued again under the same id.
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';

@@ -241,7 +241,10 @@ export class Scheduler {
     return stored.mayHaveRun(tick, job.keep * 1_000, store.now);
   }
 
-  /** Queues the run and writes the record in one transaction. Resolves to whether that is known to have happened. */
+  /**
+   * Queues the run or records it as skipped, and writes `record`, if given, in the same transaction. Resolves to whether
+   * that is known to have happened.
+   */
   async #queue(
     stored: StoredSchedule,
     tick: number,

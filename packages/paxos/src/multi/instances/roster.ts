@@ -49,7 +49,7 @@ export class Roster {
   #tickedAt: Time;
   readonly #reports = new Map<NodeId, Report>();
   readonly #joins = new Map<NodeId, Join>();
-  /** @internal The members at whose address no process listens, as the discovery last found. */
+  /** @internal The members whose addresses refused connections in the last round of discovery. */
   notListening: readonly NodeId[] = [];
 
   constructor(context: Step & { readonly log: Log }) {
@@ -240,7 +240,8 @@ export class Roster {
       case 'starting':
         return mayBecomeReady(situation, member);
       case 'stopping':
-        // A leader with a fixed configuration moves no vote, so there is nothing to wait for.
+        // Only a leader with the option `instance` makes another server a voter in place of a stopping member. Under any
+        // other leader, the member has nothing to wait for.
         return !this.#context.options.instance || mayStop(situation, member);
       case 'serving':
         // The instance only reports its address, and expects no answer.
