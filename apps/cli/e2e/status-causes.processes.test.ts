@@ -448,7 +448,9 @@ test(
       await kv.put('key', 'before');
       hangDisks();
       // The hang may outlast the server's own time limit, and the caller then learns only that the outcome is unknown.
-      const write = kv.put('key', 'during', { timeoutMs }).catch((error) => expect(error.definite).toBe(false));
+      const write = kv.put('key', 'during', { timeoutMs }).catch((error: unknown) => {
+        expect(error).toMatchObject({ definite: false });
+      });
       await untilProbes(503);
       await cluster.untilStatus(1, /not-ready .* its disk has not finished a write/, ['--data', dataDirectory]);
       expect(await (await fetch(`http://${admin}/metrics`)).text()).toMatch(/^synod_ready\S* 0$/m);
