@@ -87,7 +87,7 @@ export class StoreWatch {
     return watch;
   }
 
-  /** The result of the last check. */
+  /** The result of the last check that met no IO error. */
   get displacement(): Displacement | undefined {
     return this.#displacement;
   }

@@ -22,7 +22,8 @@ import { Updates } from '../updates/updates.js';
 
 const conflictBackoff = {
   /**
-   * A key is "calm" once it has had no conflict for the duration of `calmWrites` writes, or at most for `maxCalmMs`.
+   * After a conflict on a key, new increments wait for it to be "calm": `calmWrites` times as long as the last write
+   * took, but no longer than `maxCalmMs`.
    */
   calmWrites: 2,
   maxCalmMs: 200,

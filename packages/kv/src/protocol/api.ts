@@ -178,8 +178,8 @@ export interface LockOptions {
 
 export interface RunOnceOptions extends Pick<LockOptions, 'ttl' | 'signal'> {
   /**
-   * Seconds for which the store remembers that the task is done; at least 2. `Infinity` keeps it for ever. Default: a
-   * week.
+   * Seconds for which the store remembers that the task is done. Values below 2 count as 2, and `Infinity` keeps it for
+   * ever. Default: a week.
    */
   readonly keep?: number | undefined;
   /**

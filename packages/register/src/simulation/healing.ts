@@ -185,7 +185,8 @@ export class Healing {
     // Where possible, the node is abandoned before any healing, so that a node which is down at this point never
     // restarts.
     const isAbandonedAtOnce = abandoned !== undefined && !this.#layouts && this.#abandon(abandoned);
-    // A disk that was superseded while it was linked is not refused: its peers only ignore it.
+    // Exchange any disk that was rolled back or superseded. One that was superseded while it was linked would not stop
+    // by itself, because its peers ignore it and do not refuse it.
     for (const node of this.#cluster.nodes) this.#disks.giveUp(node);
     // Wait and check the disks again. A claim from a disk that was mounted temporarily may still be in flight, and
     // supersede the disk that has just returned.

@@ -58,7 +58,10 @@ export interface Contents {
   readonly counterSum?: number;
 }
 
-/** A fault in a data directory that its server will repair by itself, or has already repaired (`isMended`). */
+/**
+ * A fault in an otherwise sound data directory. The kind `diverged` needs the operator. The server repairs the others by
+ * itself, or has already done so (`isMended`).
+ */
 export interface RepairableFault {
   readonly kind: 'old-values' | 'statement-index' | 'diverged';
   readonly isMended: boolean;

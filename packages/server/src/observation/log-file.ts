@@ -18,8 +18,8 @@ export interface LogFileOptions {
 
 /**
  * A log file that rotates by size, to `FILE.1`, `FILE.2` and so on. Files are only renamed, and the old one is written
- * until the new one is open, so an interrupted or failed rotation does not itself lose a line. A link or a device is
- * never rotated.
+ * until the new one is open, so an interrupted or failed rotation does not itself lose a line. A symbolic link or a
+ * device is never rotated.
  */
 export class LogFile {
   /** Returns the path of a log file by its age: 0 is the current file, 1 is the last rotated one, and so on. */
