@@ -498,6 +498,17 @@ test('rows after OpenAccount may name its account, and earlier ones may not', ()
   ]);
 });
 
+test.each(['Set,Transactions,Live Servers', 'Round,Payment,Up'])(
+  'below the header %s too, only the rows after OpenAccount may name its account',
+  (header) => {
+    const opening = '2,,"[S1, S2, S3]"\nOpenAccount Cy S2';
+    expect(problems(`${header}\n1,"(S1, Cy, 5)","[S1]"\n${opening}`)).toEqual([
+      expect.stringContaining('line 2: unknown account "Cy"'),
+    ]);
+    expect(show(read(`${header}\n${opening}\n3,"(S1, Cy, 5)","[S1]"`))[1]).toContain('S1>Cy:5');
+  },
+);
+
 test('OpenAccount names its account as the ledger does, and refuses an invisible name unless it exists', () => {
   const file = (name: string): string => `1,,"[S1, S2, S3]"\nOpenAccount ${name} S2\n2,"(S1, ${name}, 5)","[S1]"`;
   const withAccount = (name: string) => ({ servers, accounts: new Map([...oneAccountEach.accounts, [name, 'S2']]) });

@@ -43,41 +43,7 @@ export interface TransactionFileOptions {
  */
 export function readTransactionFile(text: string, options: TransactionFileOptions): TransactionFile {
   const problems = new Problems();
-  const servers = new Names('server', options.servers);
-  const accounts = new Names('account', options.accounts.keys(), accountsAt(options));
-  const everyName = [...options.servers, ...options.accounts.keys()];
-  const commands = new CommandReader(options.commands ?? menuCommands, servers, accounts, everyName);
-  const isName = (word: string): boolean => servers.has(word) || accounts.has(word);
-  const isCommandCell = (cell: string): boolean => commands.isCommand(cell);
-
-  const readSets = (rows: readonly CsvRecord[], columns: Columns | undefined, found: Problems): TransactionSet[] => {
-    const sets = new SetReader(servers, accounts, found);
-    for (const written of rows) {
-      const record = columns && !commands.isAll(written) ? columns.arrange(written, isCommandCell, found) : written;
-      if (record.cells.every((cell) => cell === '')) continue;
-      const isCommand = commands.recognises(record);
-      const row = isCommand ? commands.besides(record, found) : readSetRow(record, found);
-      if (row) sets.takeRow(row);
-      if (isCommand) sets.takeCommand(record.line, commands.read(record, found));
-    }
-    return sets.finish();
-  };
-
-  const readByPosition = (written: string): TransactionFile | undefined => {
-    const found = new Problems();
-    const [first, ...rest] = readRecords(written, found);
-    if (!first || commands.recognises(first) || !mayBeHeader(first, isName) || contradictsPositions(first))
-      return undefined;
-    const sets = readSets(
-      rest.filter((record) => !isComment(record)),
-      undefined,
-      found,
-    );
-    if (!found.isEmpty || sets.length === 0) return undefined;
-    refuseReversedParties(first, true);
-    return { sets, notes: [positionNote(first)] };
-  };
-
+  const { servers, accounts, isName, isCommandCell, readSets } = newPass(options);
   const records = readRecords(text, problems);
   const { length, header } = readPreamble(records, isName, isCommandCell);
   const roles = header && readHeader(header, problems);
@@ -98,7 +64,8 @@ export function readTransactionFile(text: string, options: TransactionFileOption
   if (!problems.isEmpty) {
     // The header may have been misread, or tabs may have been meant as spaces. So try again with the default order of
     // the columns, and accept the result if every row is then valid.
-    const byPosition = readByPosition(text) ?? (text.includes('\t') && readByPosition(text.replaceAll('\t', ' ')));
+    let byPosition = readByPosition(text, options);
+    if (!byPosition && text.includes('\t')) byPosition = readByPosition(text.replaceAll('\t', ' '), options);
     if (byPosition) return byPosition;
   }
   problems.throwIfAny();
@@ -113,6 +80,57 @@ export function readTransactionFile(text: string, options: TransactionFileOption
   if (!heading) return { sets };
   const note = namesTransfers(heading) ? noteOnUnknownNames(heading, roles) : positionNote(heading);
   return note === undefined ? { sets } : { sets, notes: [note] };
+}
+
+/** Reads a file with the default order of the columns. Undefined unless it has a header and only valid rows. */
+function readByPosition(text: string, options: TransactionFileOptions): TransactionFile | undefined {
+  const problems = new Problems();
+  const { commands, isName, readSets } = newPass(options);
+  const [first, ...rest] = readRecords(text, problems);
+  if (!first || commands.recognises(first) || !mayBeHeader(first, isName) || contradictsPositions(first))
+    return undefined;
+  const rows = rest.filter((record) => !isComment(record));
+  const sets = readSets(rows, undefined, problems);
+  if (!problems.isEmpty || sets.length === 0) return undefined;
+  refuseReversedParties(first, true);
+  return { sets, notes: [positionNote(first)] };
+}
+
+/**
+ * One pass over a file. Each pass needs its own names: a row with `OpenAccount` adds to `accounts`, and a second pass
+ * would otherwise accept that account in earlier rows too.
+ */
+interface FilePass {
+  readonly servers: Names;
+  readonly accounts: Names;
+  readonly commands: CommandReader;
+  readonly isName: (word: string) => boolean;
+  readonly isCommandCell: (cell: string) => boolean;
+  readonly readSets: (rows: readonly CsvRecord[], columns: Columns | undefined, found: Problems) => TransactionSet[];
+}
+
+function newPass(options: TransactionFileOptions): FilePass {
+  const servers = new Names('server', options.servers);
+  const accounts = new Names('account', options.accounts.keys(), accountsAt(options));
+  const everyName = [...options.servers, ...options.accounts.keys()];
+  const commands = new CommandReader(options.commands ?? menuCommands, servers, accounts, everyName);
+  const isName = (word: string): boolean => servers.has(word) || accounts.has(word);
+  const isCommandCell = (cell: string): boolean => commands.isCommand(cell);
+
+  const readSets = (rows: readonly CsvRecord[], columns: Columns | undefined, found: Problems): TransactionSet[] => {
+    const sets = new SetReader(servers, accounts, found);
+    for (const written of rows) {
+      const record = columns && !commands.isAll(written) ? columns.arrange(written, isCommandCell, found) : written;
+      if (record.cells.every((cell) => cell === '')) continue;
+      const isCommand = commands.recognises(record);
+      const row = isCommand ? commands.besides(record, found) : readSetRow(record, found);
+      if (row) sets.takeRow(row);
+      if (isCommand) sets.takeCommand(record.line, commands.read(record, found));
+    }
+    return sets.finish();
+  };
+
+  return { servers, accounts, commands, isName, isCommandCell, readSets };
 }
 
 function positionNote({ line }: CsvRecord): string {
