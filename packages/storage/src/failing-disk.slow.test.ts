@@ -104,6 +104,23 @@ test('what is acknowledged while a checkpoint is under way that fails in the end
   await store.remove();
 });
 
+test.each([1, 2, 3])('a new store whose synced write %i fails closes its files, and opens later', async (at) => {
+  const store = new TemporaryStore();
+  const disk = new FailingDisk(at, 'nothing');
+  const closes: unknown[] = [];
+  const openFile: typeof disk.openFile = (path, options) => {
+    const file = disk.openFile(path, options);
+    closes.push(jest.spyOn(file, 'close'));
+    return file;
+  };
+  const database = disk.under(await openDatabase(await store.directory(), true));
+  await expect(LevelStorage.on(database, IDENTITY, {}, openFile)).rejects.toMatchObject({ code: 'storage_failed' });
+  expect(closes).toHaveLength(3);
+  for (const close of closes) expect(close).toHaveBeenCalledTimes(1);
+  expect(await content(await store.open())).toEqual({});
+  await store.remove();
+});
+
 /** Registers a test of a disk, or says why it cannot run here. */
 function testOn(make: () => MountedDisk, name: string, body: (disk: MountedDisk) => Promise<void>): void {
   const refusal = MountedDisk.refusal(make);

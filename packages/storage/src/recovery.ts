@@ -67,11 +67,16 @@ async function make(table: Table, wanted: StoreIdentity, open?: OpenFile): Promi
   return opening(table.directory, async () => {
     const journal = await Journal.create(table.directory, open);
     const identity = { ...wanted, disk: randomBytes(8).toString('hex') };
-    await table.write([
-      { type: 'put', key: IDENTITY_KEY, value: sealIdentity(identity) },
-      { type: 'put', key: CHECKPOINT_KEY, value: sealCheckpoint(JOURNAL_START) },
-    ]);
-    return { identity, fresh: true, journal };
+    try {
+      await table.write([
+        { type: 'put', key: IDENTITY_KEY, value: sealIdentity(identity) },
+        { type: 'put', key: CHECKPOINT_KEY, value: sealCheckpoint(JOURNAL_START) },
+      ]);
+      return { identity, fresh: true, journal };
+    } catch (error) {
+      journal.close();
+      throw error;
+    }
   });
 }
 

@@ -1,6 +1,7 @@
 import type { Database } from '../src/database.js';
 import type { OpenFile } from '../src/journal/journal.js';
 import { SyncedFile } from '../src/journal/synced-file.js';
+import type { Operation } from '../src/table.js';
 
 /** What a failed write left on the disk: a failed fsync says neither that the bytes are there nor that they are not. */
 export type Left = 'nothing' | 'all';
@@ -41,10 +42,11 @@ export class FailingDisk {
 
   /** The same database, but on this disk. */
   under(database: Database): Database {
-    const batch = () => {
+    const batch = (operations?: Operation[], options: object = {}) => {
+      if (operations) return this.#attempt(() => database.batch(operations, options));
       const whole = database.batch();
       const write = whole.write.bind(whole);
-      return Object.assign(whole, { write: (options: object) => this.#attempt(() => write(options)) });
+      return Object.assign(whole, { write: (ofWrite: object) => this.#attempt(() => write(ofWrite)) });
     };
     return new Proxy(database, {
       get(target, name) {

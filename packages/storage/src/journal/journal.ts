@@ -70,9 +70,14 @@ export class Journal {
         throw new Damage(`LevelDB is empty, but ${name} has entries`);
     }
     const journal = Journal.#over(directory, (path) => open(path, { create: true }));
-    for (const file of journal.#files) await file.clear(JOURNAL_START);
-    await syncPath(directory);
-    return journal;
+    try {
+      for (const file of journal.#files) await file.clear(JOURNAL_START);
+      await syncPath(directory);
+      return journal;
+    } catch (error) {
+      journal.close();
+      throw error;
+    }
   }
 
   /**
