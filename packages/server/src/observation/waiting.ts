@@ -62,6 +62,7 @@ function isRestored(claims: Wait['claims']): boolean {
 
 function blockedFirstStart(blockers: readonly NodeId[], claims: Wait['claims']): string {
   const names = blockers.join(', ');
+  // `replaceServer` recognises this state by the words after the comma, so they must not change.
   const cause = `${names} started empty with --join or --replacement, which needs a cluster that has served`;
   if (isRestored(claims)) {
     const step = `Restore the same backup for ${names} into an empty directory, and restart ${names} on that`;

@@ -39,7 +39,7 @@ export interface OwnState extends LogState, Pick<Profile, 'cluster' | 'server' |
 export interface DiscoveryResult {
   /**
    * Whether the instance has passed the check for running copies of its disk, and has not been superseded since. While
-   * this is false, it neither leads nor becomes ready.
+   * this is false, it neither wins a pre-vote nor becomes ready. A leader can still hand over to it.
    */
   readonly mayServe: boolean;
   /**
