@@ -158,7 +158,9 @@ async function onceRunOf(kv: Kv, name: string): Promise<JobRun> {
       { get: `${lock}/`, prefix: true },
     ],
   });
-  const [[done] = [], [entry] = [], keysBelowLock = []] = results;
+  const done = results[0]?.[0];
+  const entry = results[1]?.[0];
+  const keysBelowLock = results[2] ?? [];
   // The prefix also covers the locks of longer names, such as `NAME/step`.
   const contenders = keysBelowLock.filter((key) => isQueued(lock, key));
   const run = runOf(name, parseRecord(entry?.value ?? ''), contenders);
