@@ -84,7 +84,7 @@ test('bytes that are not UTF-8 are given in base64', async () => {
   expect(await json('list')).toMatchObject({ key: null, keyBase64: '/w==', value: null, base64: '/g==' });
 });
 
-test('bytes pass through pipes unchanged, and a terminal gets no control characters (large)', async () => {
+test('bytes pass through pipes unchanged, and a terminal gets no control characters', async () => {
   const bytes = Buffer.from(Array.from({ length: 1_200_000 }, (_, i) => i % 256));
   await writeFile(pathOf('in'), bytes);
   await kv.put('text', 'a\u001b[2Jb');
@@ -96,7 +96,7 @@ test('bytes pass through pipes unchanged, and a terminal gets no control charact
   expect(bytes.equals(await readFile(pathOf('out')))).toBe(true);
 });
 
-test('a watch ends without a message on Ctrl-C, and when its reader has gone (large)', async () => {
+test('a watch ends without a message on Ctrl-C, and when its reader has gone', async () => {
   await kv.put('a', '1');
   const watches = [0, 1].map(() => bench.start('kv', 'watch', at(), 'a', '--initial'));
   for (const watch of watches) await watch.shows('2 put a "1"');
@@ -131,7 +131,7 @@ test('lock passes on the exit code as a shell would, and releases the lock', asy
   expect(await kv.leases()).toEqual([]);
 });
 
-test('the command gets the token, the input and signals, and keeps others out until it exits (large)', async () => {
+test('the command gets the token, the input and signals, and keeps others out until it exits', async () => {
   const holder = lock(
     `trap 'echo ending; read code; exit $code' TERM; sleep 30 & echo "$SYNOD_LOCK_NAME $SYNOD_LOCK_TOKEN"; wait`,
   );
@@ -154,7 +154,7 @@ test.each([
   ['the command exits', 143, (holder) => holder.kill('SIGTERM')],
   ['synod is killed', null, (holder) => holder.kill('SIGKILL')],
 ] as [string, number | null, (holder: ReturnType<typeof lock>) => Promise<unknown>][])(
-  "the command's children end when %s (large)",
+  "the command's children end when %s",
   async (_, code, cause) => {
     const holder = lock(stubborn, '--ttl', '4');
     await holder.shows('started');
@@ -163,7 +163,7 @@ test.each([
   },
 );
 
-test('a job behind a wrapper gets one SIGTERM, and cleans up under the lock (large)', async () => {
+test('a job behind a wrapper gets one SIGTERM, and cleans up under the lock', async () => {
   // The child announces itself, because a signal that comes between its fork and its exec may be lost.
   const work = `sh -c 'echo started; exec sleep 30'`;
   const job = `trap 'echo stopping' TERM; ${work}; sleep 1; echo cleaning; read _; echo cleaned`;
@@ -177,7 +177,7 @@ test('a job behind a wrapper gets one SIGTERM, and cleans up under the lock (lar
   expect([(await holder.exit).code, holder.stdout]).toEqual([143, 'started\nstopping\ncleaning\ncleaned\n']);
 });
 
-test('a job that is cleaning up ends when the lock is lost (large)', async () => {
+test('a job that is cleaning up ends when the lock is lost', async () => {
   const holder = lock(`(trap 'echo stopping' TERM; echo started; while :; do sleep 1; done) & wait`, '--ttl', '20');
   await holder.shows('started');
   void holder.kill('SIGTERM');
@@ -187,7 +187,7 @@ test('a job that is cleaning up ends when the lock is lost (large)', async () =>
   expect(holder.stderr).not.toContain('have not stopped');
 });
 
-test('the command ends if synod is killed at the moment of its start (large)', async () => {
+test('the command ends if synod is killed at the moment of its start', async () => {
   const release = await new Promise<() => void>((held) => void kv.lock('job', () => new Promise<void>(held)));
   const holder = lock('read synod; kill -9 $synod; sleep 30; echo survived');
   await until(async () => (await kv.list('job/')).length === 2);
@@ -198,7 +198,7 @@ test('the command ends if synod is killed at the moment of its start (large)', a
   expect([(await holder.exit).code, holder.stdout]).toEqual([null, '']);
 });
 
-test('with TLS, a put is seen whole in the attached terminal UI, which leaves the store running (large)', async () => {
+test('with TLS, a put is seen whole in the attached terminal UI, which leaves the store running', async () => {
   const ca = new TestCa();
   await using store = await startStore('tls', { tls: ca.server('S1') });
   const flags = ['--connect', store.clientAddress!];
@@ -219,7 +219,7 @@ test('with TLS, a put is seen whole in the attached terminal UI, which leaves th
   expect(await store.list('')).toHaveLength(1);
 });
 
-test('a benchmark of a running store leaves its keys as they were (large)', async () => {
+test('a benchmark of a running store leaves its keys as they were', async () => {
   await kv.put('key/0', 'mine');
   const { code, stdout } = await runMain('bench', 'kv', at(), '--seconds', '1', '--warm-up', '0', '--keys', '20');
   expect([code, stdout]).toEqual([0, expect.stringContaining('20 verified')]);

@@ -60,7 +60,7 @@ test('a reader of a token, then its writer is replaced: its state is kept, and i
   }
 });
 
-test('an empty disk recovers with the old scheme although all its peers have moved (large)', async () => {
+test('an empty disk recovers with the old scheme although all its peers have moved', async () => {
   await Promise.all(readers.map(at));
   const first = await at(writer);
   await first.tokens.write({ id: '101', ...abc });

@@ -97,7 +97,7 @@ describe('a backup has every acknowledged write, and is restored without a confi
   });
 });
 
-test('a directory is backed up while its store takes writes, snapshots and checkpoints (large)', async () => {
+test('a directory is backed up while its store takes writes, snapshots and checkpoints', async () => {
   const kv = opened(await openKv({ dataDirectory: at('data') }));
   const value = 'x'.repeat(50_000);
   let acknowledged = 0;

@@ -387,7 +387,7 @@ test.each([
   ['otherVersion', 'version refused'],
   ['distantMember', 'ready under writes'],
   ['beginsAlone', 'shrunk'],
-])('(large) random runs with %s keep the guarantees, and count "%s"', (limit, answer) => {
+])('random runs with %s keep the guarantees, and count "%s"', (limit, answer) => {
   const schedules = Array.from({ length: 200 }, (_, i) => instancesSystem.plan(1_000 + i));
   const chosen = schedules.filter(({ limits }) => limits[limit] === 1).slice(0, 20);
   expect(chosen.flatMap((schedule) => Object.keys(execute(instancesSystem, schedule).answers))).toContain(answer);
