@@ -71,9 +71,11 @@ export async function setStoreAside(
   { records, isEmpty, check }: Contents,
 ): Promise<string | undefined> {
   const old = await openStore(directory, owner, configuration);
-  const history = [historyRecord.key, historyRecord.generationKey].map((key) => ({ key, value: old.get(key) }));
-  const isKept = !isEmpty(old);
+  let history: { key: string; value: Uint8Array | undefined }[];
+  let isKept: boolean;
   try {
+    history = [historyRecord.key, historyRecord.generationKey].map((key) => ({ key, value: old.get(key) }));
+    isKept = !isEmpty(old);
     check?.(old);
   } finally {
     await old.close();

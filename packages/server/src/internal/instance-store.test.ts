@@ -1,0 +1,27 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { openStore } from '../data-directory.js';
+import { setStoreAside } from './instance-store.js';
+
+const owner = { cluster: 'shop', node: 'S1' };
+const configuration = { format: 'v1', configuration: 'same', whenDamaged: '', difference: () => undefined };
+
+let directory: string;
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'synod-aside-'));
+});
+afterEach(() => rmSync(directory, { recursive: true }));
+
+test('a store that cannot be read before it is set aside stays in place, and is unlocked', async () => {
+  const before = await openStore(directory, owner, configuration);
+  await before.close();
+  const isEmpty = () => {
+    throw new Error('unreadable');
+  };
+  await expect(setStoreAside(directory, owner, configuration, { records: [], isEmpty })).rejects.toThrow('unreadable');
+  const after = await openStore(directory, owner, configuration);
+  await after.close();
+  expect(after.opening.disk).toBe(before.opening.disk);
+});
