@@ -53,6 +53,15 @@ describe.each(Object.entries(forms))('in %s', (_, form) => {
   });
 });
 
+test.each(['Transfer: ', 'Transfer - '])(
+  'after the label "%s", two parties are read only if the sender is first',
+  (label) => {
+    const payerUnder = (a: string, b: string) => payerIn(`Phase,${label}${a} / ${b},Up\n1,"(S1, S2, 5)","[S1, S2]"`);
+    expect(pairs.filter(([sender, receiver]) => payerUnder(receiver, sender) !== 'refused')).toEqual([]);
+    expect(pairs.filter(([sender, receiver]) => payerUnder(sender, receiver) !== 'S1')).toEqual([]);
+  },
+);
+
 test.each(['Phase,Payee,Other,Total,Up', 'Phase,Other,Giver,Total,Up', 'Phase,To From Amount,Up'])(
   'the refusal of %s names the headings to use',
   (header) => {
@@ -71,6 +80,12 @@ test.each([
   'Step,Incoming payments from the lab,Up',
   'Step,"Payments to make (sender, receiver, amount)",Up',
   'Step,Payment: from / to,Up',
+  'Step,Customer / Payee / Amount sent,Up',
+  'Step,Customer: Payee: Amount sent,Up',
+  'Step,Customer - Payee - Charge,Up',
+  'Step,Sender: Receiver / Amount sent,Up',
+  'Step,Customer: Payee / Amount sent,Up',
+  'Step,Payment: Customer / Payee / Amount sent,Up',
   '# here, the receiver is down, so, nothing happens',
 ])('%s names no receiver first', (header) => {
   expect(payerIn(`${header}\n1,"(S1, S2, 5)","[S1, S2]"`)).toBe('S1');

@@ -29,6 +29,9 @@ const businessWords: Words = {
 const nouns =
   /^(acc(oun)?ts?|accs?|ac|a|clients?|servers?|nodes?|ids?|names?|users?|banks?|branch|wallets?|party|person|customers?|address|no|nr|num(ber)?|who|whom|which|the|where)$/;
 
+/** A word for the transfer as a whole, which can be neither of its parties. */
+const transferLabel = /^\s*(transfer|transaction|payment|txn?)s?\s*$/i;
+
 /**
  * Whether the headings of separate sender and receiver columns are in the wrong order. `headings` begins at the column
  * of the set number.
@@ -55,6 +58,9 @@ export function headingsReverseParties(headings: readonly string[], isCertain: b
 export function reversesTransaction(heading: string, mayBeOneParty = false): boolean {
   if (groupsIn(heading).some(reversesParts)) return true;
   const parts = heading.split(/[,;:/|>→<←]|-+>?| and /).filter((part) => /\p{L}/u.test(part));
+  const [label = '', first = '', second = ''] = parts;
+  // In `Transfer: to / from`, the first of three parts is only a label, and the amount is not mentioned.
+  if (parts.length === 3 && transferLabel.test(label) && areBothReversed(first, second)) return true;
   if (parts.length >= 3 && !/[([]/.test(heading)) return reversesParts(parts.slice(-3));
   if (groupsIn(heading).some((group) => group.some(partyOf))) return false;
   // Look for a receiver's word directly before a sender's word, as in `To From Amount`. `Received From` and
