@@ -8,9 +8,9 @@ import type { Draft } from './snapshots.js';
 /** The most times that a chunk is asked for before the download is given up. */
 const pullAttempts = 8;
 /**
- * A page is not cut off for its size before it holds this many blocks. It holds fewer if the log ends first. The leader
- * commits one block in each round trip, and a server that is behind fetches one page in each. With one block in a page,
- * that server would stay behind for as long as the load lasts.
+ * A page, which is the answer to one `fetch`, is not cut off for its size before it holds this many blocks. It holds
+ * fewer if the log ends first. The leader commits one block in each round trip, and a server that is behind fetches one
+ * page in each. With one block in a page, that server would stay behind for as long as the load lasts.
  */
 const leastPageBlocks = 4;
 
@@ -38,8 +38,8 @@ export class CatchUp {
   #request: Request | undefined;
   #download: Download | undefined;
   /**
-   * This server's committed height when it learned that it is behind, and the time. `tick` uses it to notice that
-   * fetching makes no progress.
+   * This server's committed height when it last asked for blocks, and since when it has been asking at that height.
+   * `tick` uses this to notice that fetching makes no progress.
    */
   #behind: { readonly height: number; readonly at: Time } | undefined;
 

@@ -51,7 +51,7 @@ export function membersAfter(config: Config, change: Change | Join, since: numbe
   return change.learner === undefined || change.learner === (member.role === 'learner') ? undefined : set({ role });
 }
 
-/** Whether a member was added, but has not started yet. */
+/** Whether a member was added by an `add` change, and no disk has been admitted under its id yet. */
 export function isAwaited({ disk, since }: Member): boolean {
   return disk === '' && since > 0;
 }

@@ -45,13 +45,16 @@ function optionsAtStart(options: MultiOptions, reader: RecordReader<MultiRecord>
   if (options.instance) return { ...options, founders: restoredFounders(reader) };
   const wouldApply = options.join !== undefined || options.replacement === true;
   if (!wouldApply || !options.isRestored?.()) return options;
-  // A restored disk must bootstrap instead of joining. No leader could admit it, because the other restored servers
-  // wait for it before they elect one.
+  // A restored disk must bootstrap instead of joining. Joining needs a leader, and the other restored servers may be
+  // unable to elect one until this server has recorded their disks.
   const founders = restoredFounders(reader);
   return founders.length > 0 ? { ...options, founders, replacement: false } : options;
 }
 
-/** The list of founders that a restore has written for a disk that is not admitted yet. Empty if there is none. */
+/**
+ * The initial members that are stored on a disk that is not admitted yet, normally by a restore. Empty if there are
+ * none.
+ */
 function restoredFounders(reader: RecordReader<MultiRecord>): MultiOptions['founders'] {
   const identity = reader.get(multiKeys.identity) as MultiRecord<'identity'> | undefined;
   const config = (reader.get(multiKeys.log) as MultiRecord<'log'> | undefined)?.head.config;

@@ -21,7 +21,7 @@ export function endOfMember({ self, instance }: MultiOptions, disk: string, conf
     const reason = `${self} was replaced in block ${successor.since} by disk ${successor.disk} at ${successor.address}`;
     return { code: 'replaced', reason: `${reason}: this disk (${disk}) is no longer a member` };
   }
-  // An instance needs no advice, because it joins afresh by itself.
+  // A server with the option `instance` needs no advice, because it normally rejoins on an empty store by itself.
   if (instance) return { code: 'removed', reason: `${self} was removed from the cluster` };
   const advice = 'To add it again, start it with `join` and an empty data directory';
   return { code: 'removed', reason: `${self} was removed from the cluster. ${advice}. ${keepData}` };

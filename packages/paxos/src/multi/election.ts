@@ -156,8 +156,8 @@ export class Election {
   excuse(ms: number): void {
     if (ms === 0) return;
     const { timeoutMs } = this.#context;
-    // `Pauses` counts a share of the current timeout as silence. If the timeout has grown since this wait began, the
-    // wait must grow with it, or that share would use up too much of it.
+    // `ms` leaves out a part of the pause, which still counts as silence. `Pauses` sizes that part by the current
+    // election timeout. So if the timeout has grown since the wait for the leader began, the wait must grow with it.
     const growthMs = Math.max(0, timeoutMs - this.#waitMs);
     this.#waitMs += growthMs;
     if (this.route) this.#suspectAt += ms + growthMs;
@@ -409,7 +409,8 @@ export class Election {
     const { height } = log.head;
     const usable = new Map([...promises].filter(([, { sender }]) => sender.height <= height));
     if (!isMajority(config.members, (id) => id === self || usable.has(id))) return;
-    // P2c: of the blocks that may have been chosen, the one with the highest ballot must be proposed again.
+    // Rule P2c of "Paxos Made Simple": of the blocks that may have been chosen, the one with the highest ballot must be
+    // proposed again.
     let inherited: Vote | undefined = log.accepted;
     for (const { accepted } of usable.values()) {
       if (accepted?.block.height !== height + 1) continue;

@@ -12,7 +12,8 @@ import { divergedDelayMs, type Body } from './protocol.js';
  */
 const delaySample = { weight: 0.3, mostMs: 200 };
 /**
- * A wait that is longer than this, and in which no tick was missed, is blamed on the disk and not on the event loop.
+ * A server times its writes with an `echo` message to itself, which arrives once they are durable. If the echo takes
+ * longer than this while no tick is missed, the delay is blamed on the disk and not on the event loop.
  */
 const slowWriteMs = 125;
 

@@ -30,14 +30,14 @@ const noFounders = '';
 export type Trust = 'member' | 'newer' | 'unadmitted' | 'former';
 
 /**
- * How far a disk has come. The store holds that as the fields `founders` and `since`.
+ * The stage of a disk's admission to the cluster. It is derived from the fields `founders` and `since`.
  *
  * - `newFounder`: the options list it among the founders, but too few of the others have recorded it. It takes no part in the log.
  * - `applicant`: it waits for a block that names it. That is a server which joins or replaces another, or an empty instance.
  * - `founder`: it has been a member from the beginning, which is height 0.
  * - `laterMember`: the block at the height `since` has named it.
  *
- * In each of them the disk can also get its {@link Identity.end}, after which nothing changes any more.
+ * Once the disk has permanently lost its place in the cluster ({@link Identity.end}), its stage no longer changes.
  */
 export type Admission = 'newFounder' | 'applicant' | 'founder' | 'laterMember';
 
@@ -46,9 +46,9 @@ export type Admission = 'newFounder' | 'applicant' | 'founder' | 'laterMember';
  * a new one. Between two starts, `foundersAtStart` may turn a `newFounder` into an `applicant`, or the reverse.
  *
  * - `newFounder` to `founder`: a majority of the other founders has recorded it, or there is no other.
- * - `applicant` to `founder`: empty instances have agreed to found a cluster.
- * - To `laterMember`: a block names this disk, which the operator may also do for one that is a member already. A `newFounder`
- *   that a block names gives up its list of founders first, and so comes as an `applicant`.
+ * - `applicant` to `founder`: empty instances have agreed to bootstrap a cluster.
+ * - To `laterMember`: a block admits this disk. A `replace` change can do that even for a disk that was admitted
+ *   before. A `newFounder` that a block admits first gives up its list of founders, which makes it an `applicant`.
  */
 const successors: Readonly<Record<Admission, readonly Admission[]>> = {
   newFounder: ['founder'],
@@ -205,7 +205,7 @@ export class Identity {
     else this.#save();
   }
 
-  /** @internal The instances on these disks, this one among them, have agreed to found the cluster. */
+  /** @internal The instances on these disks, this one among them, have agreed to bootstrap the cluster. */
   found(disks: readonly string[]): void {
     this.#founding = disks;
     this.#admit(0);
@@ -228,8 +228,8 @@ export class Identity {
     if (isDecidedByLog && sender.since === undefined) {
       return context.send(from, { type: 'members', disk: sender.disk, config });
     }
-    // Only an initial member's original disk may confirm others. A later disk lacks the records, and could confirm a
-    // server that has lost its disk.
+    // Only a disk that was started as an initial member may confirm others. One that joins or replaces a server lacks
+    // the records of their disks, and could confirm a server that has lost its disk.
     if (!this.#isFounder) return;
     // Record the disk only if both servers list the same initial members, because majorities of two different lists
     // need not overlap.
@@ -275,8 +275,8 @@ export class Identity {
   }
 
   /**
-   * Admits this disk if `config` names it, or ends its membership if `config` has dropped it. `settled` is true once a
-   * later block has been committed under `config`.
+   * Admits this disk if `config` names it, or ends its membership if `config` has dropped it. A removal takes effect
+   * only if `settled` is true: see `isSettled` in `model.ts`. A membership that a peer reports is taken as settled.
    */
   review(config: Config, settled: boolean): void {
     // The end of a disk's membership is final, even if the same step goes on to deliver another membership.
@@ -306,7 +306,7 @@ export class Identity {
     return this.isAdmitted && this.selfIn(this.config)?.role === 'voter' ? 'voter' : 'other';
   }
 
-  /** Asks to be recorded by the founders that have not confirmed this disk since its start. */
+  /** Asks to be recorded by the founders that have not confirmed this disk since this process started. */
   #introduce(): void {
     const { linked, log } = this.#context;
     const { config } = log.head;

@@ -159,7 +159,7 @@ export class Inbox {
       case 'cleared':
         return presence.cleared(message);
       case 'echo':
-        // An echo carries its time plus 1, because 0 is `stopEchoAt`.
+        // A tick has sent this echo. `at` is the time at which that tick was due, plus 1 because 0 is `stopEchoAt`.
         if (from === this.#context.self) follower.measure(message.at - 1);
         return;
       default: // `deliver` has handled the messages about admission

@@ -20,7 +20,7 @@ import { isMajority, type Config } from './model.js';
 /** The leader's state on which reads depend. A leader numbers its heartbeats from 1. */
 interface Leadership {
   readonly config: Config;
-  /** The last height that an earlier leader may have chosen. */
+  /** The height of the uncommitted block that this leader took over in phase 1, or 0 if there was none. */
   readonly inheritedHeight: number;
   lastHeartbeat(): number;
   /** The last heartbeat that a server has confirmed. The leader confirms its own by sending them. */

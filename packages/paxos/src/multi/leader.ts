@@ -16,8 +16,9 @@ import { Reconfiguration } from './reconfiguration.js';
 /** How long the leader may put off announcing a commit to the followers that have no batch in the block. */
 const announceMs = 5;
 /**
- * A leader is slow if its delay is more than `factor` times that of a follower, plus `marginMs`. A counter rises with
- * each slow tick and falls with each other one. When it reaches `ticks`, the leader hands over.
+ * A leader is slow if its response delay (`Context.delayMs`) is more than `factor` times that of a follower, plus
+ * `marginMs`. A counter rises with each slow tick and falls with each other one. When it reaches `ticks`, the leader
+ * hands over.
  */
 const slow = { factor: 3, marginMs: 10, ticks: 8 };
 
@@ -235,7 +236,7 @@ export class Leader {
     const { self, log, options } = this.#context;
     const { head } = log;
     const members = isSettled(head) ? this.reconfiguration.next() : undefined;
-    // A leader does not propose a change that takes its own vote. It hands over and lets the next leader make the
+    // A leader does not propose a change that takes away its own vote. It hands over and lets the next leader make the
     // change, so that the change does not leave the cluster without a leader.
     if (members && !this.#keepsVote(members, self)) return this.handOver();
     const batches = members ? [] : this.#takeBatches();
@@ -259,9 +260,9 @@ export class Leader {
   }
 
   /**
-   * Takes the batches for the next block from the queue. It drops duplicates and batches that one from a later start of
-   * their server has overtaken, and sets aside one whose predecessor is missing. So each batch is committed at most
-   * once, and in its server's order.
+   * Takes the batches for the next block from the queue. A batch is dropped if it, or a later batch of the same server,
+   * is already in the log or in this block. A batch whose predecessor is missing is set aside. So each batch is
+   * committed at most once, and in its server's order.
    */
   #takeBatches(): Batch[] {
     const { log, now, tuning } = this.#context;

@@ -120,7 +120,7 @@ export class Log {
   }
 
   /**
-   * Moves the head to that of an installed snapshot, or to the first head of a cluster that instances have
+   * Moves the head to that of an installed snapshot, or to the first head of a cluster that `Founding` has just
    * bootstrapped.
    */
   skipTo(head: Head): void {

@@ -77,8 +77,8 @@ export class MultiPaxos implements Machine<MultiProtocol> {
   }
 
   /**
-   * False until an instance has caught up, and has become a voter if one was lacking. Always true with a fixed
-   * configuration.
+   * On an *instance*, which is a server with the option `instance`, this is false until it has caught up, and has
+   * become a voter if the cluster needs one. Always true on any other server.
    */
   get isReady(): boolean {
     return this.#presence.isReady;

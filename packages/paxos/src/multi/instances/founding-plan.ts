@@ -14,15 +14,15 @@ export type Party = Plan['group'][number];
  */
 export type Statement = Body<'pledge'> & { readonly id: NodeId; readonly disk: string };
 
-/** The last statement of each server that is in reach, this one included. */
+/** The last statement of this server, and of each connected peer that has sent one. */
 export type Statements = ReadonlyMap<NodeId, Statement>;
 
 /**
- * Drafts a plan to bootstrap a cluster of these servers, if all are free and enough are willing to be voters. Only the
- * first server in the plan may propose it, so that plans rarely compete.
+ * Drafts a plan to bootstrap a cluster of these servers, if all are able to back it and enough are willing to be
+ * voters. Only the first server in the plan may propose it, so that plans rarely compete.
  */
 export function draftPlan(servers: readonly Statement[], voters: number): Plan | undefined {
-  // Every server must back the plan, which one cannot do while it is waiting or already backs another.
+  // A server cannot back the plan if it already backs another, or cannot rule out that a cluster exists (`waits`).
   if (servers.some(({ stance, plan }) => stance === 'waits' || plan !== undefined)) return undefined;
   const byId = [...servers].sort((a, b) => (a.id < b.id ? -1 : 1));
   const willing = byId.filter(({ stance }) => stance === 'founds');
@@ -46,7 +46,10 @@ export function statementOf({ id, disk }: Party, statements: Statements): Statem
   return statement?.disk === disk ? statement : undefined;
 }
 
-/** Whether every party has pledged itself to the plan. None of them can then take part in another founding. */
+/**
+ * Whether every party has pledged itself to the plan. None of them can then take part in another bootstrap, unless this
+ * plan fails.
+ */
 export function isFullyPledged(plan: Plan, statements: Statements): boolean {
   // A founder that votes yes has seen all pledges, also those that do not reach this server.
   if (countVotes(plan, statements).yes > 0) return true;

@@ -13,23 +13,27 @@ import { multiKeys, type MultiRecord } from '../records.js';
 const pledgeWaitTimeouts = 5;
 
 /**
- * Lets empty servers found one cluster (docs/internals/replica.md#bootstrapping):
+ * Lets empty *instances*, which are servers with the option `instance`, bootstrap one cluster
+ * (docs/internals/replica.md#bootstrapping):
  *
  * 1. Each states whether all the servers that it knows of are empty.
- * 2. One proposes a plan, which names all of these, and the founders among them.
- * 3. Each pledges itself durably to that plan, or rules it out.
- * 4. Each founder votes once on whether all have pledged. A majority of yes votes founds the cluster.
+ * 2. One proposes a plan, which names all of these, and the *founders* (initial members) among them.
+ * 3. Each stores a *pledge*, which is a promise to back no other plan, or else rules the plan out.
+ * 4. Each founder votes once on whether all have pledged. A majority of yes votes bootstraps the cluster.
  *
  * A pledge is given up only for a plan that can never get that majority. So two groups that share a server cannot both
- * found a cluster.
+ * bootstrap a cluster, as long as that server keeps its disk.
  */
 export class Founding {
   readonly #context: Context;
   #pledge: Pledge;
   #pledgedAt: Time;
-  /** The servers at the discovered addresses. Undefined unless all of these have answered. */
+  /**
+   * The servers at the discovered addresses. Undefined until discovery succeeds, and whenever it reports a problem,
+   * such as an address that does not answer.
+   */
   #discovered: readonly NodeId[] | undefined;
-  /** The last statement of each linked server. */
+  /** The last `pledge` message of each connected peer that has sent one. */
   readonly #heard = new Map<NodeId, Statement>();
   /** The state that this server last announced to its connected peers, and when. */
   #announced: { readonly at: Time; readonly pledge: Pledge; readonly stance: Statement['stance'] } | undefined;
@@ -148,7 +152,7 @@ export class Founding {
     const context = this.#context;
     const { config } = context.log.head;
     if (memberOf(config, to)?.disk === disk) {
-      // The sender is a member and does not know it yet.
+      // The sender is a member, but may not know it yet.
       context.send(to, { type: 'members', disk, config });
     } else if (context.identity.isAdmitted) {
       // The header of any message shows the sender that a cluster exists.
@@ -183,7 +187,7 @@ export class Founding {
     else this.#beginNextRound();
   }
 
-  /** Whether a party is this disk in its present round. */
+  /** Whether an entry of a plan names this disk and its current `Pledge.round`. */
   readonly #isOwn = ({ disk, round }: Party): boolean =>
     disk === this.#context.identity.disk && round === this.#pledge.round;
 

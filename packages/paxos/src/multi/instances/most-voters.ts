@@ -3,8 +3,9 @@ import { mostVotersKey, type MultiRecord } from '../records.js';
 import type { Step } from '../step.js';
 
 /**
- * The most voters that a cluster of instances has had at once. It decides whether a stop may shrink the cluster. The log
- * forgets old memberships, so each instance stores the number, and learns it from the members that it discovers.
+ * The most voters that a cluster of instances (servers with the option `instance`) has had at once. `mayShrink` in
+ * `roles.ts` uses it to decide whether two voters may shrink to one. The log forgets old memberships, so each instance
+ * stores the number, and learns it from the members that it discovers.
  */
 export class MostVoters {
   readonly #context: Step;

@@ -4,14 +4,14 @@ import { isMajority } from '../model.js';
 import type { Body, Message } from '../protocol.js';
 
 /**
- * A stopping instance expects no permission to stop once it has heard no leader for this many election timeouts, unless
- * a future leader could still move its vote.
+ * After this many election timeouts without hearing a leader, a stopping instance goes ahead without a leader's
+ * permission, unless a future leader could still move its vote to another member.
  */
 const leaderWaitTimeouts = 8;
 
 /**
- * Reports this instance's address to the leader, and asks for permission before it becomes ready or stops. `Roster` is
- * the leader's side.
+ * Reports this instance's address to the leader, and asks for permission before it becomes ready or stops. An
+ * *instance* is a server with the option `instance`, whose role the leader assigns. `Roster` is the leader's side.
  */
 export class Presence {
   hasResigned = false;

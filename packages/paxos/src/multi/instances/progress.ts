@@ -18,7 +18,8 @@ interface Mark {
 
 /**
  * A leader's view of which members keep up with the log. Under steady writes, a distant member always reports a height
- * that is a round trip old. So each answer is compared with the log as it was when the heartbeat left.
+ * that is a round trip old. So each answer is compared with the log as it was one election timeout before the answered
+ * heartbeat was sent.
  */
 export class Progress {
   readonly #context: Context;
@@ -44,7 +45,7 @@ export class Progress {
 
   acknowledged(from: NodeId, { round, delayMs, sender }: Message<'ack'>): void {
     // A member reports no delay while it is stopping or poorly connected. One without a vote also reports none while
-    // its application lacks the state.
+    // its application has diverged, or has yet to apply a snapshot or the last change of membership.
     const isFit = delayMs !== undefined && sender.height >= this.#context.log.head.config.height;
     if (isFit) this.#due.set(from, this.#heightDueIn(round));
     else this.#due.delete(from);

@@ -1,5 +1,5 @@
-// How a leader manages identical instances: whom it admits and removes, and who votes. These are pure functions of what
-// the leader knows, which `Roster` collects.
+// How a leader manages identical instances (servers with the option `instance`): whom it admits and removes, and who
+// votes. These are pure functions of what the leader knows, which `Roster` collects.
 import type { NodeId } from '@synod/kernel';
 import { isAwaited, maxMembers, type Join } from '../changes.js';
 import { isVoter, type Member } from '../model.js';
@@ -9,7 +9,7 @@ export interface Condition {
   /** Whether the leader has heard from the member recently. */
   readonly isLive: boolean;
   /**
-   * Whether the leader has a link to the member, or has lost the link recently without being told that the member is
+   * Whether the leader has a link to the member, or has lost the link recently and had no report that the member was
    * stopping. A member that the leader has only recently learned of counts too, unless nothing listens at its address.
    */
   readonly isWithinReach: boolean;
@@ -43,7 +43,7 @@ export interface Situation {
 
 /**
  * The members that the next block should make, or undefined if they are right as they are. One block may change several
- * members, because a leader prepares again with each new membership.
+ * members, because a leader runs phase 1 of Paxos again with each new membership.
  */
 export function nextMembers(situation: Situation): Member[] | undefined {
   const { members } = situation;
@@ -59,7 +59,7 @@ export function nextMembers(situation: Situation): Member[] | undefined {
 
 /**
  * Whether a starting instance may become ready. A deployment takes that as its cue to stop the next instance, so a
- * learner must first fill any vacant vote.
+ * learner must wait until it is made a voter, or until `wantedVoters` voters have caught up and are not stopping.
  */
 export function mayBecomeReady(situation: Situation, member: Member): boolean {
   if (!canVote(situation, member)) return false;
@@ -185,8 +185,8 @@ function admitJoiners(situation: Situation, members: readonly Member[]): Member[
     if (!former) {
       if (admitted.length < maxMembers) admitted.push(joiner);
     } else if (isAwaited(former) || conditionOf(situation, former).isDead) {
-      // A new disk under the id of a dead member takes its place and its role. It can vote on a block only once it has
-      // caught up.
+      // A new disk under the id of a member that is dead, or has no disk yet, takes that member's place and role. The
+      // disk can vote on a block only once it has caught up.
       admitted[admitted.indexOf(former)] = { ...joiner, role: former.role };
     }
   }

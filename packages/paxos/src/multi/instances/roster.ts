@@ -11,8 +11,8 @@ const deadAfter = 3;
 /** An instance's `presence` report is dropped after this many election timeouts. */
 const reportLasts = 8;
 /**
- * How long a member whose link is down is expected to return. It equals the time for which a stopping instance waits
- * for its vote to be moved.
+ * How long a member whose link is down is expected to return. It equals `resignMs` in `@synod/replica`, the longest
+ * time for which a stopping instance waits for its vote to be moved.
  */
 const expectedBackMs = 20_000;
 
@@ -34,8 +34,8 @@ interface Report extends Body<'presence'> {
 }
 
 /**
- * Collects what a server knows about identical instances: their reports, their absences and their requests to join.
- * While the server leads, it applies the rules of `roles.ts` to that.
+ * Collects what a server knows about identical instances (servers with the option `instance`): their reports, their
+ * absences and their requests to join. While the server leads, it applies the rules of `roles.ts` to that.
  */
 export class Roster {
   readonly #context: Step & { readonly log: Log };
@@ -49,7 +49,7 @@ export class Roster {
   #tickedAt: Time;
   readonly #reports = new Map<NodeId, Report>();
   readonly #joins = new Map<NodeId, Join>();
-  /** @internal The members whose addresses refused connections in the last round of discovery. */
+  /** @internal The peers whose hosts refuse this server's connections, as of the last `discovered` command. */
   notListening: readonly NodeId[] = [];
 
   constructor(context: Step & { readonly log: Log }) {
@@ -130,8 +130,8 @@ export class Roster {
   }
 
   /**
-   * @internal The remaining members, if this server is a voter and they would have no majority once it stops. Otherwise
-   * empty.
+   * @internal The other members that have not reported that they are stopping, if this server is a voter and the
+   * connected ones among them are not a majority of the voters. Otherwise empty.
    */
   get strandedByStop(): Member[] {
     const { self, log, linked } = this.#context;
@@ -168,8 +168,8 @@ export class Roster {
     if (linked.has(member.id)) return true;
     const contact = this.#contacts.get(keyOf(member));
     if (!contact) return true; // the member was admitted since the last tick
-    // Do not expect a member that this server has never reached, and at whose address nothing listens. It has stopped
-    // before it could tell this server, as the first instances in a rolling update do.
+    // Do not expect a member that this server has never reached, and at whose address nothing listens. Such a member
+    // has probably stopped before it could tell this server, as the first instances in a rolling update do.
     if (contact.isAssumed && this.notListening.includes(member.id)) return false;
     return !contact.wasStopping && now - contact.at < expectedBackMs;
   }
