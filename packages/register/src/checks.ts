@@ -101,8 +101,9 @@ export function validateReplacement(
     // A node that is still copying may be replaced again even while another is unfinished, because that takes no
     // further node out of service. Two unfinished replacements would otherwise block each other forever.
     if (isUnfinished) continue;
-    // Only an unfinished replacement in this node's group blocks the command. A node that a layout left without keys
-    // while it copied never finishes, and the news that a node of another group has finished may never arrive.
+    // Only an unfinished replacement in this node's group (see `layout/groups.ts`) blocks the command. A node that a
+    // layout left without keys while it copied never finishes, and the news that a node of another group has finished
+    // may never arrive.
     if (!other.done && standing.isInGroup(other.node)) {
       const message = `${other.node} at ${other.address} has not finished copying its registers: wait for it, or replace it again`;
       return new SynodError('not_ready', `${message}; ${node} is not replaced`);

@@ -274,7 +274,8 @@ class RegisterMachine implements Machine<RegisterProtocol> {
       case 'copy':
         return this.#membership.copy(from, message, effects);
       case 'page':
-        // A handover and a refill both ask for pages. Each recognises the answers to its own requests.
+        // Pages are requested both for a new layout (`Handover`) and for a new disk (`Refill`). Each of the two takes
+        // only the answers to its own requests.
         this.#keeper.paged(from, message, effects, now);
         return this.#membership.paged(from, message, effects, now);
       case 'configuration': {

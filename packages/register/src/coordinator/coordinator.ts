@@ -152,7 +152,7 @@ export abstract class Coordinator<O extends Operation> {
     }
   }
 
-  /** Returns an error if this node may not lead these operations. */
+  /** Returns an error if this node may not coordinate this kind of operation (read or write) on the key. */
   protected abstract validate(key: string, set: ReplicaSet): SynodError | undefined;
   /** Whether the read phase needs only timestamps, and no values. */
   protected abstract readonly needsTimestampOnly: boolean;
@@ -235,7 +235,7 @@ export abstract class Coordinator<O extends Operation> {
     this.#hear(round, self, imposed ? undefined : registers.cell(round.key), effects, now);
   }
 
-  /** Handles a peer's reply, and tells the witness if it has counted. */
+  /** Handles a peer's reply, and reports it to a watching `ReplyWitness` if it counts towards the quorum. */
   #hearPeer(
     round: Round<O>,
     from: NodeId,

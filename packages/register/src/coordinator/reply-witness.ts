@@ -7,7 +7,7 @@ export interface CountedReply {
   /** The replies to the phase so far, this one and the node's own included. */
   readonly heard: number;
   readonly quorum: number;
-  /** The cell that is being imposed, or else the newest among the replies. */
+  /** The timestamp that the round writes, if its write phase has begun. Otherwise the newest among the replies. */
   readonly cell: Timestamp | undefined;
   /** The reply completed a read phase, and a write phase follows. */
   readonly beginsWritePhase: boolean;

@@ -3,8 +3,8 @@ import type { Timing } from '../options.js';
 
 /**
  * How long a phase waits before it resends. A loaded link answers late, and every resend makes that worse. So the
- * timeout doubles when it expires, up to a limit, and is measured again only from requests that were sent once. (Karn
- * and Partridge, *Improving Round-Trip Time Estimates in Reliable Transport Protocols*, 1987.)
+ * timeout doubles when it expires, up to a limit, and is measured again only from requests that have not timed out.
+ * (Karn and Partridge, *Improving Round-Trip Time Estimates in Reliable Transport Protocols*, 1987.)
  */
 export class RetransmitTimeout {
   readonly #least: number;
@@ -35,8 +35,8 @@ export class RetransmitTimeout {
   }
 
   /**
-   * Sets the timeout to twice the measured round trip, within its bounds. Call this only for a request that was not
-   * resent.
+   * Sets the timeout to twice the measured round trip, within its bounds. Call this only for a request that has not
+   * timed out, because the reply to a resent one may answer either transmission.
    */
   answered(waitedMs: number): void {
     this.#ms = Math.min(Math.max(this.#least, 2 * waitedMs), this.#most);

@@ -26,7 +26,7 @@ export interface Phase {
   /** The replicas that the request was sent to. */
   asked: readonly NodeId[];
   sentAt: Time;
-  /** Whether the request was resent, or sent to more replicas later. */
+  /** Whether a timeout has caused the request to be resent, or to be sent to more replicas. */
   isRepeated: boolean;
 }
 

@@ -65,8 +65,8 @@ export class Writer extends Coordinator<WriteOperation> {
 
   /**
    * A single writer can skip the read phase if its own cell is from this incarnation, because no replica holds a newer
-   * one. That fails if there was another disk or writer, whose writes may still be on a minority or in flight, and can surface at
-   * any time.
+   * one. That does not hold if this node had another disk, or the key another writer. Their writes may still be on a
+   * minority or in flight, and can surface at any time.
    */
   #mustConsult({ set }: Round<WriteOperation>, own: Timestamp | undefined): boolean {
     if (set.writer === 'any' || set.isHandedOver || this.parts.membership.standing.hadAnother) return true;

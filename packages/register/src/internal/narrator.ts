@@ -22,7 +22,10 @@ export class RegisterNarrator implements Narrator<RegisterProtocol>, ReplyWitnes
   readonly #showValue: ShowValue;
   /** The replies that have counted in steps which `follow` has not seen yet. */
   readonly #counted = new WeakMap<Item, CountedReply>();
-  /** The read that caused each write-back, by the write-back's request number. The message itself does not tell. */
+  /**
+   * The read that caused each write-back, by the write-back's request number. A write message does not show whether it
+   * is a write-back.
+   */
   readonly #reads = new Map<number, Item>();
   /**
    * The write messages that this node has sent. Only their request numbers can be looked up in `#reads`, because each
@@ -84,7 +87,7 @@ export class RegisterNarrator implements Narrator<RegisterProtocol>, ReplyWitnes
   }
 }
 
-/** Whether the step stored the first cell that the message imposes. */
+/** Whether the message is a write request, and the step has stored the cell of its first item. */
 function hasStored(message: RegisterMessage, { persist }: Output<RegisterProtocol>): boolean {
   const imposed = message.type === 'write' ? message.items[0] : undefined;
   if (!imposed) return false;

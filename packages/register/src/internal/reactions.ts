@@ -4,7 +4,10 @@ import type { CountedReply } from '../coordinator/reply-witness.js';
 import type { ReadMessage, RegisterMessage, WriteMessage } from '../messages.js';
 import { showTag } from './message-contents.js';
 
-/** One delivery, and what the receiver was seen to do in that step. Of a list, only the first item is considered. */
+/**
+ * One delivery, and what the receiver was seen to do in that step. If the message is a batch of requests or replies,
+ * `hasStored` and `reply` describe its first item.
+ */
 export interface Handled {
   readonly from: NodeId;
   /** The messages that the receiver sent back to the sender. */

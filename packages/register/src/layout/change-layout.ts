@@ -160,7 +160,7 @@ function lackOfMajority(
  * Whether these promises or votes are a quorum. Unless all nodes agree, that takes a majority of all nodes and of every
  * replica set, not counting new disks that may have forgotten a vote. A majority of all nodes alone would not do,
  * because only a node's peers notice that it has lost its disk. Two quorums thus share a node that remembers, unless
- * every group has lost all its disks.
+ * every group of nodes (see `groups.ts`) has lost all its disks.
  */
 function isQuorum(layout: Layout, votes: readonly LayoutReport[]): boolean {
   if (votes.length === layout.nodes.length) return true;
@@ -207,7 +207,7 @@ function absenceIn(
   return `every node that gains a role must be ready (missing: ${showNodes(absent)}): ${advice}`;
 }
 
-/** Names each node's disk as it reports it, or else as its peers know it. */
+/** Returns the target with each node's disk filled in, from the node's own report or else from a peer's. */
 function withDisks(current: Layout, target: Placement, reports: readonly LayoutReport[]): Placement {
   const disks = new Map(reports.flatMap(({ peers }) => peers.map(({ node, identity }) => [node, identity] as const)));
   for (const { node, disk } of reports) disks.set(node, disk);
@@ -237,7 +237,7 @@ function admissionOf(
   if (holdsKeys(current, id)) return {};
   const replacement = lastReplacementOf(id, reports);
   // A version is needed only to override a replacement that names another disk. A node whose disk is unknown gets none,
-  // and claims its place when it starts.
+  // and must ask its peers for a replacement when it starts (see `membership/membership.ts`).
   if (!replacement || disk === undefined || disk === replacement.disk) return {};
   const { isClaim } = replacement;
   return { version: replacement.version! + 1, ...(isClaim && { isClaim }) };

@@ -1,4 +1,5 @@
-// The steps that follow the choice of a layout. They decide nothing, so any number of callers may take them at once.
+// The steps that follow the choice of a layout: seal, copy and open (see `layout-keeper.ts`). These steps only carry
+// out that choice, so any number of callers may take them at once.
 import type { LayoutReport } from '../protocol.js';
 import { nodesIn, numberOf, type Layout, type LayoutNode } from './layout.js';
 import { absentFrom, isLater, isSame, lackIn, laterThan, replacedIn, silenceOf, undisputed } from './polls.js';
@@ -54,8 +55,9 @@ export function* spreadLayout(learn: Layout, nodes: readonly LayoutNode[]): Poll
 }
 
 /**
- * Waits until each node that has gained a role serves, holds all its keys and is linked to its peers. A majority is
- * enough to open a layout, but the cluster has its full fault tolerance only when the other nodes have caught up too.
+ * Waits until each node that has gained a role serves, holds all its keys and is linked to those of its peers that
+ * answer. A majority is enough to open a layout, but the cluster has its full fault tolerance only when the other nodes
+ * have caught up too.
  *
  * @param allowsMissing - Nodes that do not answer are not waited for.
  */

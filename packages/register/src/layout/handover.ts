@@ -15,9 +15,9 @@ export interface HandoverParts extends Omit<RecoveryOptions, 'members'> {
 /**
  * Copies the keys that a layout gives this node.
  *
- * While the layout is sealed, the node copies the keys that move from a majority of each former replica set. A peer
- * supplies pages only under the sealed layout's configuration id, and has then stopped serving those keys. So no write
- * that the copy lacks can complete in the former set.
+ * While the layout is sealed (see `Layout.previous`), the node copies the keys that move from a majority of each former
+ * replica set. A peer supplies pages only under the sealed layout's configuration id, and has then stopped serving
+ * those keys. So no write that the copy lacks can complete in the former set.
  *
  * Once the layout is open, a majority of each new set holds the keys, but the layout does not say which of them have
  * moved. A node that has not finished by then copies all its keys from a majority of their present sets. It serves

@@ -119,8 +119,8 @@ export class LayoutKeeper {
 
   /**
    * Handles the layout in another node's configuration message. Adopts a later layout, unless this node is
-   * bootstrapping and distrusts the sender. Answers an earlier one with its own, if this disk has the cluster id.
-   * Returns whether this node has got a later layout, or has joined the cluster through this message.
+   * bootstrapping and distrusts the sender (see `AdmissionState.isStranger`). Answers an earlier layout with its own,
+   * if this disk has the cluster id. Returns whether the message has given this node a later layout or the cluster id.
    */
   heard(from: NodeId, message: ConfigurationMessage, effects: Effects<RegisterProtocol>): boolean {
     const { configuration, membership, layouts } = this.#parts;
@@ -249,9 +249,8 @@ export class LayoutKeeper {
   }
 
   /**
-   * Activates and stores a layout, and forwards it to all linked nodes if this disk has joined the cluster.
-   * `replacements` came with the layout. They are merged first, so that no node learns the layout from this one without
-   * them.
+   * Activates and stores a layout, and forwards it to all linked nodes if this disk has the cluster id. `replacements`
+   * came with the layout. They are merged first, so that no node learns the layout from this one without them.
    */
   #take(
     layout: Layout,

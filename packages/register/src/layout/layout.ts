@@ -14,7 +14,10 @@ export interface LayoutNode {
   readonly id: NodeId;
   /** The node's `host:port`. The register protocol passes it on, and does not interpret it. */
   readonly address: string;
-  /** The node's disk when the layout was proposed, if that was known. A replacement of the node takes precedence. */
+  /**
+   * In a list of replacements, the new disk. In a layout's `nodes`, the node's disk when the layout was proposed, if
+   * that was known. A replacement of the node takes precedence over the latter.
+   */
   readonly disk?: Incarnation | undefined;
   /**
    * In a list of replacements, the replacement's version. In a layout's `nodes`, it is set if the node was once
@@ -23,7 +26,8 @@ export interface LayoutNode {
    */
   readonly version?: number | undefined;
   /**
-   * Set only together with `version`, and carried over from the node's previous replacement. See `Replacement.isClaim`.
+   * See `Replacement.isClaim`. Set only together with `version`. In a layout's `nodes`, it is carried over from the
+   * node's previous replacement.
    */
   readonly isClaim?: boolean | undefined;
   /**

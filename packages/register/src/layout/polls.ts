@@ -1,5 +1,5 @@
 // Building blocks for the steps of a change of layout. Each step is a generator that yields a request for some nodes (a
-// `Poll`), and is resumed with the reports of those that have answered. The steps do no IO, so the command, the servers
+// `Poll`), and is resumed with the reports of those that have answered. The steps do no IO, so `synod cluster apply`
 // and the simulator can run the same code.
 import type { NodeId } from '@synod/kernel';
 import type { LayoutCommand, LayoutReport } from '../protocol.js';
@@ -12,8 +12,9 @@ export interface CopyProgress {
   /** How many keys the node holds. */
   readonly cells: number;
   /**
-   * How far the node has read through its peers' keys. Unlike `cells`, this also changes with a page that brings no new
-   * key.
+   * The sum of the node's positions in the key lists of the peers from which it is still copying. The sum can fall when
+   * a copy finishes or restarts, so watch for any change, not for a rise. Unlike `cells`, it also moves while the pages
+   * bring no new keys.
    */
   readonly position: number;
 }
@@ -43,7 +44,10 @@ export function undisputed(reports: readonly LayoutReport[]): LayoutReport[] {
   return reports.filter(({ node, disk }) => named.every((peer) => peer.node !== node || peer.identity === disk));
 }
 
-/** The latest replacement of each node that any of these reports or layouts knows, in the order of `Configuration.merge`. */
+/**
+ * The latest replacement of each node that any of these reports or layouts knows. As in `Configuration.merge`, the
+ * higher version wins, and then the greater disk identity.
+ */
 export function replacedIn(sources: readonly (LayoutReport | Layout)[]): LayoutNode[] {
   const known = sources.flatMap(({ replaced = [] }) => replaced);
   known.sort((a, b) => a.version! - b.version! || (a.disk! < b.disk! ? -1 : 1));

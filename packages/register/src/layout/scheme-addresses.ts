@@ -37,7 +37,7 @@ export function* locateScheme(known: Layout, servers: readonly LayoutNode[]): Po
 function* presentAddress(member: LayoutNode, layout: Layout, reports: readonly LayoutReport[]): Polls<string> {
   const { id } = member;
   const replacement = replacedIn([layout, ...reports]).find((node) => node.id === id);
-  // Only a replacement by the operator changes a member's address. Without one, the id is still the address.
+  // The id is taken as the address, unless the member's latest replacement was made by the operator.
   if (!replacement || replacement.isClaim) return id;
 
   const current = reports.filter((report) => stageOf(report.layout) === stageOf(layout));

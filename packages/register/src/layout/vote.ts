@@ -1,7 +1,10 @@
 import { invariant } from '@synod/kernel';
 import type { Layout } from './layout.js';
 
-/** What one disk has said in the Paxos instance that chooses the next layout. Ballots compare as text. */
+/**
+ * One disk's state as an acceptor in the Paxos instance (one run of consensus) that chooses the next layout. Ballots
+ * compare as text.
+ */
 export interface VoteState {
   /** The highest ballot that this disk has promised. Empty before the first promise. */
   readonly promised: string;
@@ -20,8 +23,8 @@ export interface StoredVote {
 }
 
 /**
- * The Paxos acceptor for layouts. It remembers only one instance, which chooses the successor of the node's current
- * layout.
+ * The Paxos acceptor for layouts. Each layout has its own Paxos instance, which chooses its successor. The acceptor
+ * remembers only the latest instance in which its state has changed.
  */
 export class Vote {
   /** The acceptor's durable state. The caller must persist it with `Membership.save` after each change. */
@@ -44,7 +47,10 @@ export class Vote {
     if (proposal && ballot === promised) this.#change(number, { accepted: { ballot, layout: proposal } });
   }
 
-  /** Whether a new disk that copies from this one must assume that the instance has begun. */
+  /**
+   * Whether a new disk that copies from this one must assume that the vote on the successor of layout `number` has
+   * begun.
+   */
   hasBegun(number: number): boolean {
     const { promised, mayHaveForgotten } = this.after(number);
     return promised !== '' || mayHaveForgotten;

@@ -38,7 +38,7 @@ export type ClusterIdSource = Parameters<NonNullable<Machine<Protocol>['useIdSou
  * - A layout is chosen and opened only by a majority of each set. Some node in it therefore knows of each finished
  *   replacement and of each earlier choice, and the layout is passed on together with those replacements.
  * - A node without keys is in no set, so nothing may depend on it. It is always ready and takes no cluster id. Its vote
- *   is never enough, and a replacement of it does not end while it has no keys.
+ *   on a layout counts for no set, and a replacement of it does not end while it has no keys.
  *
  * The disk that counts for a node is the one that its latest replacement names. Without one, it is the one that the layout
  * names, or that all peers have confirmed at the bootstrap. Every other disk must become a replacement before it serves.
@@ -73,7 +73,7 @@ export class AdmissionState {
   ownSets: readonly (readonly NodeId[])[] | undefined;
   /** Tells whether this disk can get a cluster id yet. The kernel's loop sets it, so it is undefined without a loop. */
   idSource: ClusterIdSource | undefined;
-  /** The nodes that shared keys connect with this one. Undefined if it is not known which sets there are. */
+  /** The nodes that shared keys connect with this one. Undefined without the option `layouts` or a stored layout. */
   #group: Group | undefined;
   readonly #options: MembershipOptions;
   readonly #self: NodeId;
@@ -205,8 +205,8 @@ export class AdmissionState {
     const namedTo = all.filter((node) => node !== this.#self && (this.isNamed || !this.isPeer(node)));
     let admission: Admission = { identity: this.#identity, by: this.#registration.knownTo };
     if (namedTo.length > 0) admission = { ...admission, namedTo };
-    // This disk may have been superseded and then recovered, and an outdated disk of a peer may remember only the
-    // first. Naming the peers' disks lets such a peer see that it may be outdated itself (see `isSuperseded`).
+    // This disk may have been superseded and then recovered, and an outdated disk of a peer may know only that it was
+    // superseded. Naming the peers' disks lets such a peer see that it may be outdated itself (see `isSuperseded`).
     if (this.isHealed) admission = { ...admission, peerDisks: this.#peerDisks };
     return admission;
   }
@@ -260,7 +260,8 @@ export class AdmissionState {
 
   /**
    * Whether this node records the first disk that a peer introduces, and so takes the peer for an initial member. That
-   * ends with the first change of layout, after which an unknown disk must claim its place as a lost one does.
+   * ends with the first change of layout, after which a peer without a disk on record gets no confirmation. Such a peer
+   * becomes `lost`, and must ask for a replacement and copy its data (see `membership.ts`).
    */
   get recordsFounders(): boolean {
     if (this.#configuration.layout) return false;

@@ -5,7 +5,7 @@ import type { Incarnation } from './incarnation.js';
 
 /**
  * Records that a node has a new disk, and that its former disk does not count any more. Either the operator has ordered
- * that, or the new disk has claimed the place itself, or a layout has added the node again (see `admissionsIn`).
+ * that, or the new disk has asked for it (see `isClaim`), or a layout has added the node again (see `admissionsIn`).
  */
 export interface Replacement {
   readonly node: NodeId;
@@ -104,7 +104,7 @@ export class Configuration {
   copiedLayout = 0;
   readonly #sender: Incarnation | undefined;
 
-  /** @param sender - The disk that sends this configuration to its peers, if any does. */
+  /** @param sender - The identity of this node's disk, which `message` names as its sender. */
   constructor(sender?: Incarnation) {
     this.#sender = sender;
   }

@@ -312,8 +312,8 @@ export class Membership {
     this.registration.renew(changed, this.standing.otherReplicas, effects);
     const own = this.#configuration.of(this.#self);
     if (own && own.disk !== this.#identity) this.#giveWayTo(own, effects);
-    // A disk that is named again under a higher version counts as newly given, and copies again. It may have missed
-    // writes while another disk had its place.
+    // A disk that a replacement names again, under a higher version, is treated as a new one. It may have missed writes
+    // while another disk had its place.
     const wasGivenBefore = former?.disk === this.#identity && former.version === own?.version;
     const isGivenThisDisk = own?.disk === this.#identity && !wasGivenBefore;
     // All pages must come from one configuration, so any copying begins again.

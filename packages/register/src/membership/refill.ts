@@ -69,8 +69,8 @@ export class Refill {
     if (!this.#isCopying || !this.#recovery.answered(from, page)) return false;
     this.#registration.learn(from, page.identity, effects);
     this.#registration.learnFrom(page.peers, effects);
-    // Until this disk has claimed its place, the sender may still complete writes with the former disk, so a copy could
-    // miss them. The page only shows that the sender is able to supply a copy.
+    // While this disk is `lost`, the sender may still complete writes with the former disk, so a copy could miss them.
+    // The page only shows that the sender is able to supply a copy.
     if (this.#standing.state === 'lost') return true;
     this.#recovery.paged(from, page, effects, now);
     this.#options.registers.adoptAll(page.cells, effects);
@@ -83,9 +83,10 @@ export class Refill {
   }
 
   /**
-   * Whether this `lost` disk may claim its node's place. A claim shuts out the former disk, which could otherwise still
-   * return with its data, so it is made only when the copy can succeed. Every peer for which the received pages name a
-   * disk must have sent a page itself, and the senders must be enough to copy from.
+   * Whether this `lost` disk may send a *claim*: a replacement record that names it as its node's disk. A claim shuts
+   * out the former disk, which could otherwise still return with its data, so it is made only when the copy can
+   * succeed. Every peer for which the received pages name a disk must have sent a page itself, and the senders must be
+   * enough to copy from.
    */
   get mayClaim(): boolean {
     const canSupply = (peer: NodeId): boolean => this.#recovery.hasAnswered(peer);

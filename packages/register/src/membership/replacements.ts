@@ -22,8 +22,8 @@ interface Waiting {
 }
 
 /**
- * Stores the known disk replacements and sends them to peers. Also creates them, for the operator's command or a lost
- * disk's claim.
+ * Stores the known disk replacements and sends them to peers. Also creates them, for the operator's command or for a
+ * *claim*, by which a `lost` disk asks to succeed its node's former disk (see `membership.ts`).
  */
 export class Replacements {
   readonly #self: NodeId;
@@ -88,7 +88,7 @@ export class Replacements {
   claimOf(node: NodeId, disk: Incarnation): Replacement {
     const { layout = this.#layouts?.first } = this.#configuration;
     const version = (this.#configuration.of(node)?.version ?? 0) + 1;
-    // Without layouts the machine knows no addresses, and a message must have one.
+    // Without layouts the machine knows no addresses, but a replacement needs one, so the node's id stands in.
     const address = nodesIn(layout, layout?.previous).find(({ id }) => id === node)?.address ?? node;
     return { node, version, disk, address, done: false, isClaim: true };
   }
