@@ -29,7 +29,7 @@ export interface Change {
 export interface Block<T> {
   /** The block's position in the chain, counted from 1 without gaps. */
   readonly height: number;
-  /** Hash of the block before it, or of the genesis. Hexadecimal SHA-256. */
+  /** The hexadecimal SHA-256 of the preceding block, or the option `genesis` in block 1. */
   readonly previous: string;
   /** The ballot of its first proposal; `ballot.server` is the proposer. */
   readonly ballot: Ballot;
@@ -38,8 +38,8 @@ export interface Block<T> {
   /** Replaces a server from the next height on. */
   readonly change?: Change;
   /**
-   * About when the block was first proposed, in Unix milliseconds, if blocks are dated. Never less than that of the
-   * block before.
+   * About when the block was first proposed, in Unix milliseconds. Never less than that of the block before. Blocks
+   * have no time until `Application.mayDateBlocks` allows it.
    */
   readonly time?: number;
   /** Hexadecimal SHA-256 of all the above in canonical bytes. */
@@ -54,8 +54,8 @@ export interface ValueCodec<T> {
   write(writer: ByteWriter, value: T): void;
   read(reader: ByteReader): T;
   /**
-   * About how many bytes a value takes, which bounds what one message carries; 0 where the number of entries bounds it.
-   * Default: the value is written to find out.
+   * About how many bytes a value takes, which bounds what one message carries. Small values may count as 0, because the
+   * number of entries is limited too. Default: the value is written to find out.
    */
   size?(value: T): number;
 }

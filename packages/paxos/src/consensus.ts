@@ -139,8 +139,8 @@ export class Consensus<T> {
   }
 
   /**
-   * Ends recovery, and reports the disk and the members, which the links need before they start. Throws `SynodError`
-   * `replaced` if the stored chain has replaced this disk.
+   * Ends recovery, and reports this disk to the option `onDisk` and the replaced servers to `onMember`. Throws
+   * `SynodError` `replaced` if the stored chain has replaced this disk.
    */
   recovered(): void {
     this.#recoveredHeight = this.height;
@@ -252,8 +252,9 @@ export class Consensus<T> {
 
   /**
    * Requests one round, which this server leads unless a peer's round or block ends the request first.
-   * `Application.ended` reports how it ends. `gather` names the servers whose logs the round must gather. Without it,
-   * the round waits for a quorum, and for a limited time for the other connected servers.
+   * `Application.ended` reports how it ends. `gather` names the servers whose logs the caller needs. A round that also
+   * serves other requests may go on without them, so check `LocalCoverage.gathered`. Without `gather`, the round waits
+   * for a quorum, and for a limited time for the other connected servers.
    */
   requestRound(gather: readonly NodeId[] | undefined, effects: PaxosEffects<T>, now: Time): void {
     this.#proposer.requestRound(gather, effects, now);
@@ -265,7 +266,7 @@ export class Consensus<T> {
   }
 
   /**
-   * Replaces a server's disk and address through a block. Returns the member if the chain already holds this change.
+   * Replaces a server's disk and address through a block. Returns the member if this change is already in effect.
    * Otherwise it runs rounds until a block holds this or another change of that server, or there is no majority; the
    * application checks `membership` when a round ends. The caller must have called `membership.validate`.
    */
@@ -385,7 +386,7 @@ export class Consensus<T> {
     );
   }
 
-  /** @internal When the round that this server leads, or waits to lead, next stops waiting. It serves only the playground. */
+  /** @internal When the proposer's next timer is due, such as a resend or the end of a backoff. For the playground. */
   get roundTimeoutAt(): Time | undefined {
     return this.#proposer.wakeAt;
   }

@@ -1,5 +1,5 @@
 /**
- * A chain of blocks, each chosen by one Paxos instance that gathers contributions with its promises.
+ * A chain of blocks, each chosen by one Paxos instance whose promises bring the servers' uncommitted entries.
  *
  * @packageDocumentation
  */

@@ -4,9 +4,9 @@ import type { Block, Entry } from './block.js';
 import type { Member } from './membership/member.js';
 
 /**
- * The messages between servers. Every message names ballot and height; a reply counts only if both match the phase that
- * runs. (Phases 1 and 2 of *Paxos Made Simple*, section 2.2, one instance per height, with two additions: a Promise
- * carries the local log, and a Nack carries the blocks a proposer is missing.)
+ * The messages between servers. Every message has a ballot and a height. A proposer counts a promise or a vote only if
+ * both match its current attempt. (Phases 1 and 2 of *Paxos Made Simple*, section 2.2, one instance per height, with
+ * two additions: a Promise carries the local log, and a Nack carries the blocks a proposer is missing.)
  */
 export type PaxosMessage<T> =
   | Prepare
@@ -38,7 +38,10 @@ export interface PromiseMessage<T> {
   readonly ballot: Ballot;
   readonly height: number;
   readonly accepted: { readonly ballot: Ballot; readonly block: Block<T> } | undefined;
-  /** The oldest entries of the local log, up to the gather limit. Empty if `accepted` is set. */
+  /**
+   * The oldest entries of the local log, limited by `gatherEntries` and `messageBytes` of `Limits`. Empty if `accepted`
+   * is set.
+   */
   readonly log: readonly Entry<T>[];
   /** Whether the local log holds more entries than fit into `log`. False if `accepted` is set. */
   readonly more: boolean;
@@ -47,13 +50,13 @@ export interface PromiseMessage<T> {
    * that it needs.
    */
   readonly wants: boolean;
-  /** The sender's highest request number that still waits for a round; 0 if none. */
+  /** The sender's highest request number (`Consensus.nextRequestNumber`) that still waits for a round; 0 if none. */
   readonly asked: number;
   /** The sender's time of day, in Unix milliseconds, if it has a clock. */
   readonly time?: number | undefined;
 }
 
-/** Refuses a Prepare or an Accept, and says why: a higher promise, or another height. */
+/** Refuses a Prepare or an Accept, and says why: a higher promise, or a height that is already committed. */
 export interface Nack<T> {
   readonly type: 'nack';
   /** Ballot and height of the refused request. */
@@ -84,7 +87,7 @@ export interface Accepted {
   readonly type: 'accepted';
   readonly ballot: Ballot;
   readonly height: number;
-  /** The sender's highest request number that still waits for a round; 0 if none. */
+  /** The sender's highest request number (`Consensus.nextRequestNumber`) that still waits for a round; 0 if none. */
   readonly asked: number;
   /** Whether the sender has had a new request for a round since it sent its promise. */
   readonly more: boolean;

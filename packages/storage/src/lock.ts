@@ -56,8 +56,8 @@ export async function lockStore(directory: string): Promise<Unlock | undefined> 
 }
 
 /**
- * Whether a running process has the store of a directory open. Changes none of the store's files; false if the lock
- * cannot be tested.
+ * Whether a running process holds the lock of a directory, such as that of an open store. Changes none of a store's
+ * files. Resolves to false if the lock cannot be tested.
  */
 export async function isLocked(directory: string): Promise<boolean> {
   if (!existsSync(join(directory, LOCK_FILE))) return false;

@@ -1,7 +1,7 @@
 /**
- * Releases up to 0.4.0 wrote to LevelDB beside open snapshots, which can leave an old version of a key above its newest
- * (see table.ts). Whenever such a release may have had the store open, the next open looks for those keys and writes
- * their newest versions again.
+ * Releases up to 0.4.0 wrote to LevelDB while snapshots were open, which can make an old version of a key hide its
+ * newest (see table.ts). Whenever such a release may have had the store open, the next open looks for those keys and
+ * writes their newest versions again.
  */
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -20,9 +20,11 @@ const CHECKED_FILE = 'CHECKED.synod';
 
 /** The keys that LevelDB served with an old value, or although they were removed, until they were mended. */
 export interface Mended {
-  /** The keys that were repaired, at this open or any earlier one. */
+  /** The keys that were found stale, at this open or any earlier one. Keys that were only at risk are not listed. */
   readonly keys: readonly string[];
-  /** Whether the store's owner has opened the store since the last repair, and so has received these keys. */
+  /**
+   * Whether the store's owner has opened the store since a stale key was last repaired, and so has received these keys.
+   */
   readonly isReported: boolean;
 }
 
@@ -38,7 +40,7 @@ export async function keysToMend(directory: string): Promise<MisplacedKey[]> {
   return findMisplacedKeys(directory);
 }
 
-/** Writes the keys again in one batch, which puts them above all their other versions. */
+/** Writes the keys again in one batch, so that a lookup finds their newest values first. */
 export async function mend(table: Table, misplaced: readonly MisplacedKey[]): Promise<void> {
   const operations = misplaced.map(({ key, value }): Operation => {
     return value === undefined ? { type: 'del', key } : { type: 'put', key, value };

@@ -22,7 +22,7 @@ import { LOCK_FILE, LocksUnavailable, type Unlock } from './lock-file.js';
 const descriptorsFolder = '/proc/self/fd';
 /** The prefix of the temporary folder that each attempt to take the lock creates. */
 const attemptPrefix = `${LOCK_FILE}-attempt-`;
-/** The folder of an attempt that is this old was left by a process that was killed. */
+/** The folder of an attempt counts as abandoned at this age: its process was killed, or failed to remove it. */
 const abandonedAfterMs = 60_000;
 /** The longest random pause before an attempt retries, after it has met another attempt in this process. */
 const longestPauseMs = 10;
@@ -45,8 +45,8 @@ export async function takeProcessLock(directory: string): Promise<Unlock | undef
 }
 
 /**
- * Tests the lock, and holds it so briefly that it hardly gets in the way of a start: LevelDB takes it, finds no database,
- * and releases it at once.
+ * Tests the lock, and holds it so briefly that it hardly gets in the way of a process that wants to take it: LevelDB
+ * takes it, finds no database, and releases it at once.
  */
 export async function isProcessLockHeld(directory: string): Promise<boolean> {
   try {

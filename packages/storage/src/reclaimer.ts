@@ -2,7 +2,7 @@ import type { Change } from './changes.js';
 import { tableKey } from './layout.js';
 import type { Table } from './table.js';
 
-/** Removed keys are compacted once their ranges take this much of the disk. */
+/** A range of removed keys is compacted once it takes this many bytes of the disk. */
 const LEAST_BYTES = 16 << 20;
 
 /**

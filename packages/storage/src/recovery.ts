@@ -21,7 +21,7 @@ export interface RecoveredStore {
   readonly fresh: boolean;
   /** The journal, ready for appending. The checkpoint covers all its entries so far. */
   readonly journal: Journal;
-  /** @internal The keys whose old values were repaired. Default: none. */
+  /** @internal The keys that LevelDB served stale until they were repaired (mending.ts). Default: none. */
   readonly mended?: Mended;
 }
 

@@ -1,4 +1,5 @@
-// Copies the files of a store, also while a process writes them. The copy is what a crash would have left.
+// Copies the files of a store, also while a process writes them. Opening the copy recovers it as after a crash. A
+// journal that was written meanwhile may have a gap in the copy, and `Inspection.open` then copies the store again.
 import { constants } from 'node:fs';
 import { copyFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -26,7 +26,7 @@ export class Table {
   readonly #database: Database;
   /** The scans that their readers have not finished. */
   readonly #scans = new Set<TableScan>();
-  /** Resolves when all changes that were asked for so far have ended, with or without success. */
+  /** Resolves when the writes, compactions and `firstKey` calls queued so far have ended, with or without success. */
   #changed: Promise<void> = Promise.resolve();
 
   constructor(database: Database) {
@@ -37,7 +37,7 @@ export class Table {
     return this.#database.location;
   }
 
-  /** The sealed value under a key of LevelDB. Throws `SynodError`. */
+  /** The value under a key of LevelDB, still prefixed with its checksum (seal.ts). Throws `SynodError`. */
   get(key: string): Uint8Array | undefined {
     try {
       return this.#database.getSync(key);
@@ -64,7 +64,7 @@ export class Table {
     return scan;
   }
 
-  /** An empty batch for `writeBatch`. It can be filled over many turns. */
+  /** An empty batch for `writeBatch`. It can be filled over many turns of the event loop. */
   batch(): Batch {
     return this.#database.batch();
   }
@@ -92,7 +92,7 @@ export class Table {
     return this.#inTurn(() => this.#database.compactRange(start, end));
   }
 
-  /** Unfinished scans fail with `unavailable` from here on. */
+  /** Waits for the queued writes and compactions, and closes LevelDB. Unfinished scans then fail with `unavailable`. */
   async close(): Promise<void> {
     await this.#changed;
     const reason = readError('the table', closedDatabase());

@@ -176,7 +176,7 @@ function readMessage<T>(reader: ByteReader, values: ValueCodec<T>): PaxosMessage
   }
 }
 
-/** Writes an optional time as the last field, so that a message without one keeps its original bytes. */
+/** Writes an optional time as the last field, so that a message without one needs no extra bytes. */
 function writeTime(writer: ByteWriter, time: number | undefined): void {
   if (time !== undefined) writer.number(time);
 }

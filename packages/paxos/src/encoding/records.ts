@@ -60,7 +60,7 @@ export function entriesOf<T>(record: EntryRecord<T>): Entry<T>[] {
   return entries.reverse();
 }
 
-/** Where each record lives. Everything but blocks, committed or overtaken, is read when a server starts. */
+/** The storage key of each record. A server loads all records at its start, except `block` and `overtaken`. */
 export const paxosKeys = {
   round: 'state/paxos/round',
   promised: 'state/paxos/promised',

@@ -17,7 +17,10 @@ export interface Handled {
   readonly hasGrown: boolean;
   /** The receiver's committed height after the step; undefined if no write or status message has revealed it yet. */
   readonly height: number | undefined;
-  /** How a reply relates to the receiver's own attempt; undefined if that began before the narration. */
+  /**
+   * How a Promise, Accepted or Nack relates to the receiver's latest attempt as a proposer. Undefined for other
+   * messages, and until the narrator has seen the receiver begin a phase.
+   */
   readonly standing: ReplyRelevance | undefined;
   /** How many servers have answered the latest phase of the receiver's attempt, after this delivery. */
   readonly heard: number;

@@ -66,9 +66,9 @@ export class Learner<T> {
     this.reportMembers(changed);
     // A replaced disk must not adopt the snapshot. The skipped blocks may hold entries that its successor made under
     // the same name and sequence numbers, and this server would mistake them for its own.
-    // The error is not definite, because a skipped block may hold the entry of a waiting caller.
     const { replaced } = this.#registration;
     if (replaced) {
+      // The error is not definite, because a skipped block may hold the entry of a waiting caller.
       const error = new SynodError('replaced', replaced.message, { definite: false });
       return this.ended({ kind: 'replaced', error }, effects, now);
     }
@@ -155,7 +155,7 @@ export class Learner<T> {
     if (!this.#registration.replaced) effects.toAll(this.#linked, this.#status());
   }
 
-  /** Reports this server's disk and the replaced members, so that the links can follow them. */
+  /** Reports this server's disk to the option `onDisk`, and each of these replaced servers to `onMember`. */
   reportMembers(members: Snapshot['members']): void {
     this.#options.onDisk?.(this.#registration.own);
     for (const [server, member] of members) this.#options.onMember?.(server, member);

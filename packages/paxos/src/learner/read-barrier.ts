@@ -21,8 +21,8 @@ interface Position {
 interface Poll {
   readonly number: number;
   /**
-   * The highest round number that this server had used when the poll began. Its ballots with higher rounds were made
-   * later.
+   * An upper bound of the round numbers that this server had used when the poll began. Its ballots with higher rounds
+   * were made later.
    */
   readonly round: number;
   readonly positions: Map<NodeId, Position>;
@@ -33,8 +33,8 @@ interface Poll {
 
 /**
  * Finds out when this server holds every block that was chosen before a read began. It polls the others for their
- * heights and accepted blocks, and has passed once a majority had neither committed nor accepted a block above its
- * own height: a chosen block was accepted by a majority, and any two majorities share a server.
+ * heights and accepted blocks, and has passed once a majority had neither committed nor accepted a block above this
+ * server's current height: a chosen block was accepted by a majority, and any two majorities share a server.
  *
  * A poll writes nothing. The usual catch-up fetches the missing blocks. A round is requested if a block stays
  * undecided, or if a silent peer may run a release that ignores polls.
@@ -61,7 +61,7 @@ export class ReadBarrier<T> {
     return this.#poll?.resendAt;
   }
 
-  /** Starts a poll in place of the last one. The server must be ready. */
+  /** Starts a poll in place of the last one. This server must be allowed to vote (`Consensus.ready`). */
   begin(effects: PaxosEffects<T>, now: Time): void {
     const { options, timing, chain, acceptor, proposer } = this.#context;
     // Each process numbers its polls from a random start, so that an answer to a poll from before a restart matches no

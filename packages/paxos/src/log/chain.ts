@@ -4,7 +4,10 @@ import type { Snapshot } from '../messages.js';
 import type { PageLimits, PaxosEffects } from '../options.js';
 import { paxosKeys, type PaxosRecord } from '../encoding/records.js';
 
-/** Blocks `from` to `to` are missing; `hash` is that of block `to`. */
+/**
+ * The heights `from` to `to`, inclusive, that remain to be filled in after a snapshot. `hash` is that of block `to`. A
+ * second snapshot extends the range, which may then include blocks that are stored.
+ */
 export interface MissingBlocks {
   readonly from: number;
   readonly to: number;

@@ -4,9 +4,9 @@ import type { Limits, PaxosEffects } from '../options.js';
 import { StoredLog } from './stored-log.js';
 
 /**
- * The entries that this server has appended, and that no committed block holds yet, oldest first. Blocks take a
- * server's entries in order, so the remaining sequence numbers are consecutive. Only the values are therefore kept in
- * memory, and an `Entry` is built on demand.
+ * The entries that this server has appended, and that its chain does not hold yet, oldest first. Blocks take a server's
+ * entries in order, so the remaining sequence numbers are consecutive. Only the values are therefore kept in memory,
+ * and an `Entry` is built on demand.
  */
 export class LocalLog<T> {
   readonly owner: NodeId;

@@ -2,10 +2,10 @@ import type { OperationId } from '@synod/kernel';
 import type { RoundEnd } from '../options.js';
 
 /**
- * The callers that wait until this server holds everything that was committed before their request. A round of this
- * server that began after the request proves that: a majority promised, and if none of them had accepted or committed a
- * further block, nothing more was chosen. If the round had to propose an accepted block, another round is needed.
- * (*Paxos Made Simple*, section 2.2: any two majorities share a server.)
+ * The callers that wait until this server holds everything that was committed before their request. A round that began
+ * after the request proves that, whichever server led it: a majority promised, and if none of them had accepted or
+ * committed a further block, nothing more was chosen. If the round had to propose an accepted block, another round is
+ * needed. (*Paxos Made Simple*, section 2.2: any two majorities share a server.)
  */
 export class Syncs {
   #askers: readonly { readonly id: OperationId; readonly asked: number }[] = [];

@@ -150,7 +150,8 @@ export class DiskRegistration<T> {
   }
 
   /**
-   * Stores the identity in the first step on an empty disk. A disk that was never admitted may become a replacement.
+   * Stores the identity in the first step on an empty disk. A disk that was never admitted becomes a waiting
+   * replacement if the option `replacement` is set.
    */
   begin(effects: PaxosEffects<T>): void {
     const isFirst = this.#state === undefined;

@@ -6,10 +6,10 @@ import type { PaxosEffects } from '../options.js';
 import { paxosKeys } from '../encoding/records.js';
 
 /**
- * The members of the cluster. Their names never change; a *replacement* gives a name a new disk and address, starting
- * with the block that carries it. Requested changes are kept in memory, and this server proposes them one at a time in
- * its new blocks. A request is dropped once any replacement of that server is committed, or when a round finds no
- * majority (`giveUp`).
+ * The members of the cluster. Their names never change; a *replacement* gives a name a new disk and address, for the
+ * heights above the block that carries it. Requested changes are kept in memory, and this server proposes them one at a
+ * time in its new blocks. A request is dropped once any replacement of that server is committed, or when a round finds
+ * no majority (`giveUp`).
  */
 export class Membership<T> {
   readonly #self: NodeId;
@@ -41,7 +41,7 @@ export class Membership<T> {
     return this.#wanted[0];
   }
 
-  /** Returns the member if the chain already holds exactly this change. */
+  /** Returns the member if the server's latest replacement has exactly this disk and address. */
   standing(change: Change): Member | undefined {
     const member = this.#replaced.get(change.server);
     return member && isOf(member, change) ? member : undefined;
@@ -70,7 +70,7 @@ export class Membership<T> {
     return this.validate(change);
   }
 
-  /** Returns the member if the chain already holds this change. Otherwise adds the change to the pending ones. */
+  /** Returns the member if this change is already in effect. Otherwise adds the change to the pending ones. */
   want(change: Change): Member | undefined {
     const standing = this.standing(change);
     if (standing) return standing;

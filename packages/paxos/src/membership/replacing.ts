@@ -26,7 +26,7 @@ export class Replacing {
   #askers: readonly { readonly id: OperationId; readonly change: Change; readonly before: number | undefined }[] = [];
 
   /**
-   * Requests a replacement. Returns the result at once if the change is refused or already committed. Otherwise it
+   * Requests a replacement. Returns the result at once if the change is refused or already in effect. Otherwise it
    * returns undefined, and `settled` gives the result later.
    */
   ask<T>(
