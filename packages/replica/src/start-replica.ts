@@ -11,9 +11,8 @@ import { ReplicaServer } from './server/replica-server.js';
  * @param options - The cluster, this server's id and data directory, and the `apply` function: see
  *   {@link ReplicaOptions}.
  * @returns The running replica.
- * @throws {@link SynodError} `config` if an option is invalid, an address cannot be bound, or a command that
- *   first returned throws on replay; `disk_cut` if the disk holds less than a peer
- *   remembers.
+ * @throws {@link SynodError} `config` if an option is invalid, an address cannot be bound, or `apply` throws on replay
+ *   for a command that originally succeeded; `disk_cut` if the disk holds less than a peer remembers.
  * @throws {@link DataDirectoryError} if this server cannot use the data directory.
  *
  * @example A replicated counter. In production each server is a process on its own machine.

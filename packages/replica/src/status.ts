@@ -19,7 +19,7 @@ export interface Divergence {
    * one is right.
    */
   readonly verdict: 'diverged' | 'disputed';
-  /** The states began to differ somewhere in the blocks from `firstHeight` to `lastHeight`, inclusive. */
+  /** The difference showed in the blocks from `firstHeight` to `lastHeight`, inclusive. Its cause may be earlier. */
   readonly firstHeight: number;
   readonly lastHeight: number;
   /** A description of the difference and its remedy, for the operator. */
@@ -34,9 +34,10 @@ export interface ReplicaStatus {
   /** Whether this replica reaches a leader with a majority. It stays true during a quick change of leader. */
   readonly hasMajority: boolean;
   /**
-   * Whether this replica can serve calls, for a readiness probe. The field is always set, and follows `/readyz`. With
-   * `discover`, it means that the replica reaches a majority, is not refusing calls as diverged, and since its start
-   * has caught up and taken any vacant vote.
+   * Whether this replica can serve calls, for a readiness probe. The field is always set. `/readyz` is slightly
+   * stricter: for example, the leader must also respond. With `discover`, `ready` means that the replica reaches a
+   * majority, is not refusing calls as diverged, and since its start has caught up and become a voter if one was
+   * lacking.
    */
   readonly ready?: boolean;
   /** With `discover`: why this replica is not ready, and what to do if that lasts. */

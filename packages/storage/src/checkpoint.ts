@@ -49,8 +49,9 @@ export async function prepareCheckpoint(
 }
 
 /**
- * Writes the same batch as `prepareCheckpoint`, for changes that are large rather than many. The native memory of a chained batch
- * is freed only by a garbage collection, which does not know its size; that of an array is freed at once.
+ * Writes the same batch as `prepareCheckpoint`, for changes that are large rather than many. This function passes
+ * LevelDB an array of operations, whose native memory is freed right after the write. The native memory of
+ * `table.batch()` is freed only by the garbage collector, which does not know its size.
  */
 export async function writeCheckpoint(
   table: Table,

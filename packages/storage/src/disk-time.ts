@@ -8,11 +8,11 @@ export const diskTime = {
   addBlocked(ms: number): void {
     blockedMs += ms;
   },
-  /** How long writes and syncs have blocked the event loop so far. */
+  /** How long the writes and syncs of journals (`SyncedFile`) have blocked the event loop so far. */
   blocked: (): number => blockedMs,
   /**
-   * A clock that advances only while the thread is idle or blocked on a disk. Timing a write with it leaves out the
-   * thread's other work.
+   * A clock that advances only while the thread is idle, or blocked by a journal's write or sync. Timing a write with
+   * it leaves out the thread's other work.
    */
   waited: (): number => blockedMs + performance.nodeTiming.idleTime,
 };

@@ -3,8 +3,8 @@ import { SynodError, type ErrorCode } from '@synod/kernel';
 import { corruptStore } from './files/damage.js';
 
 /**
- * The system errors that mean a failing, full or read-only disk. Other errors of Node's system calls, such as a denied
- * permission, count as configuration errors.
+ * The system errors that mean a failing, full or read-only disk. `openError` counts other errors of Node's system
+ * calls, such as a denied permission, as configuration errors.
  */
 const ofTheDisk = new Set<string | undefined>(['EIO', 'ENOSPC', 'EROFS', 'EDQUOT']);
 

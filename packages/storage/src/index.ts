@@ -1,5 +1,5 @@
 /**
- * Durable storage in LevelDB: a checksummed journal that is synced, a table that checkpoints write.
+ * Durable key-value storage. Writes are synced to a checksummed journal, and checkpoints later move them into LevelDB.
  *
  * ```ts
  * const storage = await LevelStorage.open({ directory, identity: { cluster: 'demo', node: 'S1', format: 'paxos-1' } });

@@ -21,9 +21,9 @@ export class Inspection {
   readonly #copy: string;
 
   /**
-   * Copies the store of a directory into a folder under `temporary` and opens it. The copy has every write that was durable
-   * at the call. Rejects with `SynodError`: `config` if there is no store, `corrupt` if it contradicts itself,
-   * `unavailable` if it changes faster than it can be copied.
+   * Copies the store of a directory into a folder under `temporary` and opens it. The copy has every write that was
+   * durable at the call. Rejects with `SynodError`: `config` if there is no store, `corrupt` if it is damaged,
+   * `unavailable` if it changes faster than it can be copied. Errors of `node:fs` during the copying are passed on.
    */
   static async open(directory: string, temporary = tmpdir()): Promise<Inspection> {
     for (let attempt = 1; ; attempt++) {
@@ -71,7 +71,8 @@ export class Inspection {
   }
 
   /**
-   * The keys whose old values were repaired, in the copy or at an earlier open of the store.
+   * The keys that LevelDB served with a stale value until `mending.ts` repaired them, in the copy or at an earlier open
+   * of the store.
    *
    * @internal
    */

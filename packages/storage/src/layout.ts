@@ -9,7 +9,7 @@
  * t:<key>                a value as of the checkpoint   sealed (the value's bytes)
  * ```
  *
- * `number`, `text` and `bytes` are the kernel's `ByteWriter` forms; `sealed` puts a checksum in front (seal.ts).
+ * `number`, `text` and `boolean` are the kernel's `ByteWriter` forms; `sealed` puts a checksum in front (seal.ts).
  * Keys are ASCII, so that LevelDB's byte order is the code unit order that the kernel promises. The journal lies in
  * files of its own (journal/).
  */

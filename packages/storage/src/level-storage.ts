@@ -31,8 +31,8 @@ const FEWEST_PER_TURN = 500;
 const SHARE_PER_TURN = 1 / 4;
 
 /**
- * In a sequential store a checkpoint is requested at most this long after a removal, so that an idle store frees its
- * disk too.
+ * With the option `sequential`, a checkpoint is requested at most this long after a removal, so that an idle store
+ * frees its disk too.
  */
 const RECLAIM_MS = 1_000;
 /**
@@ -75,9 +75,9 @@ export interface LevelStorageOptions extends CheckpointLimits {
   /** Which disk IO may run on the event loop. Default `auto`. */
   readonly diskIo?: DiskIo;
   /**
-   * Tunes the store for large values that are written, read and removed in the order of their keys, as in a log.
-   * Removed values are compacted away once they take about 16 MiB, few files stay mapped in memory, and writes wait
-   * when checkpoints fall behind. Default false.
+   * Tunes the store for large values that are written, read and removed in the order of their keys, as in a log. Few
+   * files stay mapped in memory, and writes wait when checkpoints fall behind. Removed values are compacted away once
+   * those with the same key prefix, up to the first slash, take about 16 MiB. Default false.
    */
   readonly sequential?: boolean;
 }
@@ -95,7 +95,7 @@ export class LevelStorage implements Storage {
   readonly fresh: boolean;
   readonly opening: DiskEpoch;
   /**
-   * The keys whose old values were repaired, at this open or an earlier one.
+   * The keys that LevelDB served with a stale value until `mending.ts` repaired them, at this open or an earlier one.
    *
    * @internal
    */
@@ -240,8 +240,9 @@ export class LevelStorage implements Storage {
   }
 
   /**
-   * Moves all that was written so far into the table, so that the journal can reuse its space. The journal's files do
-   * not shrink. Rejects with the store's failure.
+   * Moves all that was written so far into LevelDB, so that the journal can reuse its space. The journal's files do not
+   * shrink. Rejects with `SynodError`: `storage_failed` if this or an earlier write to the disk has failed,
+   * `unavailable` if the store is closed.
    */
   async checkpoint(): Promise<void> {
     while (this.#checkpointing) await this.#checkpointing;
@@ -249,12 +250,15 @@ export class LevelStorage implements Storage {
     await this.#beginCheckpoint();
   }
 
-  /** Durably gives the store another format, after all that was written so far. Rejects with the store's failure. */
+  /**
+   * Durably changes the `format` of the store's identity, after all that was written so far. Rejects as `checkpoint`
+   * does, and with `config` if the name is empty.
+   */
   setFormat(format: string): Promise<void> {
     return this.#setIdentity({ format });
   }
 
-  /** Like `setFormat`, for the name of the cluster. It is one write, so a crash leaves either name. */
+  /** Like `setFormat`, for the name of the cluster. A crash leaves either the old name or the new one. */
   setCluster(cluster: string): Promise<void> {
     return this.#setIdentity({ cluster });
   }
@@ -321,8 +325,8 @@ export class LevelStorage implements Storage {
   }
 
   async #finish(): Promise<void> {
-    // A failed store closes too. Its writers have already received the error.
     realTime.clearTimeout(this.#reclaimTimer);
+    // The checkpoint's error is ignored, because a failed store must close too.
     await this.#checkpointing?.catch(() => {});
     await this.#reclaimer?.settled();
     await this.#commits.settled();

@@ -17,7 +17,8 @@ import { SnapshotWriter, type SnapshotFunction } from './snapshot-writer.js';
 const defaultLeastLogBytes = 4 << 20;
 /**
  * Limits the wait for a turn to take a snapshot, so that a peer whose snapshot hangs cannot fill this disk. Once the
- * log is `logs` times its usual size, this server overtakes one peer in the queue for each `ms` that it has waited.
+ * log has grown by `logs` times the amount that makes a snapshot due, this server overtakes one peer in the queue
+ * (`SnapshotTurns`) for each `ms` that it has waited.
  */
 const turnWaitLimit = { ms: 60_000, logs: 4 };
 /** A warning is logged if a snapshot takes longer than this. */
@@ -86,7 +87,10 @@ export class SnapshotTaker {
     this.#mayIncludeUpTo = ports.context.log.accepted?.block.height ?? 0;
   }
 
-  /** Whether `addBytes` must be called for every block since the last snapshot, even for those that `after` skips. */
+  /**
+   * Whether `addBytes` must be called for every block since the last snapshot, even for those that the application's
+   * state already includes according to the option `after`.
+   */
   get countsLog(): boolean {
     return this.#machine.snapshot !== undefined;
   }

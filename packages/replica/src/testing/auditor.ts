@@ -30,7 +30,10 @@ interface Entry {
  */
 const skewMs = 400 * 86_400_000 + 3_661_001;
 const clockAheadMs: Readonly<Record<string, number>> = { S1: 0, S2: skewMs, S3: -skewMs };
-/** The servers as which the log is replayed. There are many replays, so that a rare nondeterminism shows again. */
+/**
+ * The server id, and so the clock, of each instance that `#checkDeterminism` compares with S1 by default. There are
+ * many, so that a rare nondeterminism is likely to show again.
+ */
 const replays = ['S2', 'S3', 'S2', 'S3', 'S2', 'S3', 'S2', 'S3'];
 
 const advice = {
@@ -82,7 +85,10 @@ export class Auditor {
     await this.#fresh('S2');
   }
 
-  /** Applies a command. If another server saw something else, it returns a function that rejects with the report. */
+  /**
+   * Applies a command. If the outcome or state differs from that of the first instance to apply the command, returns a
+   * function that looks for the cause and rejects with a `StateMachineError`.
+   */
   apply(instance: Instance, command: unknown, position: FullPosition): (() => Promise<never>) | undefined {
     const entry = this.#log.get(position.index);
     const copy = entry?.command ?? this.#copier(command);

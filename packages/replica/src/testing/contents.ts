@@ -7,8 +7,9 @@ const differencesShown = 5;
 const charactersShown = 100;
 
 /**
- * Copies what some values hold. It ignores what a correct `restore` may change: prototypes, the order of keys in objects,
- * maps and sets, and properties that are undefined.
+ * Copies what some values hold. It ignores what a correct `restore` may change: prototypes, the order of keys in
+ * objects, maps and sets, and properties that are undefined. However, an object that is a key of a map or an item of a
+ * set is compared as `util.inspect` prints it, with its class name and undefined properties.
  *
  * @param values - The values, by the names with which their paths begin.
  */

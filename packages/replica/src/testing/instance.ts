@@ -52,7 +52,10 @@ export class Instance {
     return { on: this.name, contents: contentsOf({ ...outcome, ...state }) };
   }
 
-  /** Like `observe`, but without the option `state` it copies a snapshot instead. Apply nothing until it resolves. */
+  /**
+   * Like `observe`, but without the option `state` it copies a snapshot as the state, if the machine has `snapshot`.
+   * Apply nothing until it resolves.
+   */
   async observeAtRest(outcome?: Outcome): Promise<Observation> {
     if (this.#state || !this.machine.snapshot) return this.observe(outcome);
     return { on: this.name, contents: contentsOf({ ...outcome, snapshot: await this.snapshot() }) };
@@ -102,8 +105,8 @@ export function checked(step: Step): IteratorResult<Uint8Array> {
 }
 
 /**
- * Runs a synchronous task with a `Date` that is ahead, or behind if `ms` is negative. Simulated servers apply a command within the same real
- * millisecond, which would hide most uses of the clock.
+ * Runs a synchronous task with a `Date` that is `ms` ahead, or behind if `ms` is negative. Simulated servers often
+ * apply a command within the same real millisecond, which would hide most uses of the clock.
  */
 function withClockAhead<T>(ms: number, task: () => T): T {
   const real = Date;

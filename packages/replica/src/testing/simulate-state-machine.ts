@@ -3,7 +3,7 @@ import type { ReplicaOptions } from '../options.js';
 import { SimulatedRun } from './simulated-run.js';
 import { demand, isCount, type CommandOf, type StateMachine } from './state-machine.js';
 
-/** The minimum of the option `commands`. A shorter run ends before any server lags far enough to need a snapshot. */
+/** The minimum of the option `commands`. A shorter run may end before any server lags enough to need a snapshot. */
 const minCommands = 100;
 const warnOfUnknownOptions = unknownOptionCheck(process);
 const knownOptions: OptionNames<SimulationOptions<StateMachine>> = {

@@ -184,7 +184,10 @@ function copier(command: unknown, codec: Codec<unknown> | undefined): () => unkn
   return () => (typeof data === 'string' ? (JSON.parse(data) as unknown) : codec!.decode(Buffer.from(data)));
 }
 
-/** Random faults. Besides, each server in turn is cut off or crashed for long enough to need a snapshot. */
+/**
+ * Draws random faults, and adds fixed ones that isolate or crash one server after another, so that it falls behind and
+ * needs a snapshot.
+ */
 function drawFaults(random: () => number, forMs: number): Timed<Fault>[] {
   const turnMs = 40 * intervalMs;
   const turns = Array.from({ length: Math.floor(forMs / turnMs) }, (_, turn): Timed<Fault> => {

@@ -1,7 +1,13 @@
-/** The rejection of `simulateStateMachine`. Its message says what differed, where, and what to look for. */
+/**
+ * `simulateStateMachine` rejects with this error if it finds a fault in the state machine. The message says what
+ * differed or failed, and where.
+ */
 export class StateMachineError extends Error {
   override readonly name = 'StateMachineError';
-  /** `apply`: instances disagree although they applied the same commands. `snapshot`: a snapshot does not restore. */
+  /**
+   * `apply`: instances disagree although they applied the same commands. `snapshot`: a snapshot does not restore the
+   * state, or the function `snapshot` or `restore` failed.
+   */
   readonly kind: 'apply' | 'snapshot';
   /** The seed of the failed run. Pass it as `seeds: [seed]` to repeat the run. */
   readonly seed: number;

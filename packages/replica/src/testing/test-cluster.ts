@@ -55,7 +55,7 @@ export interface TestClusterOptions<M extends StateMachine> extends Pick<
   readonly quorumTimeoutMs?: number;
   /**
    * Gives the servers their time and timers, `position.time` included. Default: real time. With a `TestClock` from
-   * `@synod/kernel/testing`, wrap whatever needs an election in `clock.advanceUntil`, beginning with this start.
+   * `@synod/kernel/testing`, wrap whatever needs an election in `clock.advanceUntil`, including `startTestCluster`.
    */
   readonly clock?: Clock;
 }

@@ -1,8 +1,9 @@
 // Follows which `version` of the application is active, and switches to this server's own.
 //
-// Each command is applied by the version that it names. So servers of two versions keep the same state for as long as no command
-// names the newer one, and a new server holds back the commands that need its own version. The leader ends that with a
-// switch in the log, once no member that it is linked to lacks the new version.
+// A server applies each command with the code of the version that the command names, if it has that code. So servers of
+// two versions keep the same state for as long as no command names the newer one, and a new server holds back the
+// commands that need its own version. The leader ends that wait with a *switch*, a notice in the log that activates the
+// new version, once no member that it is linked to lacks that version.
 import { Alarm, type NodeId, type Time } from '@synod/kernel';
 import { isMajority } from '@synod/paxos/multi';
 import type { Progress } from '@synod/server/embed';
@@ -22,7 +23,7 @@ const pollMs = 100;
  * come up after a start or an election.
  */
 const absentMs = 1_000;
-/** So many earlier versions are remembered, so that a late command of one does not make it active again. */
+/** The most versions that `history.past` keeps. A late command of a version in that list does not reactivate it. */
 const maxPast = 16;
 
 /** Whether the process of a linked peer can run a version. */
@@ -37,7 +38,7 @@ export interface VersionedMachine extends Versioned {
   readonly earlierVersions?: readonly Versioned[] | undefined;
 }
 
-/** The active version, and those that this server can run. The store calls the active one `inForce`. */
+/** Tracks the active version (`history.inForce`), and the versions that this server can run. */
 export class Versions {
   history: VersionHistory;
   readonly own: VersionTag;
@@ -99,7 +100,8 @@ export class Versions {
   }
 
   /**
-   * The versions that this server offers its peers; a link needs one in common. The first is the one that it runs now.
+   * The versions that this server offers its peers; a link needs one in common. The first is the active version if
+   * there is one and this server has its code, and otherwise this server's own.
    */
   get runnable(): VersionTag[] {
     const { inForce } = this.history;

@@ -20,8 +20,8 @@ const TABLES_AT_ONCE = 4;
 
 /**
  * Checks the manifest of a LevelDB, and the logs and tables in use, before LevelDB opens it. LevelDB silently drops the
- * rest of a damaged log block, the keys of a damaged table block, and a missing log. What looks like a torn last write
- * is left to it, because a crash may cause one, and such a write was never acknowledged.
+ * rest of a damaged log block, the keys of a damaged table block, and a missing log. A last write that looks torn
+ * passes the check, because a crash may tear a write, and such a write was never acknowledged.
  *
  * Changes nothing, and may read a database that a running process writes. Returns whether a database exists. Throws
  * `SynodError`: `corrupt`, naming the file; `storage_failed` if a read fails with `EIO`; `config` if it fails
@@ -54,7 +54,10 @@ export async function tablesInUse(directory: string): Promise<string[]> {
   }
 }
 
-/** Removes what an unfinished creation has left, which LevelDB would take for damage. `checkFiles` must have found no database. */
+/**
+ * Removes the files of a database whose creation was cut short, which LevelDB would take for damage. `checkFiles` must
+ * have found no database.
+ */
 export async function removeUnfinished(directory: string): Promise<void> {
   const files = await list(directory);
   // `CURRENT` is removed last. If a crash left the other files without it, the next check would report damage.
@@ -94,8 +97,9 @@ async function checkTables(directory: string, manifest: Manifest): Promise<void>
 }
 
 /**
- * Whether the creation of the database was cut short. LevelDB 1.20 names its first manifest in `CURRENT` without syncing
- * that manifest, so a crash may leave it empty. It takes writes only once a second one has replaced it.
+ * Whether the creation of the database was cut short. LevelDB 1.20 names its first manifest in `CURRENT` without
+ * syncing that manifest, so a crash may leave it empty. LevelDB accepts writes only after a second manifest has
+ * replaced the first.
  */
 async function isUnfinished(directory: string, files: readonly string[]): Promise<boolean> {
   if (files.some((file) => OF_A_USED_STORE.test(file))) return false;

@@ -1,8 +1,6 @@
-/**
- * This file implements CRC-32C (Castagnoli), which LevelDB uses and `node:zlib` lacks. Every table file is checksummed
- * when a store opens, so it must be fast: it handles 16 bytes in each step, with 16 lookup tables (Kounavis and Berry,
- * *Novel Table Lookup-Based Algorithms for High-Performance CRC Generation*, 2008).
- */
+// Implements CRC-32C (Castagnoli), which LevelDB uses and `node:zlib` lacks. Every table in use is checksummed when a
+// store opens, so this code must be fast: it handles 16 bytes in each step, with 16 lookup tables (Kounavis and Berry,
+// *Novel Table Lookup-Based Algorithms for High-Performance CRC Generation*, 2008).
 const stepBytes = 16;
 
 /** At `256 * n + byte`: what a byte adds to the checksum if `n` more bytes follow it. */

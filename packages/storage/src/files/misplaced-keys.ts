@@ -4,8 +4,8 @@ import { list, logsInUse, manifestOf, read, tableName } from './store-files.js';
 import { versionOf, versionsInTable, writesInLog, type Version } from './versions.js';
 
 /**
- * A key whose versions are spread over the tables so that LevelDB 1.20 serves an old one, or may after a compaction
- * (see table.ts).
+ * A key whose versions, one for each write, are spread over the table files so that LevelDB 1.20 serves an old one, or
+ * may do so after a compaction. `../table.ts` explains how that happens.
  */
 export interface MisplacedKey {
   readonly key: string;

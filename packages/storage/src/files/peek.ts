@@ -1,4 +1,4 @@
-// Reads one key from the files of a LevelDB. Opening it for that would check all its tables.
+// Reads one key directly from the files of a LevelDB. This avoids `openDatabase`, which checks all tables in use.
 import { inFile } from './damage.js';
 import { list, logsInUse, manifestOf, read, tableName } from './store-files.js';
 import { checkTable } from './table-file.js';

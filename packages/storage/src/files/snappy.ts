@@ -1,7 +1,10 @@
 import { Cursor } from './cursor.js';
 import { Damage } from './damage.js';
 
-/** Undoes Snappy compression (google/snappy, format_description.txt). Throws `Damage` if the bytes make no sense. */
+/**
+ * Undoes Snappy compression (google/snappy, format_description.txt). Malformed input throws `Damage`, or `RangeError`
+ * if the stated length cannot be allocated or a literal overruns it.
+ */
 export function unsnappy(compressed: Uint8Array): Uint8Array {
   const input = new Cursor(compressed);
   const output = new Uint8Array(input.varint());

@@ -30,7 +30,7 @@ const HEADER_CRC_AT = CHECKSUM_AT + 4;
 const HEADER_BYTES = HEADER_CRC_AT + 4;
 /** The bytes before the content of a frame: its length and its checksum. */
 const FRAME_HEAD = 8;
-/** The most bytes of the entry number with which the content begins. */
+/** A frame's content begins with its entry number, which takes at most this many bytes. */
 const NUMBER_BYTES = 8;
 
 /** Holds the salt and the length together, because a second call to `crc32` costs more than copying them. */

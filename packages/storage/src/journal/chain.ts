@@ -13,8 +13,9 @@ export interface Chain {
 }
 
 /**
- * The entries after a checkpoint. They are in one file, or in two if a checkpoint was in progress. A file whose use
- * began before the checkpoint is covered by it, whatever it holds.
+ * The entries after the checkpoint at `covered`. They are in one file, or in two if another checkpoint was in progress.
+ * A file whose header names an entry before `covered` is ignored: the journal switches files at each checkpoint, so
+ * the checkpoint covers all entries of that file.
  *
  * Throws `Damage` if some entries do not continue the chain, because those in between are lost.
  */

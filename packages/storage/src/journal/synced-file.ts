@@ -58,9 +58,9 @@ const syncElsewhere = promisify(fdatasync);
 const writeElsewhere = promisify(write);
 
 /**
- * The descriptor of the file that this thread wrote to last. If it keeps changing, several stores share the thread, as
- * replicas in one process do. Blocking syncs would make them wait for each other, so they sync in the thread pool, in
- * parallel.
+ * The descriptor of the `SyncedFile` that was last written on this event loop. If it keeps changing, several stores
+ * share the thread, as replicas in one process do. Blocking syncs would make them wait for each other, so they sync in
+ * the thread pool, in parallel.
  */
 let lastWritten: number | undefined;
 
