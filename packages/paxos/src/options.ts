@@ -1,3 +1,5 @@
+// The options of `Consensus`, and its interface to the application. Each server keeps its own uncommitted entries in a
+// *local log*. A round of Paxos *gathers* these logs, which travel in the promises, and makes the next block of them.
 import type { NodeId, Random, SynodError, Time } from '@synod/kernel';
 import type { Block, Entry, ValueCodec } from './block.js';
 import type { Member } from './membership/member.js';
@@ -16,7 +18,8 @@ export interface Timing {
   readonly resendMs: number;
   /**
    * How long a proposer with a quorum of promises waits for the other connected servers, so that its block includes
-   * their logs too.
+   * their logs too. A peer that has held up a round is not awaited for a while, and may get more time afterwards (see
+   * `PeerResponsiveness`).
    */
   readonly gatherMs: number;
   /**
@@ -125,8 +128,8 @@ export type RoundEnd =
    */
   | { readonly kind: 'other' }
   /**
-   * No majority answered in time, or `gather` named fewer servers than a majority. A block that was proposed may still
-   * be chosen later.
+   * No majority answered in time, or the argument `gather` of `Consensus.requestRound` named fewer servers than a
+   * majority. A block that was proposed may still be chosen later.
    */
   | { readonly kind: 'no-quorum' }
   /** Servers that the round must gather from stayed silent. */

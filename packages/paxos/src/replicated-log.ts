@@ -56,8 +56,9 @@ export interface LogProtocol<T> {
 
 export interface ReplicatedLogOptions<T> extends Omit<ConsensusOptions<T>, 'application'> {
   /**
-   * Receives every block once, in order, when it is committed, except those that a snapshot skips (see `state`). Blocks
-   * that were durable before a restart are not repeated: get them with `read` (the package's README shows how).
+   * Receives the committed blocks in order, except those that a snapshot skips (see `state`). The call comes before the
+   * commit is durable on this server, so a block may be repeated after a crash. Blocks that were durable before a
+   * restart are not repeated: get them with `read` (the package's README shows how).
    */
   readonly onBlock?: (block: Block<T>) => void;
   /**

@@ -103,11 +103,9 @@ export function partsOf(kv: api.Kv): ClientParts {
 
 /** Implements {@link api.FullKv} on any backend. */
 export class KvClient implements api.FullKv {
-  /**
-   * `#store` is the raw backend. `#backend` wraps it, and adds this client's default timeout and its ordering of
-   * writes.
-   */
+  /** The backend that was passed to the constructor. */
   readonly #store: Backend;
+  /** Wraps `#store`, and adds this client's default timeout and its ordering of writes. */
   readonly #backend: Backend;
   readonly #defaultTimeoutMs: number | undefined;
   readonly #context: ClientContext;
@@ -560,7 +558,7 @@ export class KvClient implements api.FullKv {
   }
 
   #withTimeout<M extends Method>(options: BackendOptions<M>): BackendOptions<M> {
-    // The fields are listed instead of spread, for speed. Every call passes here, and V8 is slow to add properties to a
+    // The fields are listed instead of spread, for speed. Most calls pass here, and V8 is slow to add properties to a
     // copy that a spread has made.
     const { signal, timeoutMs, isIdempotent, maxSilenceMs, onLate } = options;
     return { signal, timeoutMs: timeoutMs ?? this.#defaultTimeoutMs, isIdempotent, maxSilenceMs, onLate };

@@ -4,7 +4,10 @@ import { noBallot, type Ballot } from '../ballot.js';
 /** Commands that one server submitted together. The log does not look into them. */
 export interface Batch {
   readonly origin: NodeId;
-  /** How often the server `origin` had started on its disk when it made the batch. */
+  /**
+   * How often the server `origin` had started on its disk when it made the batch. A restore from a backup sets this to
+   * 0.
+   */
   readonly session: number;
   /** Increases with each batch of a session. */
   readonly sequence: number;
@@ -17,7 +20,8 @@ export interface Batch {
 
 /**
  * `joining`: has no vote yet, and gets one when it has caught up. `learner`: has no vote, and gets none merely by
- * catching up. Among identical instances, the leader gives vacant votes to learners.
+ * catching up. Among servers with the option `instance` (see `MultiOptions`), the leader gives vacant votes to
+ * learners.
  */
 export type Role = 'voter' | 'joining' | 'learner';
 

@@ -31,7 +31,10 @@ export class Pauses {
     return this.#step.now - this.resumedAt < this.#step.tuning.electionMs;
   }
 
-  /** Begins a step. Returns how much of the time since the last one must not count as silence of the peers. */
+  /**
+   * Begins a step. Returns how much of the time since the last step must not count as silence of the peers. `tickAt` is
+   * the time for which the pending tick is scheduled.
+   */
   notice(tickAt: Time): number {
     const { now, timeoutMs } = this.#step;
     const gapMs = now - this.#steppedAt;

@@ -1,3 +1,6 @@
+// The messages, commands and options of the Multi-Paxos log. A *founder* is one of a cluster's initial members. An
+// *instance* is a server with the option `instance`: one of several identically configured servers, which discover each
+// other and manage the membership themselves. `identity.ts` explains how a disk is *admitted* to a cluster.
 import type { ErrorCode, NodeId, Random, SynodError } from '@synod/kernel';
 import type { Ballot } from '../ballot.js';
 import type { Batch, Block, Config, Head, Manifest, Member, Pledge } from './model.js';
@@ -11,8 +14,8 @@ export type Change =
   | { readonly type: 'replace'; readonly id: NodeId; readonly address: string; readonly disk: string };
 
 /**
- * The header of every message. It names the sender's last committed block, so any message can make its recipient commit
- * that block or start to catch up.
+ * The header of every message. It names the sender's last committed block, from which the recipient can learn that it
+ * should commit that block or start to catch up.
  */
 export interface Sender {
   /** The identity of the sender's disk. */
@@ -107,7 +110,10 @@ interface Bodies {
   join: { address: string; learner: boolean };
   /** Informs the holder of `disk` that it was admitted, or that it is no member. */
   members: { disk: string; config: Config };
-  /** Sent by a server to itself only. It returns once all earlier writes are durable. `at`: a time plus 1, or {@link stopEchoAt}. */
+  /**
+   * Sent by a server to itself only. It returns once all earlier writes are durable. `at` is 1 plus the time at which
+   * the sending tick was due, or {@link stopEchoAt}.
+   */
   echo: { at: number };
   /**
    * An empty instance's state in the bootstrap. Its `stance` is `waits` while a cluster may already exist, `consents`
@@ -169,11 +175,11 @@ export interface MultiProtocol {
          * an address has not answered.
          */
         readonly ids: readonly NodeId[] | undefined;
-        /** @internal Whether a discovered server belongs to a cluster. */
+        /** @internal Whether discovery has found a member of a cluster while this instance was empty. */
         readonly hasMetMember?: boolean | undefined;
         /** @internal The most voters that any discovered server has known this server's cluster to have. */
         readonly mostVoters?: number | undefined;
-        /** @internal The members at whose address no process listens. */
+        /** @internal The peers whose addresses refuse connections, which suggests that no process listens there. */
         readonly notListening?: readonly NodeId[] | undefined;
         /**
          * @internal Set if another copy of this disk has taken its place. The server then stops permanently, with this
@@ -230,7 +236,8 @@ export interface MultiOptions {
   /** With `join`: this is one of several identical instances, which found the cluster and assign its votes themselves. */
   readonly instance?: { readonly voters: number; readonly removeAfterMs: number; readonly found: boolean } | undefined;
   /**
-   * @internal While this is false, an instance neither wins a pre-vote nor becomes ready: a copy of it may be serving.
+   * @internal While this is false, an instance neither wins a pre-vote nor becomes ready: another process may be
+   * serving from a copy of its disk.
    */
   readonly mayServe?: (() => boolean) | undefined;
   /**
@@ -247,10 +254,13 @@ export interface MultiOptions {
   readonly partialBytesFrom?: ((peer: NodeId) => number) | undefined;
   /** A new disk waits until a `replace` change names it. */
   readonly replacement?: boolean | undefined;
-  /** @internal Whether a restore has written this disk, which then bootstraps in spite of `join` and `replacement`. */
+  /**
+   * @internal Whether this disk was restored from a backup, and belongs to no cluster yet. Such a disk bootstraps one
+   * in spite of `join` and `replacement`.
+   */
   readonly isRestored?: () => boolean;
   readonly random: Random;
-  /** Unix time in milliseconds. It is only stamped on blocks; no decision depends on it. */
+  /** Unix time in milliseconds. The log only stamps it on blocks, and uses it for none of its timeouts. */
   readonly wallClock: () => number;
   /**
    * Returns the height of the last block that the application has applied. A member without a vote is promoted only

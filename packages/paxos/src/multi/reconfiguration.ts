@@ -102,7 +102,7 @@ export class Reconfiguration {
       outcome = membersAfter({ ...config, members }, change, height + 1) ?? members;
     }
     if (!(outcome instanceof SynodError)) {
-      // Count the replacement as live, because it cannot connect before it is admitted.
+      // Count the replacement as live, because a new disk's messages count as signs of life only once it is admitted.
       const isLive = (server: NodeId): boolean =>
         context.isLive(server) || (change.type === 'replace' && server === change.id);
       if (!outcome || isMajority(outcome, isLive)) return outcome;

@@ -61,8 +61,8 @@ export const multiKeys = {
   snapshots: 'multi/snapshots',
   identity: 'multi/identity',
   /**
-   * An instance's bootstrap state. The key is outside `live`, so that an older release, which cannot decode the record,
-   * still opens the store.
+   * The bootstrap state of a server with the option `instance` (see `Pledge`). The key is outside `live`, so that an
+   * older release, which cannot decode the record, still opens the store.
    */
   pledge: 'founding/pledge',
   peer: (id: NodeId): string => `multi/peer/${keyPart(id)}`,

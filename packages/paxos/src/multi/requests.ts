@@ -39,11 +39,9 @@ export class Requests {
    * new request.
    */
   #lastId: number;
-  /**
-   * The route to the leader over which the pending requests were sent. `#progressAt` is when the resend timer for
-   * appends last restarted.
-   */
+  /** The route to the leader over which the pending requests were sent. */
   #route: Route | undefined;
+  /** When the resend timer for appends last restarted. */
   #progressAt: Time = 0;
   /** The height of this disk's admission (`Identity.since`) at the time when the pending appends were sent. */
   #since: number | undefined;

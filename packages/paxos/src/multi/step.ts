@@ -22,10 +22,7 @@ export interface Peer {
   founderDisk: string | undefined;
 }
 
-/**
- * The part of `Context` that components such as `Log`, `Identity` and `Snapshots` use during a step. `Context`
- * documents the members.
- */
+/** The part of `Context` that components such as `Log`, `Identity` and `Snapshots` use during a step. */
 export interface Step {
   readonly self: NodeId;
   readonly options: MultiOptions;

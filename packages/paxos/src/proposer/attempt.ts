@@ -18,18 +18,16 @@ export class Attempt<T> {
    * is also reset to undefined when the attempt goes on without one of the required servers.
    */
   gather: readonly NodeId[] | undefined;
-  /** The highest known request number of each server when the attempt began. */
+  /** Each server's latest request number, as far as it was known when the attempt began (see `RequestWatermarks`). */
   readonly asked: ReadonlyMap<NodeId, number>;
   /** Whether the attempt serves only to commit a block that was accepted earlier. It then proposes no new block. */
   readonly onlyFinishes: boolean;
   readonly promises = new Map<NodeId, PromiseMessage<T>>();
   /** The servers that have answered the current phase. */
   heard: Quorum;
-  /**
-   * `quorumAt` is when the attempt, having a quorum of promises, began its limited wait for the other reachable
-   * servers. `gatherUntil` is the deadline of that wait.
-   */
+  /** When the attempt, having a quorum of promises, began its limited wait for the other reachable servers. */
   quorumAt: Time | undefined;
+  /** The deadline of the wait that began at `quorumAt`. Undefined before that wait, and in phase 2. */
   gatherUntil: Time | undefined;
   /** When the Prepare or Accept is next resent to the servers that have not answered. */
   resendAt: Time;

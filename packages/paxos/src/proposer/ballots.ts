@@ -10,8 +10,8 @@ import { paxosKeys } from '../encoding/records.js';
 const roundsAhead = 100;
 
 /**
- * Issues the ballots of one server. Each is higher than all that the server has seen, and than all that it has issued,
- * even before a restart. A reused ballot could propose two different blocks for one height.
+ * Issues the ballots of one server. Each is higher than all that were passed to `saw`. Each is also higher than all
+ * that the server has issued, even before a restart. A reused ballot could propose two different blocks for one height.
  */
 export class Ballots<T> {
   readonly #self: NodeId;

@@ -1,5 +1,5 @@
 interface Readings {
-  /** The time of day that each promise has reported. */
+  /** The times of day in the promises that carry one, in Unix milliseconds. */
   readonly clocks: readonly number[];
   readonly quorum: number;
   /** The time of the block before, if it has one. */
@@ -9,8 +9,9 @@ interface Readings {
 }
 
 /**
- * The time of a fresh block: the median of a majority's clocks, and never less than that of the block before. Of two
- * middle readings it takes the earlier, because a time that one fast clock had raised would stay for all later blocks.
+ * The timestamp of a new block: the median of the clocks, and never less than `previous`. Of two middle readings it
+ * takes the earlier, because a time that one fast clock had raised would stay in later blocks until the other clocks
+ * had reached it. With fewer than `quorum` readings, the result is `previous`.
  */
 export function blockTime({ clocks, quorum, previous, mayDate }: Readings): number | undefined {
   if (previous === undefined && !mayDate) return undefined;

@@ -61,13 +61,13 @@ export class Proposer<T> {
   readonly #gathering: Gathering;
   readonly #backoff: ProposerBackoff;
   readonly shared: SharedRounds;
-  /** Every ballot that this server sees is recorded here, so that its next one is higher. */
+  /** Issues this server's ballots. `Consensus` reports the ballots of peers to it, so that the next one is higher. */
   readonly ballots: Ballots<T>;
   #state: ProposerState<T> = { name: 'idle' };
 
   constructor(configured: ProposerContext<T>) {
     this.#roundTimeout = new RoundTimeout(configured.timing, configured.members);
-    // All parts use the timing that adapts to slow links.
+    // The proposer and the parts that it creates below use the timing that adapts to slow links.
     const context = { ...configured, timing: this.#roundTimeout.timing };
     this.#context = context;
     this.ballots = new Ballots(context.self);
@@ -97,7 +97,10 @@ export class Proposer<T> {
     this.startIfIdle(effects, now);
   }
 
-  /** Requests one round that commits the block which was accepted for the open height, if any, and gathers no logs. */
+  /**
+   * Requests one round that commits the block which was accepted for the height after the chain's last block, if any.
+   * That round ignores the local logs.
+   */
   requestFinish(effects: PaxosEffects<T>, now: Time): void {
     this.#requests.addFinish(now);
     this.startIfIdle(effects, now);
@@ -387,8 +390,8 @@ export class Proposer<T> {
   /** Stops waiting for a peer whose link is down. */
   unlinked(peer: NodeId, effects: PaxosEffects<T>, now: Time): void {
     this.proposeIfGathered(effects, now);
-    // A server that is itself cut off keeps waiting. If it returned with a ballot for an old height, every peer would
-    // send it the same blocks.
+    // A server that is itself cut off keeps waiting for its rival. If it returned with a ballot for an old height,
+    // every peer would send it the same blocks.
     const isCutOff = this.#gathering.connected.length < quorumSize(this.#context.members.length);
     if (isCutOff) return this.#roundTimeout.forget();
     const wasAwaited = this.#backoff.unlinked(peer);

@@ -10,8 +10,9 @@ import type { RoundCoverage } from '../messages.js';
 export class RequestWatermarks {
   readonly #self: NodeId;
   readonly #before: number;
-  /** The number of the last local request, and of the last one that a round has covered. */
+  /** The number of the last local request. */
   #last: number;
+  /** The number of the last local request that a round has covered, as `shared-rounds.ts` defines that. */
   #covered: number;
   readonly #heard = new Map<NodeId, number>();
 

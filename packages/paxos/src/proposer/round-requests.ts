@@ -25,8 +25,8 @@ interface Want {
 
 /**
  * The requests that wait for a round of this server, and their timeouts. A timeout runs from the last answers of the
- * peers, and not from the start of an attempt. So a server without a majority fails equally fast whether its peers are
- * silent, keep beating its ballots, or have one-way links.
+ * peers, and not from the start of an attempt. So new attempts do not postpone the timeout on a server that no majority
+ * answers.
  */
 export class RoundRequests {
   readonly #responsiveness: PeerResponsiveness;
