@@ -22,15 +22,16 @@ export type RegisterMessage =
   | ConfigurationMessage;
 
 /**
- * Identifies the request of one phase, or a request for a page. A reply counts only while the request with its id is
- * outstanding. The incarnation makes the id unique across restarts.
+ * Identifies the request of a read or write phase, or a request for a page of cells. A reply counts only while the
+ * request with its id is outstanding. `incarnation`, the random id of the requester's process run, makes the id unique
+ * across restarts.
  */
 export interface RequestId {
   readonly incarnation: Incarnation;
   readonly number: number;
 }
 
-/** A batch of independent requests from one turn to the same nodes, or the replies to them. */
+/** A batch of independent requests that are sent together to the same nodes, or a batch of replies to them. */
 interface List<I> {
   /** The requester's incarnation, which is part of each request's id. */
   readonly incarnation: Incarnation;
@@ -84,7 +85,7 @@ export interface Introduce {
   readonly type: 'introduce';
   /** The random identity that the sender's disk got when it was first used. */
   readonly identity: Incarnation;
-  /** Only releases up to 0.4.0 send this: the disk on record, in whose place the sender asks to be admitted. */
+  /** The sender's former disk, which its new disk asks to replace. Only releases up to 0.4.0 send this. */
   readonly replaces: Incarnation | undefined;
 }
 
@@ -112,7 +113,7 @@ export interface Copy {
   readonly from: number;
   /** The members of the replica sets from which the sender copies. */
   readonly members: readonly NodeId[];
-  /** Asks only for the keys that move in a sealed layout. */
+  /** Asks only for the keys that a change of layout is moving to the sender (see `ReplicaSet.isSealed`). */
   readonly onlySealed?: boolean | undefined;
 }
 
@@ -123,7 +124,7 @@ export interface Peer {
 }
 
 /**
- * One page of cells, in answer to `Copy`. Positions are valid only until the sender restarts, which changes
+ * One page of cells, in answer to `Copy`. The position `next` is valid only until the sender restarts, which changes
  * `incarnation`.
  */
 export interface Page {

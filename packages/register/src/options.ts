@@ -16,8 +16,8 @@ export interface Timing {
    */
   readonly resendMs: number;
   /**
-   * An operation that found no quorum for this long fails with `no_quorum`, or with `not_ready` if it is still waiting
-   * for this node to become ready.
+   * An operation that found no quorum for this long fails with `no_quorum`. The error is `not_ready` instead if the
+   * operation has not begun, and this node is not ready or the key is moving to a new layout.
    */
   readonly noQuorumMs: number;
   /**
@@ -62,7 +62,10 @@ export interface RegisterOptions {
   readonly replicaSets?: readonly Replication[];
   /** Makes an empty disk wait until the operator admits it as this node's replacement. Default false. */
   readonly replacement?: boolean;
-  /** Lets the layout change. A stored layout then takes the place of `members`, `replicaSetOf` and `replicaSets`. */
+  /**
+   * Lets the layout change, which says which nodes hold and write which keys. A stored layout then takes the place of
+   * `members`, `replicaSetOf` and `replicaSets`.
+   */
   readonly layouts?: {
     /** Layout 0, which must describe the same placement as `members`, `replicaSetOf` and `replicaSets`. */
     readonly first: Layout;
@@ -80,12 +83,15 @@ export interface RegisterOptions {
   readonly timing?: Partial<Timing>;
   readonly limits?: Partial<Limits>;
   /**
-   * Receives values that this node's operations found or stored on a quorum. For each key and incarnation the
-   * timestamps rise, but values may be skipped. Called inside a step, before the operation is answered. For a register
-   * that only this node holds, that is before the write is durable.
+   * Receives values that this node's operations found or stored on a quorum. Until the node restarts, the timestamps of
+   * each key rise, but values may be skipped. Called inside a step of the machine, before the caller gets its answer.
+   * For a register that only this node holds, that is before the write is durable.
    */
   readonly onConfirmed?: (key: string, cell: Cell) => void;
-  /** Receives all of the operator's replacements: at the start if there are any, and after each change, before it is durable. */
+  /**
+   * Receives each node's latest replacement, if the operator made it. Called at the start, and after each change before
+   * it is durable, but not with an empty list.
+   */
   readonly onReplacements?: (replacements: readonly Replacement[]) => void;
   /** Called with this node's disk: at the start, and whenever the disk enters a `MemberState`. */
   readonly onDisk?: (disk: OwnDisk) => void;

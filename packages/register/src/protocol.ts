@@ -34,7 +34,7 @@ export type RegisterCommand =
 export type KeyCommand =
   | { readonly type: 'read'; readonly key: string }
   | WriteCommand
-  /** Stores a tombstone, even if the key was never written. A deletion never shares a round with another operation. */
+  /** Stores a tombstone, even if the key was never written. A deletion is never merged with concurrent writes. */
   | { readonly type: 'delete'; readonly key: string }
   /** The cell that this node itself holds, which may be old. */
   | { readonly type: 'inspect'; readonly key: string };
@@ -85,7 +85,7 @@ export interface LayoutReport extends VoteState {
   /** Whether the node's disk has neither a cluster id nor any cells. */
   readonly isEmpty: boolean;
   readonly isReady: boolean;
-  /** The layout is sealed, and this node holds all keys that move to it. */
+  /** Whether the layout is sealed (see `Layout.previous`), and the node has copied all keys that move to it. */
   readonly hasCopied: boolean;
   /**
    * Whether the node has copied all keys that the layout gives it. Release 0.3.0 omits this field and all those below.
@@ -93,7 +93,10 @@ export interface LayoutReport extends VoteState {
   readonly isComplete?: boolean | undefined;
   /** How many cells the node holds. */
   readonly cells?: number | undefined;
-  /** How far the node has read through the keys of its peers, while it copies. */
+  /**
+   * The sum of the node's positions in the key lists of the peers from which it is still copying for the layout. The
+   * sum falls when the copy from one peer ends, so progress shows as a change, and not always as a rise.
+   */
   readonly copyPosition?: number | undefined;
   /** The peers that share registers with the node, but currently have no link to it. */
   readonly unlinked?: readonly NodeId[] | undefined;
@@ -115,8 +118,8 @@ export interface WriteCommand {
   readonly key: string;
   readonly value: Uint8Array;
   /**
-   * Gives this write a round of its own. Otherwise concurrent writes of one key may share a round, in which only the
-   * last value is stored. Default false.
+   * Keeps this write from being merged with others. Otherwise concurrent writes of one key at this node may share one
+   * round of messages, in which only the last value is stored. Default false.
    */
   readonly alone?: boolean;
 }
@@ -125,8 +128,9 @@ export interface WriteCommand {
 export type RegisterResult =
   | ReadResult
   /**
-   * In order of the keys. A reply is undefined if the key is invalid or not held here, if this node may not answer for
-   * it yet, or if its value does not fit beside the earlier ones.
+   * The answer to `consult`, with one reply for each key, in the same order. A reply is undefined if the key is invalid
+   * or not held here, or if this node may not answer for it yet. Replies are also undefined from the key at which the
+   * total size of the values exceeds `Limits.pageBytes`, except that the first non-empty value is sent at any size.
    */
   | { readonly type: 'consulted'; readonly replies: readonly (ReplicaReply | undefined)[] }
   /** The write or deletion, or a later one that overwrites it, is durable on a majority of the replicas. */
@@ -171,7 +175,7 @@ export interface RegisterStatus {
   readonly isSealed?: true;
   /** Set while this node has yet to copy keys that a layout has given it. */
   readonly isIncomplete?: true;
-  /** The operator's replacements that this node knows, in natural order of the nodes. */
+  /** Each node's latest known replacement, if the operator made it, in natural order of the nodes. */
   readonly replacements: readonly Replacement[];
   /** How many cells this node holds, tombstones included. */
   readonly cells: number;

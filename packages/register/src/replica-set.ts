@@ -25,7 +25,7 @@ export interface ReplicaSet {
   readonly others: readonly NodeId[];
   /** This node is one of the replicas. */
   readonly isHere: boolean;
-  /** Whether a change of layout is moving the keys to this set. They are not served until the layout opens. */
+  /** Whether a change of layout is moving the keys to this set. The keys are not served meanwhile. */
   readonly isSealed?: boolean;
   /** See `LayoutPattern.isHandedOver`. */
   readonly isHandedOver?: boolean;

@@ -46,7 +46,8 @@ export function recordOfNode(records: readonly StoredRecord[]): NodeRecord | und
  */
 export function stateAtStart(records: readonly StoredRecord[], hasCells: boolean, isReplacement = false): MemberState {
   const stored = recordOfNode(records)?.standing;
-  // The operator restarts a disk as a replacement if a peer that its recovery needs is gone.
+  // A `lost` disk cannot recover by itself while a peer that it needs is gone. The operator then restarts the node as a
+  // replacement.
   if (stored === 'lost' && isReplacement && !hasCells) return 'waiting';
   if (stored && records.some(([, { kind }]) => kind === 'known' || kind === 'replacement')) return stored;
   if (stored && stored !== 'waiting' && recordOfNode(records)?.layouts?.layout) return stored;

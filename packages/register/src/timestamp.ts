@@ -2,9 +2,10 @@ import { compareNatural, type NodeId } from '@synod/kernel';
 import type { Incarnation } from './membership/incarnation.js';
 
 /**
- * Orders the values of one register: by counter, then by writer in natural order, so that no two writers ever use the
- * same one, then by the writer's incarnation, so that no two incarnations of one writer do. (Cachin, Guerraoui, Rodrigues,
- * *Introduction to Reliable and Secure Distributed Programming*, section 4.4: the pair of timestamp and rank.)
+ * Orders the values of one register: by counter, then by writer in natural order, then by incarnation, which is the
+ * random id of the writer's process run. So two writers, or two runs of one writer, never use the same timestamp.
+ * (Cachin, Guerraoui, Rodrigues, *Introduction to Reliable and Secure Distributed Programming*, section 4.4: the pair
+ * of timestamp and rank.)
  */
 export interface Timestamp {
   /**

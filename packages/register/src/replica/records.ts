@@ -11,7 +11,7 @@ export type RegisterRecord =
   | { readonly kind: 'peer'; readonly identity: Incarnation }
   /** The peer that the key names has confirmed that it has stored this disk's identity. */
   | { readonly kind: 'known' }
-  /** Only releases up to 0.4.0 write this: the disk began empty, though peers knew the node, and was filled from them. */
+  /** Marks a disk that succeeded a lost one, and was filled from the peers. Only releases up to 0.4.0 write this. */
   | { readonly kind: 'healed' }
   /** The writer and replicas of the registers whose cells name this set. */
   | { readonly kind: 'set'; readonly writer: NodeId; readonly replicas: readonly NodeId[] }
@@ -20,9 +20,12 @@ export type RegisterRecord =
   | ({ readonly kind: 'replacement' } & Omit<Replacement, 'node'>);
 
 /**
- * The durable admission state of a node. `member`: ready once its peers know it. `lost`: a disk that does not count, and
- * has yet to claim its node's place. `waiting`: a new disk that no configuration names yet. `copying`: a disk that a
- * replacement names, and that is still copying its data.
+ * The durable admission state of a node's disk. `membership/membership.ts` describes the transitions.
+ *
+ * - `member`: the disk serves once its peers know it.
+ * - `lost`: the disk has found that it is not the one on record for its node, and must ask to become a replacement.
+ * - `waiting`: the disk waits for the operator to admit it, as a replacement or as a new node.
+ * - `copying`: a replacement names the disk, which is still copying its data from the peers.
  */
 export type MemberState = (typeof memberStates)[number];
 

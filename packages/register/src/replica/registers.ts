@@ -115,7 +115,8 @@ export class Registers {
   }
 
   /**
-   * Adopts those of a peer's cells that this node is a replica of, and all sealed ones, which it may have to hand over.
+   * Adopts a peer's cells of the keys that this node is a replica of. Also adopts the cells that a change of layout is
+   * moving, because their new replicas may have to copy them from this node.
    */
   adoptAll(cells: readonly KeyedCell[], effects: Effects<RegisterProtocol>): void {
     for (const { key, cell } of cells) {

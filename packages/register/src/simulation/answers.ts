@@ -8,7 +8,7 @@ import type { ReadResult, RegisterResult } from '../protocol.js';
  * - `agreed`: a client read from the replicas directly, and their replies matched.
  * - `failed`: the request certainly had no effect. `unknown`: it failed, but may have had an effect.
  * - `applied`: a change of layout succeeded. `outvoted`: another change was chosen in its place.
- * - `finished`: a server opened a sealed layout by itself.
+ * - `finished`: a server took the last step of a change of layout by itself, without the operator's command.
  */
 export const registerAnswers = [
   'read',

@@ -70,12 +70,13 @@ function isSwapDetectable(swapped: Place, places: readonly Place[], cluster: Reg
   const { simulation } = cluster;
   const others = places.filter((place) => place !== swapped);
   if (cluster.isReplacing) return false;
-  // Former disks must not make up a majority of a replica set.
+  // Swapped disks must not make up a majority of the cluster's nodes.
   const maySwapAtOnce = places.length < 5 ? 1 : 2;
   if (others.filter((place) => simulation.disk(place).swapped).length >= maySwapAtOnce) return false;
   const isBackup = simulation.disk(swapped).cut;
   if (!isBackup) return true;
-  // A peer with an empty disk would welcome a backup, and then refuse the real disk.
+  // A peer with an empty disk cannot tell that the backup is outdated. That peer would accept the backup, and later
+  // refuse the node's own disk.
   if (others.some((place) => cluster.isRecovering(nodeAt(place)))) return false;
   const running = simulation.nodes.filter((place) => simulation.isUp(place) || simulation.isCrashed(place));
   return simulation.isKnownOutdated(swapped, [...places, ...running]);

@@ -24,7 +24,7 @@ export class DiskKeeper {
   readonly exchanges = new Map<NodeId, number>();
   readonly #cluster: Cluster;
   readonly #firstSets: readonly Replication[];
-  /** All replacements that any node has stored. */
+  /** The latest replacement of each node, among all that any node has stored. */
   readonly #replacements = new Configuration();
 
   /**
@@ -67,7 +67,10 @@ export class DiskKeeper {
     return this.#struck.has(node) && this.isRecovering(node);
   }
 
-  /** Whether the disk at this place has been a member, and another one has claimed its node's place. */
+  /**
+   * Whether the disk at this place is stored as a `member`, although another disk of its node has since replaced it by
+   * a claim, that is, without the operator (see `Replacement.isClaim`).
+   */
   isSuperseded(place: Place): boolean {
     const latest = this.#replacements.of(nodeAt(place));
     if (!latest?.isClaim || !this.#isMember(place) || latest.disk === this.#identityAt(place)) return false;
@@ -76,7 +79,7 @@ export class DiskKeeper {
     return this.#replacingDiskAt(place) !== latest.disk;
   }
 
-  /** The disk that has last taken its node's place, as far as the disk at this place knows. */
+  /** The disk that the node's latest replacement names, according to the records at this place. */
   #replacingDiskAt(place: Place): string | undefined {
     const record = this.#record(place, registerKeys.replacement(nodeAt(place)));
     return record?.kind === 'replacement' ? record.disk : undefined;

@@ -97,7 +97,10 @@ export class Healing {
     }
   }
 
-  /** The nodes that have yet to fill a disk, because a fault took theirs, or because they were missing when they were added. */
+  /**
+   * The nodes that have yet to fill a disk, because a fault or the operator took theirs, or because their disk was
+   * unknown when the latest layout was proposed.
+   */
   get #withoutDisk(): NodeId[] {
     const missing = this.#layouts?.latest.nodes.filter(({ disk }) => disk === undefined) ?? [];
     const hasChanged = this.#layouts !== undefined && numberOf(this.#layouts.latest) > 0;
@@ -188,8 +191,8 @@ export class Healing {
     // Exchange any disk that was rolled back or superseded. One that was superseded while it was linked would not stop
     // by itself, because its peers ignore it and do not refuse it.
     for (const node of this.#cluster.nodes) this.#disks.giveUp(node);
-    // Wait and check the disks again. A claim from a disk that was mounted temporarily may still be in flight, and
-    // supersede the disk that has just returned.
+    // Wait and check the disks again. A disk that was mounted temporarily may have asked to replace the node's own.
+    // That message may still be in flight, and supersede the disk that has just returned.
     this.#cluster.simulation.run({ for: 2000 });
     for (const node of this.#cluster.nodes) this.#disks.giveUp(node);
     const lost = this.#layouts ? this.#settleLayouts(this.#layouts) : this.heal();
@@ -231,8 +234,8 @@ export class Healing {
   }
 
   /**
-   * Reads each key whose replica set is settled and has a majority without the absent nodes. Writes it first, unless
-   * its writer is absent.
+   * Reads each key whose replica set has a majority without the absent nodes, and writes it first unless its writer is
+   * absent. If nodes are absent, the keys are skipped while a change of layout or a replacement is unfinished.
    */
   #demandService(absent: readonly NodeId[]): void {
     for (const key of this.#replication.keys()) {

@@ -1,5 +1,5 @@
 /**
- * Simulated registers: clients, faults and judgement, for tests and for the `synod simulate` command. Needs
+ * Simulated registers: clients, faults and checks, for tests and for the `synod simulate` command. Needs
  * `@synod/simulator` and `@synod/linearizability` beside this package.
  *
  * @packageDocumentation

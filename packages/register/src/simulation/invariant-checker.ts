@@ -7,7 +7,10 @@ import { isNewer, type Timestamp } from '../timestamp.js';
 interface Exceptions {
   /** The node runs on a disk that all its peers refuse, so nobody counts what it acknowledges. */
   readonly isRefused: () => boolean;
-  /** Another disk has claimed the node's place. This one answers only under a former configuration, which has no quorum left. */
+  /**
+   * Another disk has replaced the one on which the node runs. The replaced disk answers only under an outdated
+   * configuration id.
+   */
   readonly isSuperseded: () => boolean;
 }
 
@@ -43,7 +46,9 @@ export class InvariantChecker {
     };
   }
 
-  /** Forgets what the former disk at this place acknowledged, because it no longer counts. */
+  /**
+   * Forgets the writes that a node has acknowledged so far. Call this when it may rightly hold less, as on a new disk.
+   */
   forget(node: NodeId): void {
     for (const place of [...this.#vouched.keys()]) if (place.startsWith(`${node} `)) this.#vouched.delete(place);
   }

@@ -35,7 +35,7 @@ export class LayoutOperator {
   readonly #around: LayoutSurroundings;
   /** The chosen layouts, indexed by their numbers. */
   readonly #chosen: Layout[];
-  /** The latest layout that a command has seen open. */
+  /** The latest layout that a command has seen open, that is, with no keys still moving. At first it is layout 0. */
   #open: Layout;
   /**
    * The targets that may still be chosen. `after` is the number of the layout that a target was proposed to follow, or
@@ -103,7 +103,7 @@ export class LayoutOperator {
 
   /**
    * Checks that a layout which a node stores was proposed, and is the only one with its number. Returns whether its
-   * stage differs from the last one stored at this place.
+   * stage (see `stageOf`) differs from that of the last layout stored at this place.
    */
   stored(place: Place, layout: Layout): boolean {
     const isReadding = layout.nodes.some(({ version, gainsRole }) => version !== undefined && gainsRole);
@@ -152,7 +152,10 @@ export class LayoutOperator {
     return drawSets(this.#shape, this.#nodes, kept, random);
   }
 
-  /** Runs the command until it ends, or is killed after `forMs`. With `done`, it never sets `allowsMissing`. */
+  /**
+   * Starts a command that changes the layout to `sets`, and is killed if it still runs after `forMs`. `done` is called
+   * if the command succeeds. A command without `done` may, at random, run with `Target.allowsMissing`.
+   */
   apply(sets: Sets, forMs: number, random: Random, done?: (layout: Layout) => void): void {
     const [simulation, name] = [this.#around.simulation(), `file ${++this.#commands}`];
     const allowsMissing = !done && random() < impatientShare;

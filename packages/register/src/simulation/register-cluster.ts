@@ -156,7 +156,7 @@ export class RegisterCluster {
     return [...this.#replication.keys()];
   }
 
-  /** Starts a read at a node. Returns false, and does nothing, if the node is down. So do `write` and `delete`. */
+  /** Starts a read at a node. Like `write` and `delete`, returns false and sends no request if the node is down. */
   read(node: NodeId, key: string, done: (result: RegisterResult) => void = () => {}): boolean {
     const place = this.#moves.placeFor(node);
     if (!this.simulation.isUp(place)) return false;
@@ -238,7 +238,7 @@ export class RegisterCluster {
     this.#disks.strike(node);
   }
 
-  /** Whether the node keeps some keys, whichever change of layout is finished. */
+  /** Whether the node has keys in the current layout, and in each one that a pending change may lead to. */
   isSettled(node: NodeId): boolean {
     return (this.#layouts?.belongs(node) ?? 'all') === 'all';
   }
@@ -285,8 +285,8 @@ export class RegisterCluster {
 
   #noteReplacement(replacement: Replacement): void {
     const isNewDisk = this.#disks.stored(replacement);
-    // A disk that has claimed its place copies from only a majority, so it may lack an unfinished write that the former
-    // disk acknowledged.
+    // A disk that replaces a lost one by itself (`isClaim`) copies from only a majority, so it may lack an unfinished
+    // write that the former disk acknowledged.
     if (isNewDisk && replacement.isClaim) this.#checker.forget(replacement.node);
   }
 
@@ -295,9 +295,9 @@ export class RegisterCluster {
   }
 
   /**
-   * Gives a node a new disk. With `back` it runs at a spare place and the former disk may return, which works once for
-   * each node in `spares`. With `gone` it runs in the same place. The nodes in `by`, all by default, are asked in turn
-   * until it is done. Returns whether it could start.
+   * Gives a node a new disk. With `back`, the new disk runs at a spare place and the former disk may return. That needs
+   * a node in `spares` that was never replaced before. With `gone`, the new disk runs in the same place. The nodes in
+   * `by`, all by default, are asked in turn until the replacement is done. Returns whether it could start.
    */
   replace(node: NodeId, former: 'gone' | 'back', by = this.nodes): boolean {
     if (this.#moves.inProgress || !this.isSettled(node) || this.nodes.some((other) => this.isRecovering(other)))
@@ -340,7 +340,7 @@ export class RegisterCluster {
     return latest.nodes.every(isOpenAt) ? patternsIn(latest)(key) : undefined;
   }
 
-  /** The replicas of every set that holds keys, or may come to. */
+  /** The replicas of each set in the layouts that are active at some node, or may still become active. */
   get replicaSets(): (readonly NodeId[])[] {
     const sets = this.#layouts ? setsIn(...this.#layouts.possible) : [...this.#replication.values()];
     return sets.map(({ replicas }) => replicas);

@@ -6,8 +6,8 @@ import type { RegisterProtocol } from '../protocol.js';
 const bootstrapMs = 5_000;
 
 /**
- * Takes one group through its first start. In each stage a random part of its nodes runs, and the others are killed. Then
- * all run, and must come to have one cluster id.
+ * Bootstraps a group of nodes that shared keys connect. In each stage a random subset of the nodes runs, and the others
+ * are down. Then all run, and must end up with the same cluster id.
  */
 export function startInStages(
   simulation: Simulation<RegisterProtocol>,

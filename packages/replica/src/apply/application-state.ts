@@ -27,10 +27,9 @@ interface OpenBlock<Command> {
   readonly batches: readonly UnpackedBatch<Command>[];
   /** For each batch, the functions of its version. May be undefined for a notice, which is a batch without commands. */
   readonly readers: readonly (Reader<Command> | undefined)[];
-  /**
-   * `count` is the number of commands in the block. `repeats` holds the positions of those whose id was seen before.
-   */
+  /** The number of commands in the block. */
   readonly count: number;
+  /** The positions, within the block, of the commands that repeat a known id. */
   readonly repeats: ReadonlySet<number>;
 }
 
@@ -53,7 +52,7 @@ export class ApplicationState<Command> {
   /** The last block that was applied, or skipped as already included, and the index of its last command. */
   height = 0;
   index = 0;
-  /** The state included the blocks up to this height when the server started. */
+  /** The option `after`: the state already included the blocks up to this height when the server started. */
   readonly after: number;
   readonly results: Results = new Results();
   /** The height of the last block whose commands have added a result to `results` since this server started. */

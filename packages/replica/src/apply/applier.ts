@@ -35,7 +35,7 @@ const sliceBytes = 256 << 10;
  * - `snapshotting`: the application's `snapshot` is reading the state, which must not change meanwhile.
  * - `ended`: nothing more happens to the state.
  * - `broken`: the same, after a failure or in the middle of a restore. The state may hold a part of a block or of a
- *   snapshot, so no later server may go on from it.
+ *   snapshot, so it matches no height of the log, and `included` is undefined.
  */
 type Activity = 'notStarted' | 'applying' | 'yielding' | 'restoring' | 'snapshotting' | 'ended' | 'broken';
 
@@ -226,7 +226,8 @@ export class Applier<Command> implements Progress {
    */
   saveResults(done: () => void): void {
     const { isLive, comparer } = this.#parts.library;
-    // Do not store a state that is refused as diverged or has an undecided difference, because a peer could copy it.
+    // Take no snapshot if this server refuses to serve its diverged state, or if the servers' states differ and no
+    // majority has decided which is right. A peer could copy a wrong state from the snapshot.
     const isDisputed = comparer.whyDiverged !== undefined || comparer.hasOpenDifference;
     if (!isLive || !this.#isStateWhole || isDisputed) return done();
     this.#isHeadFinal = true;
@@ -317,7 +318,8 @@ export class Applier<Command> implements Progress {
   }
 
   /**
-   * The height of the next block to read. After a start with `after`, this skips ahead over blocks that nothing needs.
+   * The height of the next block to read. After a start with the option `after`, this may skip blocks that the state
+   * already includes (see `ApplicationState.knownUpTo`).
    */
   #nextHeight(last: number): number {
     const next = this.height + 1;

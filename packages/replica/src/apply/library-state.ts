@@ -25,7 +25,7 @@ export interface LibraryOwner extends NoticePort {
 /** The parts of a decoded batch that `LibraryState` needs. */
 type ReadBatch = Pick<Decoded<never>, 'version' | 'notice'> & { readonly batch: Batch };
 
-/** Passes each block to the versions and the comparison, and saves them. */
+/** Passes each block to `Versions` and `Comparer`, and saves the state of both. */
 export class LibraryState implements Host {
   /** The height of the last block that the library's state includes. */
   height: number;
@@ -49,8 +49,8 @@ export class LibraryState implements Host {
     this.height = saved?.height ?? 0;
     this.versions = new Versions(ports, machine, this, owner.peerVersions, saved?.versions);
     this.comparer = new Comparer(ports, machine, this, saved?.comparison);
-    // Store the new comparison with the first write. It lists the blocks in which this start may skip commands, and the
-    // next start must know them too.
+    // Store the comparer's state with the first write. The comparer has just noted the blocks that may have been
+    // applied before this start without a record of their outcomes, and the next start must know those blocks too.
     note.prepare({ library: this.saved });
   }
 
@@ -75,7 +75,10 @@ export class LibraryState implements Host {
     this.versions.end();
   }
 
-  /** Call this before a block is applied. At the end of each digest period, it saves the library's state. */
+  /**
+   * Call this before a block is applied. Saves the library's state if the block begins a new digest period, which
+   * happens about once a second (see `Periods`).
+   */
   beforeBlock(block: Block): void {
     if (block.height <= this.height) return;
     const hasPeriodEnded = this.comparer.beforeBlock(block);
@@ -105,8 +108,8 @@ export class LibraryState implements Host {
   }
 
   /**
-   * Called when `acceptChangedOutcomes` has replaced an outcome of the block at `height`. Retracts the evidence about
-   * the old outcomes, and saves that together with the new outcome.
+   * Called when `acceptChangedOutcomes` has replaced an outcome of the block at `height`. Withdraws the old outcomes
+   * from the comparison between servers, and saves that together with the new outcome.
    */
   acceptChange(height: number): void {
     this.comparer.acceptChange(height);
