@@ -20,7 +20,10 @@ export interface Position extends Partial<Readonly<Record<'index' | 'origin' | '
 
 /** The position that a replica passes to `apply`. */
 export interface FullPosition extends Position {
-  /** Numbers the commands of the log from 1. It is unique and increases; the repeat of an id leaves a gap. */
+  /**
+   * Numbers the commands of the log from 1. The number is unique and increases. A command that repeats the `id` of an
+   * earlier one is not applied, and leaves a gap.
+   */
   readonly index: number;
   /** The id of the server where the command was submitted. */
   readonly origin: NodeId;
@@ -59,14 +62,14 @@ export interface CallOptions {
 export interface SubmitOptions extends CallOptions {
   /**
    * Makes a retry safe: of all commands with this id only the first is applied, and the others get a copy of its
-   * result, on any server. A server that lacks the result, for example because it cannot be copied, rejects with
-   * `wasApplied`. The cluster remembers the last 100,000 ids. At most 256 characters. Default: no id, so a retry may
-   * apply the command twice.
+   * result, on any server. A server that lacks the result, for example because it cannot be copied, rejects with an
+   * error that has `wasApplied: true`. The cluster remembers the last 100,000 ids. At most 256 characters. Default: no
+   * id, so a retry may apply the command twice.
    */
   readonly id?: string | undefined;
   /**
-   * The oldest version that applies this command correctly, or null for the one without a version. If that version or a
-   * later one is active during a rolling deploy, the command is sent ahead of those that wait until this server's
+   * The oldest version that applies this command correctly, or null for the code that had no `version`. If that version
+   * or a later one is active during a rolling deploy, the command is sent ahead of those that wait until this server's
    * `version` is active. It may name a version that has since been dropped from `earlierVersions`. Default: this
    * server's `version`.
    */
@@ -74,9 +77,12 @@ export interface SubmitOptions extends CallOptions {
 }
 
 /**
- * The type of `apply`. A function that is written for it gets a `FullPosition`, the constraint of `Given`. A caller,
- * such as a test, gets the default of `Given`, and so needs to pass only a `Position`. It is a method, so that a
- * machine for one type of command is assignable to a machine for `unknown`.
+ * Declares the type of the option `apply`, whose `position` looks different from the two sides. An implementation sees
+ * a `FullPosition`, which is the constraint of `Given`. For a caller, `NoInfer` leaves `Given` at its default `any`, so
+ * a test may pass just `{ height, last }`.
+ *
+ * `apply` is declared as a method because TypeScript compares the parameters of methods bivariantly. That makes an
+ * `apply` for one type of command assignable to an `apply` for `unknown`.
  */
 interface Applying<Command, Result> {
   // oxlint-disable-next-line typescript/no-explicit-any -- only `any` meets the constraint and takes a `Position`
@@ -140,9 +146,9 @@ export interface ReplicaOptions<Command, Result>
    * that a restored snapshot covers or that repeat an id. It receives those since the last snapshot again after a
    * restart (see also `after`).
    *
-   * It must be deterministic and synchronous: no clock but `position.time`, no random numbers, no promise. On the server where the command
-   * was submitted, `submit` resolves to its return value or rejects with what it throws. After a throw, the next
-   * command is applied as usual. For a failure of this server alone, throw a `HaltError`.
+   * The function must be deterministic and synchronous: no clock but `position.time`, no random numbers, no promise. On
+   * the server where the command was submitted, `submit` resolves to its return value or rejects with what it throws.
+   * After a throw, the next command is applied as usual. For a failure of this server alone, throw a `HaltError`.
    *
    * If a command that first returned throws on replay, the start fails (see `acceptChangedOutcomes`). The reverse is
    * only logged, because `apply` may skip commands that a durable state already includes.
@@ -158,9 +164,9 @@ export interface ReplicaOptions<Command, Result>
   readonly snapshot?: () => Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   /**
    * Replaces the whole state with a snapshot: at a start, and when this server is far behind. The bytes are those that
-   * `snapshot` returned on any server, in other chunks. If it throws, the replica ends. If it takes more than a minute,
-   * the server warns. `stop` does not wait for it, so write a state on disk in one transaction or by a rename. Default:
-   * none. It is required with `snapshot`.
+   * `snapshot` returned on any server, but may be split into different chunks. If `restore` throws, the replica ends.
+   * If it takes more than a minute, the server warns. `stop` does not wait for it, so write a state on disk in one
+   * transaction or by a rename. Default: none. It is required with `snapshot`.
    */
   readonly restore?: (data: AsyncIterable<Uint8Array>) => void | Promise<void>;
   /**

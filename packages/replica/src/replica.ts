@@ -47,7 +47,7 @@ export interface ServerAdditions {
   readonly gauges: () => readonly Gauge[];
   /** @internal Why the state machine refuses writes although the server is ready. */
   readonly warning?: () => string | undefined;
-  /** The link version that a peer must speak to understand the state machine's log. */
+  /** The oldest version of the protocol between servers with which a peer understands the state machine's log. */
   readonly oldestLinkVersion: () => number | undefined;
 }
 
@@ -80,8 +80,8 @@ export interface NewServer {
  */
 export class Replica<Command, Result> {
   /**
-   * @internal The hooks of a package that builds on the replica. They are kept here, because an instance that rejoins
-   * gets a new server but keeps this object.
+   * @internal The hooks of a package that builds on the replica. They are kept here, because a replica with `discover`
+   * that is removed and rejoins gets a new server but keeps this object.
    */
   additions: ServerAdditions | undefined;
   readonly #driver: ReplicaDriver<Command, Result>;
@@ -255,9 +255,9 @@ export class Replica<Command, Result> {
   }
 
   /**
-   * Removes this server from the cluster, and stops it. An instance first hands its vote to a learner. Without one, the
-   * cluster has a voter less until another instance joins. The call waits for a learner for at most 20 seconds, or half
-   * of `timeoutMs` if that is less.
+   * Removes this server from the cluster, and stops it. An instance (a server with `discover`) first hands its vote to
+   * a learner. Without one, the cluster has a voter less until another instance joins. The call waits for a learner for
+   * at most 20 seconds, or half of `timeoutMs` if that is less.
    *
    * @throws {@link SynodError} as `removeServer` does. The server then keeps running.
    */
@@ -327,8 +327,8 @@ export class Replica<Command, Result> {
   /**
    * Stops this server, which remains a member of the cluster. It gives calls in flight a few seconds to finish, hands
    * the leadership over, and closes the connections and the store. New calls, and those that do not finish in time,
-   * reject with `unavailable`. The stop may also wait up to 20 seconds for an instance to hand over its vote, and as
-   * long for a last snapshot that keeps results for retries.
+   * reject with `unavailable`. The stop may also wait up to 20 seconds for a server with `discover` to hand over its
+   * vote, and as long for a last snapshot that keeps results for retries.
    */
   stop(): Promise<void> {
     return this.#host.stop();

@@ -2,7 +2,7 @@ import type { Context } from '@synod/paxos/multi';
 
 /**
  * Returns a warning for each option that has no effect, because the membership stored on this disk overrides it. The
- * options of an instance are not checked.
+ * options of an instance (a server with `discover`) are not checked.
  */
 export function overridden({ self, options, identity }: Context): string[] {
   const { founders, join, replacement } = options;

@@ -1,4 +1,5 @@
-// The life cycle of a `ReplicaNode`, which is one run of a server on one disk. `ReplicaDriver` takes it through these phases.
+// The life cycle of a `ReplicaNode`, which is one run of a server on one disk. `ReplicaDriver` takes it through these
+// phases. An *instance* is a server with the option `discover`.
 
 /**
  * - `recovered`: the log has been read from the disk, and the server is about to run. Calls are taken, and wait.
@@ -7,8 +8,8 @@
  * - `stopping`: new calls are refused, open ones get some time to finish, and the vote and the leadership are handed over.
  * - `rejoining`: the server of an instance has ended because it was removed, and another will follow on an empty disk. This node
  *   keeps the calls that it has not sent, and takes new ones, until the next node takes them over.
- * - `stopped`: it has ended after a stop.
- * - `ended`: it has ended without a stop. It has failed, or the next node has taken its place.
+ * - `stopped`: the node has ended after a stop.
+ * - `ended`: the node has ended without a stop. It has failed, or the next node has taken its place.
  */
 export type Phase = 'recovered' | 'replaying' | 'live' | 'stopping' | 'rejoining' | 'stopped' | 'ended';
 
@@ -28,7 +29,7 @@ export const successors: Readonly<Record<Phase, readonly Phase[]>> = {
   ended: [],
 };
 
-/** Whether the loop of the log no longer runs in this phase. */
+/** Whether the loop that runs the Multi-Paxos state machine has stopped in this phase. */
 export function hasLoopEnded(phase: Phase): boolean {
   return phase === 'rejoining' || phase === 'stopped' || phase === 'ended';
 }

@@ -1,4 +1,5 @@
-// Builds the messages that tell an operator why a replica cannot serve, and what to do about it.
+// Builds the messages that tell an operator why a replica cannot serve, and what to do about it. An *instance* is a
+// server with the option `discover`.
 import { compareNatural } from '@synod/kernel';
 import { isMajority, type Context, type MultiPaxos } from '@synod/paxos/multi';
 import type { ReplicaStatus } from '../status.js';
@@ -7,7 +8,7 @@ const noLeader = 'no leader with a majority is in reach';
 const recovery =
   'Only if most voters have lost their disks, use `synod recover` or `synod restore` (docs/operating/backups.md)';
 
-/** Why an instance is not ready. `discoveryProblem`: what was wrong when `discover` was last asked. */
+/** Explains why an instance is not ready. `discoveryProblem` is the problem of its last round of discovery, if any. */
 export function whyNotReady(log: MultiPaxos, hasMajority: boolean, discoveryProblem: string | undefined): string {
   const { whyNotFounded, context } = log;
   const { self, options, identity } = context;
@@ -55,7 +56,7 @@ export function whyNoMajority({ self, identity, linked }: Context): string {
   return `${noLeader}. Reconnect the absent voters, or start them on their disks: ${names}. ${recovery}`;
 }
 
-/** Warns of an instance that is the only voter, unless its options ask for that. */
+/** Returns a warning if this instance is the only voter, unless its option `voters` is 1. */
 export function soleVoterWarning(context: Context): string | undefined {
   const { self, options } = context;
   if (!options.instance || options.instance.voters === 1 || !isSoleVoter(context)) return undefined;
@@ -63,7 +64,7 @@ export function soleVoterWarning(context: Context): string | undefined {
   return `${self} is the only voter, so its writes are on one disk. ${advice}`;
 }
 
-/** Warns of an instance that stops with a vote which the other members need. */
+/** Returns a warning if this stopping instance still has a vote that other members need. */
 export function neededVoteWarning({ self, options, roles, identity }: Context): string | undefined {
   const stranded = options.instance ? roles.strandedByStop : [];
   if (stranded.length === 0) return undefined;

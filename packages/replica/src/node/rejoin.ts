@@ -1,4 +1,5 @@
-// Helpers for an instance that is removed and rejoins on an empty store. The real server and the simulator share them.
+// Helpers for an instance (a server with `discover`) that is removed and rejoins on an empty store. The real server and
+// the simulator share them.
 import { ByteWriter, SynodError } from '@synod/kernel';
 import { multiKeys, multiRecordCodec } from '@synod/paxos/multi';
 

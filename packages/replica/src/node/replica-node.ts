@@ -1,4 +1,6 @@
-// One run of a replica on one disk, without its server: the log's machine, the application's state, and the calls between them.
+// One run of a replica on one disk, without the storage and the network. The node connects the Multi-Paxos state
+// machine (the *log's machine*), the application's state, and the program's calls. An *instance* is a server with the
+// option `discover`.
 //
 // A command takes this way:
 //
@@ -48,7 +50,7 @@ export interface ReplicaNodeOptions<Command> extends Pick<StatusOwner, 'clock' |
    * Returns the reasons for which peers refuse links to this server. They are added to the error of a timed-out call.
    */
   readonly refusals?: () => string[];
-  /** Turns a refusal of the application's state into the error that the recovery throws. */
+  /** Converts {@link ReplicaNode.mismatch} into the error that the node's constructor throws. */
   readonly startError?: (error: SynodError) => Error;
   /** Called when a `submit` ends, unless it was refused at once. */
   readonly onSubmitted?: CallListener;
@@ -79,7 +81,8 @@ export function defineNode<Command, Result>(
   let node: ReplicaNode<Command, Result> | undefined;
   const logOptions: MultiOptions = {
     ...options.log,
-    // A server gets its vote once this height has caught up. Report 0 for a state that belongs to another log.
+    // A joining server gets its vote only once its state has caught up. Report 0 for a state that belongs to another
+    // log, so that it does not count as caught up.
     applied: () => (node!.mismatch ? 0 : node!.appliedHeight),
     storeNote: () => node!.storeNote,
     hasDiverged: () => node!.whyDiverged !== undefined,
@@ -111,7 +114,10 @@ export class ReplicaNode<Command, Result> {
   #term = 0;
   #mayServe: boolean;
 
-  /** Throws if the state that the application has brought is known not to belong to this log. */
+  /**
+   * Throws `config` if this disk already shows that the application's saved state, whose height is the option `after`,
+   * belongs to another log (see `Provenance`).
+   */
   constructor(log: MultiPaxos, options: ReplicaNodeOptions<Command>, owner: NodeOwner<Command, Result>) {
     const { clock, report, machine } = options;
     const { context } = log;
@@ -210,7 +216,10 @@ export class ReplicaNode<Command, Result> {
     return this.#applier.height >= (this.#log.context.identity.since ?? Infinity);
   }
 
-  /** False until an instance has caught up and taken any vacant vote. Calls wait for that. */
+  /**
+   * False until an instance has caught up, and has become a voter if the cluster lacks one. Calls other than
+   * `takeSnapshot` wait for that. Always true on a server without `discover`.
+   */
   get isReady(): boolean {
     return this.#log.isReady;
   }
@@ -374,7 +383,7 @@ export class ReplicaNode<Command, Result> {
     this.#invoke({ type: 'discovered', ids: hasFailed ? undefined : result, ...news });
   }
 
-  // The life cycle, in the order in which the driver calls it.
+  // The life cycle, from the recovery to the end.
 
   /** Reports the recovered versions and membership to the server, and warns of options that the disk overrides. */
   announceRecovery(): void {
@@ -393,7 +402,7 @@ export class ReplicaNode<Command, Result> {
   /** Brings the state up to what is on disk. `done` is not called if that fails, because the server then ends. */
   replay(done: () => void): void {
     this.#enter('replaying');
-    // The outcomes that the replay has recorded are written before the program can act on the state.
+    // The replay records which commands threw. Write that record before the program can act on the state.
     this.#applier.replay(() => this.#invoke({ type: 'flush' }, () => done()));
   }
 
@@ -453,7 +462,10 @@ export class ReplicaNode<Command, Result> {
     this.#invoke({ type: 'retire' }, () => done());
   }
 
-  /** Keeps the results of commands for a next start with `after`. `done` may never be called if `snapshot` hangs. */
+  /**
+   * Takes a last snapshot if a next start with `after` would otherwise lack the results of commands with an id. `done`
+   * may never be called if `snapshot` hangs.
+   */
   saveResults(done: () => void): void {
     const { after, snapshot } = this.#options.machine;
     if (after === undefined || !snapshot || this.#log.context.identity.end) return done();

@@ -1,4 +1,4 @@
-// Explains in the log why a replica's calls wait: an election, the lack of a majority, or catching up.
+// Explains in the event log why a replica's calls wait: an election, the lack of a majority, or catching up.
 import type { Time } from '@synod/kernel';
 import type { MultiPaxos } from '@synod/paxos/multi';
 import type { Ports } from '../ports/ports.js';
@@ -26,7 +26,10 @@ export class ServiceLog {
   readonly #owner: Owner;
   readonly #startedAt: Time;
   #hadMajority = false;
-  /** When the server lost its majority, and when it fell behind. Each is set only while that logged problem lasts. */
+  /**
+   * Since when the server has lacked a majority, and since when it has lagged. Each is set only while that logged
+   * problem lasts.
+   */
   #withoutMajoritySince: Time | undefined;
   #behindSince: Time | undefined;
   #seenLoss: Loss | undefined;
@@ -76,7 +79,8 @@ export class ServiceLog {
       return;
     }
     if (since !== undefined) return;
-    // A starting instance needs no `majority-awaited` warning, because it already logs `instance-not-ready`.
+    // A starting server with `discover` needs no `majority-awaited` warning, because it already logs
+    // `instance-not-ready`.
     const isInstance = this.#log.context.options.instance !== undefined;
     if (this.#hadMajority) {
       this.#withoutMajoritySince = clock.now();

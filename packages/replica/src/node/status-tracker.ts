@@ -1,6 +1,6 @@
-// Computes a replica's status from the log's machine and the applier. After a timer step, and after changes such as
-// those of a link, the leader or the members, it compares the status with the last one, and turns the differences into
-// events, log lines and counts.
+// Computes a replica's status from the Multi-Paxos state machine and the applier. After a timer step, and after changes
+// such as those of a link, the leader or the members, it compares the status with the last one, and turns the
+// differences into events, log lines and counts. An *instance* is a server with the option `discover`.
 import type { Input, Time } from '@synod/kernel';
 import { isMajority, type Config, type Head, type MultiPaxos, type MultiProtocol } from '@synod/paxos/multi';
 import type { LibraryState } from '../apply/library-state.js';
@@ -9,7 +9,7 @@ import type { ReplicaEventName, ReplicaStatus } from '../status.js';
 import { soleVoterWarning, whyNotReady } from './problems.js';
 import { maxReadyLag, ServiceLog } from './service-log.js';
 
-/** An instance's problem is logged when it has lasted this long. */
+/** The reason why an instance is not ready (`status.problem`) is logged when it has stayed the same for this long. */
 const problemMs = 3_000;
 
 /** The last block and the last command that the application's state includes. */
@@ -18,7 +18,7 @@ type Applied = Pick<ReplicaStatus, 'height' | 'index'>;
 export interface StatusOwner extends Pick<Ports, 'clock' | 'report'> {
   readonly isStopping: () => boolean;
   readonly hasEnded: () => boolean;
-  /** Whether the state that the application has brought belongs to another log. */
+  /** Whether the application's saved state (the option `after`) belongs to another log. */
   readonly isStateRefused: () => boolean;
   /** Called when the leader or the route to it changes, and when an instance becomes ready. */
   readonly onRoute: () => void;
@@ -38,7 +38,7 @@ export class StatusTracker {
   readonly counts = { rounds: 0, leaderChanges: 0, snapshots: 0 };
   /** The problem that the last round of discovery has met, if any. */
   discoveryProblem: string | undefined;
-  /** When the present problem is to be logged. */
+  /** When the present `status.problem` is to be logged. Infinity once it has been logged. */
   #problemDueAt: Time;
   #promised: Head['ballot'];
   #hasWarnedOfOneDisk = false;

@@ -7,7 +7,7 @@ import type { Context, MultiProtocol } from '@synod/paxos/multi';
  */
 export interface Ports {
   readonly clock: Clock;
-  /** A read-only view of the Multi-Paxos state. Every change goes through `invoke`. */
+  /** A read-only view of the Multi-Paxos state. To change that state, use `invoke`. */
   readonly context: {
     readonly self: Context['self'];
     readonly log: Readonly<Pick<Context['log'], 'head' | 'accepted' | 'applied' | 'block' | 'note'>>;

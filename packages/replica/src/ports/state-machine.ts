@@ -1,6 +1,9 @@
 import type { ExactOptions } from '../options.js';
 
-/** The application's state machine, as a replica drives it. It is the options of `startReplica`, without promises. */
+/**
+ * The application's state machine, as a replica drives it. Most fields are options of `startReplica`, but `restore`
+ * takes a callback instead of returning a promise.
+ */
 export interface StateMachine<Command> extends Pick<
   ExactOptions<Command, unknown>,
   | 'apply'
@@ -20,14 +23,14 @@ export interface StateMachine<Command> extends Pick<
   readonly restore?: ((chunks: Iterable<Uint8Array>, done: (failure?: { error: unknown }) => void) => void) | undefined;
   /** The size of a snapshot's chunks. Default 512 KiB. */
   readonly chunkBytes?: number;
-  /** Without `snapshotEvery`, the log grows by at least this much between snapshots. Default 4 MiB. */
+  /** Without `snapshotEvery`, the log grows by at least this much between automatic snapshots. Default 4 MiB. */
   readonly leastLogBytes?: number | undefined;
 }
 
 /** The functions that read the commands and snapshots of one version. */
 export type Reader<Command> = Pick<StateMachine<Command>, 'apply' | 'restore' | 'codec'>;
 
-/** What `apply` returned or threw. */
+/** The value that `apply` returned or threw. The result or error of any other call has the same form. */
 export interface Outcome {
   readonly threw: boolean;
   readonly value: unknown;

@@ -86,7 +86,7 @@ export function logApplication<Command, Result>(
   return {
     fingerprint: fingerprintOf(tagOf(version)),
     // Peers connect before this server has read the active version from its disk. Offer all earlier versions from the
-    // start, so that a peer on one of them is asked to wait, instead of being told that the versions differ.
+    // start, so that a peer on one of them is asked to wait, instead of being refused for a different version.
     alternativeFingerprints: options.earlierVersions?.map((earlier) => fingerprintOf(tagOf(earlier.version))),
     explainFingerprint(theirs, peer) {
       const theirVersion = /^replica-2, version (.*)$/s.exec(theirs)?.[1];
@@ -187,8 +187,9 @@ function link(config: Config, members: Instruments['members'], isInstance: boole
   if (config.members.length === 0) return; // a new disk does not know the members yet
   members.setPeers(config.members);
   for (const { id, since, disk, address, replaces } of config.members) {
-    // Tie a replaced member's id to its new disk. Instances are exempt: one may return under the same id with yet
-    // another disk, which the links would then refuse.
+    // After a `replace` change, tell the transport the member's new disk, so that it refuses the former disks under
+    // that id. Skip this with `discover` (`isInstance`): there a member may rejoin under the same id on yet another
+    // disk, which the transport must not refuse.
     if (replaces && !isInstance) members.setMember(id, { since, disk, address });
   }
 }

@@ -19,7 +19,10 @@ import { logApplication } from './log-application.js';
  */
 const retryMs = 1_000;
 
-/** Starts and stops the server of one replica. If an instance is removed, it starts another on an empty store. */
+/**
+ * Starts and stops the server of one replica. If the cluster removes a server with `discover`, this class normally
+ * starts another on an empty store.
+ */
 export class ReplicaServer<Command, Result> {
   readonly #options: ExactOptions<Command, Result>;
   readonly #checked: CheckedOptions;
@@ -122,7 +125,10 @@ function isEmpty(store: Storage): boolean {
   return record?.type !== 'log' || record.head.height === 0;
 }
 
-/** Whether the store records that its server had diverged, or knew of a difference that no majority had decided. */
+/**
+ * Whether the store records that its server had diverged, or knew of a difference between servers' states that no
+ * majority had decided.
+ */
 function recordsDoubt(store: Storage): boolean {
   const key = multiKeys.note(0);
   const bytes = store.get(key);

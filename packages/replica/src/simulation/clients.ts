@@ -37,7 +37,7 @@ export class Clients {
   readonly #distant: NodeId | undefined;
   #lastWord = 0;
 
-  /** `distant`: a node whose round trips may take longer than an election timeout, as under the fault `delay`. */
+  /** `distant`: a node with a slow link, whose round trips may take longer than an election timeout. */
   constructor(cluster: Cluster, history: History, programs: Programs, distant?: NodeId) {
     this.#programs = programs;
     this.#distant = distant;
@@ -45,7 +45,10 @@ export class Clients {
     this.#history = history;
   }
 
-  /** Submits a word at a running node. The argument of `done` says whether the command was answered. */
+  /**
+   * Submits a word, which is a command of {@link History}, at a running node. The argument of `done` says whether the
+   * command was answered.
+   */
   submit(node: NodeId, word: string, id: string | undefined, done: (isAnswered: boolean) => void = () => {}): void {
     const replica = this.#cluster.replica(node)!;
     const sufficientVersion = this.#programs.sufficientVersion(node, word, id);
@@ -71,8 +74,8 @@ export class Clients {
   }
 
   /**
-   * Checks after healing that each kind of call succeeds at those of the nodes that have not diverged, and that no call
-   * of a process that still runs is left open.
+   * Checks, after the faults have ended, that each kind of call succeeds at those of the nodes that have not diverged,
+   * and that no call of a process that still runs is left open.
    */
   callAll(nodes: readonly NodeId[], wait: Wait): void {
     const kinds: Record<string, (node: NodeId, done: (isAnswered: boolean) => void) => void> = {
@@ -88,8 +91,8 @@ export class Clients {
       // Retry until every serving node has answered, because a call may still fail shortly after the last fault.
       wait(`every member takes ${kind}`, () => {
         const isWaiting = (node: NodeId): boolean => this.#openCalls.some((open) => open.node === node);
-        // Skip the nodes that have diverged. That can still happen here, when a change of voters decides a dispute.
-        // `SimulatedCluster` checks separately that no healthy node gets this verdict.
+        // Skip the nodes that have diverged. That can still happen here, when a change of voters gives one of two
+        // differing states a majority. `SimulatedCluster` checks separately that no healthy node gets this verdict.
         const serving = nodes.filter((node) => this.#cluster.replica(node)?.whyDiverged === undefined);
         const due = serving.filter((node) => !served.has(node) && !isWaiting(node) && this.#cluster.replica(node));
         for (const node of due) call(node, (isAnswered) => isAnswered && served.add(node));

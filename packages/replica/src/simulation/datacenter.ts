@@ -46,8 +46,9 @@ interface Host extends Server {
 }
 
 /**
- * Simulates the networking of instances. Each runs the production discovery code, and two of them open a link only if
- * one dials the other's address, they run one version, and both discoveries accept it.
+ * Simulates the networking of instances, which are servers with the option `discover`. Each runs the production
+ * discovery code, and two of them open a link only if one dials the other's address, they run one version, and both
+ * discoveries accept it.
  */
 export class Datacenter implements Topology {
   readonly #options: DatacenterOptions;

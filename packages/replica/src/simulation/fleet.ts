@@ -15,8 +15,9 @@ export interface FleetOptions<Command> extends SimulatedClusterOptions<Command>,
 }
 
 /**
- * Simulates identical instances, and the platform that restarts them. It checks that only one cluster is bootstrapped,
- * that it shares no member with the `outsiders`, and that its voters become fewer only where the rules allow it.
+ * Simulates identical instances (servers with the option `discover`), and the platform that restarts them. It checks
+ * that only one cluster is bootstrapped, that it shares no member with the `outsiders`, and that its voters fall below
+ * the configured number only by a requested removal, or as `#checkShrinking` allows.
  */
 export class Fleet<Command, Result> {
   readonly cluster: SimulatedCluster<Command, Result>;

@@ -22,8 +22,9 @@ interface Extras {
 type Done = (isAnswered: boolean, error?: SynodError) => void;
 
 /**
- * The application of a simulated run, a list of words, and what its clients saw. It checks the guarantees: one order
- * and one position everywhere, each command at most once, definite failures without effect, and current reads.
+ * The application of a simulated run. Each command is a unique string, called a *word*, and the state is the list of
+ * applied words. This class also makes the clients' calls, and checks the guarantees: one order and one position
+ * everywhere, each command at most once, definite failures without effect, and current reads.
  */
 export class History {
   /** All words that any server has applied, in the order of the log. */
@@ -35,7 +36,8 @@ export class History {
   readonly #refused = new Set<string>();
   readonly #states = new Map<NodeId, { words: string[] }>();
   /**
-   * For each process, its last answered command without an id: the position in `words`, and the order of submission.
+   * For each `ReplicaNode`, its last answered command without an id: the place in `words`, counted from 1, and the
+   * order of submission. Commands with a `sufficientVersion` are tracked apart, in `#lastSufficient`.
    */
   readonly #last = new WeakMap<Replica, Turn>();
   readonly #lastSufficient = new WeakMap<Replica, Turn>();

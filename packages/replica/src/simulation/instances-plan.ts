@@ -1,4 +1,4 @@
-// Draws the schedules of the system `instances`.
+// Draws the schedules of the system `instances` (`instances-system.ts`), whose servers have the option `discover`.
 import type { NodeId } from '@synod/kernel';
 import { drawIndex, drawSchedule, seededRandom, withEnoughFaults } from '@synod/simulator';
 import type { OperationDraw, PlanOptions, Schedule, System, Timed } from '@synod/simulator';

@@ -94,8 +94,8 @@ class Run implements RunningSystem<Operation> {
   /** The nodes that have logged `link-other-history`, which means that they have met a server of another cluster. */
   readonly #reporters = new Set<NodeId>();
   /**
-   * The last node that lost its disk, and the height of the log a little later, when no leader can still give that disk
-   * a vote. No other node may lose its disk until the log has passed this height.
+   * The last node that lost its disk, and the height of the log's next block a little later, when no leader can still
+   * give that disk a vote. No other node may lose its disk until the log has passed this height.
    */
   #loss: { readonly node: NodeId; height: number } | undefined;
   /** How many scheduled operations have yet to run. `settle` waits for them, because some come after the last fault. */
@@ -345,7 +345,7 @@ class Run implements RunningSystem<Operation> {
 
   /**
    * Returns whether this node may lose its disk now, and if so records the loss. Only one disk is lost at a time, and
-   * that of another node only after the cluster has recovered from that.
+   * that of another node only after the cluster has recovered from that. A `leave` or a `spoil` counts as a loss too.
    */
   #takeLoss(node: NodeId): boolean {
     const { cluster, voters, started } = this.#fleet;

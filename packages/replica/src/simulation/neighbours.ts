@@ -1,4 +1,5 @@
-// Instances that share a network and a cluster's name with a simulated fleet, and must stay apart from it.
+// Instances (servers with `discover`) that share a network and a cluster's name with a simulated `Fleet`, and must stay
+// apart from it.
 import { invariant, type NodeId } from '@synod/kernel';
 import type { Reply } from '@synod/server/internal/discovery/model';
 import { blackHole } from './datacenter.js';
@@ -22,7 +23,7 @@ interface Surroundings {
 /**
  * Simulates a second deployment: a single-node store whose disk was copied, so that three hosts have it. Its `discover`
  * also lists addresses that belong to the fleet under test. Two copies may serve at once only if a discovery request
- * between them was lost.
+ * between them has timed out.
  */
 export class OtherDeployment {
   readonly #surroundings: Surroundings;

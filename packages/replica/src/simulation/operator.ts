@@ -86,7 +86,7 @@ export class Operator<Command> {
     return this.#change({ type: 'remove', id }, 'removed');
   }
 
-  /** Replaces a member with a new server on its spare node. The old process is left running, and is not told. */
+  /** Replaces a member with a new server on its spare node. The old process is left running. */
   replace(id: NodeId): boolean {
     const address = spareOf(id);
     const { simulation, head } = this.#cluster;
@@ -204,7 +204,10 @@ export function isOutdated(simulation: SimulationControls, node: NodeId): boolea
   return cut && (swapped || simulation.isUp(node) || simulation.isCrashed(node));
 }
 
-/** Whether the other nodes will refuse a disk that this fault rolls back. True if it rolls none back. */
+/**
+ * Whether the other nodes will refuse a disk that this fault rolls back. For a fault other than `lying-fsync`, this is
+ * true if the node's disk has lost no writes.
+ */
 export function isRollbackExposed(cluster: Disks, fault: Extract<Fault, { node: NodeId }>, others: NodeId[]): boolean {
   const [{ simulation }, { node }] = [cluster, fault];
   // Peers cannot stop a rolled-back disk that takes itself for the only voter: it serves until one of them reaches it.

@@ -23,10 +23,16 @@ export const programOperations = ['halt', 'spoil', 'deploy'] satisfies ProgramOp
 
 type Release = 1 | 2;
 
-/** Where the program keeps its state: in memory, or on disk with `after`, or on disk with an `apply` that skips. */
+/**
+ * Where the program keeps its state. With `after` and `skipping`, the state is on disk and survives a restart. The
+ * first passes its height as the option `after`, and in the second `apply` skips the commands that the state includes.
+ */
 const storages = ['memory', 'memory', 'after', 'skipping'] as const;
 
-/** The flags that a simulated state has in addition to its words. They are part of every snapshot. */
+/**
+ * The flags that a simulated state has in addition to its *words*, which are the commands that it has applied (see
+ * {@link History}). The flags are part of every snapshot.
+ */
 interface Condition {
   /** Whether the state differs from the right one, which shows in the digest and in the outcomes of some commands. */
   isWrong: boolean;
@@ -48,8 +54,9 @@ interface Process extends Condition {
 }
 
 /**
- * The suffix of the words that expose a wrong state: such a state throws for every word whose number is a multiple of
- * 5.
+ * The suffix of the commands that `settle` submits to expose a wrong state. A server with `isWrong` throws for a
+ * command that ends in a multiple of 5, as this suffix does. A healthy server returns a result for this suffix, so
+ * their outcomes differ.
  */
 const probe = 'probe5';
 
@@ -111,7 +118,7 @@ export class Programs {
     return undefined;
   }
 
-  /** Whether the word may have had to wait for a server of the old release. */
+  /** Whether only release 2 understands the word, which must therefore wait until version 2 is active. */
   isNew(word: string): boolean {
     return this.#newWords.has(word);
   }
@@ -235,7 +242,10 @@ export class Programs {
     }
   }
 
-  /** Checks these members after healing, and returns those that serve. */
+  /**
+   * Checks, after the faults have ended, that a deploy has finished and wrong states are reported. Returns the `nodes`
+   * that have not diverged.
+   */
   settle(nodes: readonly NodeId[], wait: Wait, submit: (node: NodeId, word: string) => void): NodeId[] {
     const cluster = this.#cluster();
     const findingOf = (node: NodeId): string | undefined => cluster.replica(node)?.status().divergence?.verdict;
@@ -253,7 +263,7 @@ export class Programs {
       submit(right, `${++probes}${probe}`);
       return false;
     });
-    // Verdicts that are on their way arrive within this time.
+    // Give the servers time to finish the comparisons of their states.
     cluster.simulation.run({ for: 5_000 });
     return nodes.filter((node) => findingOf(node) !== 'diverged');
   }
@@ -319,7 +329,10 @@ export class Programs {
   }
 }
 
-/** Half of the runs have halts, a third a wrong state, and a third a deploy, of which some steps are rolled back. */
+/**
+ * Draws halts for half of the runs, `spoil` operations for a third, and a deploy for a third. Some steps of a deploy
+ * are rolled back.
+ */
 export function drawProgramOperations({ random, nodes, scaled, moment }: OperationDraw): Timed<ProgramOperation>[] {
   const anyNode = (): NodeId => nodes[drawIndex(random, nodes.length)]!;
   const operations: Timed<ProgramOperation>[] = [];

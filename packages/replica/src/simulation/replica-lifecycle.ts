@@ -70,8 +70,8 @@ export const replicaLifecycle: System = lifecycleSystem<MultiProtocol>({
       },
       observer: (node) => drivers.get(node)!,
       write: (node, word, resolve) => {
-        // An error from `apply` counts as a successful write, because `apply` adds the word to the list before it
-        // throws.
+        // An error from `apply` counts as a successful write, because `apply` adds the command (`word`) to its state
+        // before it throws.
         const reject = (error: unknown): void => (error instanceof SynodError ? undefined : resolve());
         drivers.get(node)!.node.submit(word, { sufficientVersion: 1 }, { resolve, reject });
       },
@@ -89,7 +89,8 @@ export const replicaLifecycle: System = lifecycleSystem<MultiProtocol>({
 });
 
 /**
- * Whether the disk was just restored from a backup. As on a real server: it has a generation, but no cluster id yet.
+ * Whether the disk was just restored from a backup. As on a real server: it has the record that a restore writes (its
+ * generation), but no cluster id yet.
  */
 function isNewlyRestored(records: Records): boolean {
   return records.has(historyRecord.generationKey) && !records.has(historyRecord.key);

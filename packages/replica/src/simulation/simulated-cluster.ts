@@ -30,7 +30,10 @@ export interface SimulatedClusterOptions<Command> extends Pick<
 > {
   /** The initial members. Default: all nodes. A node's address is its id in the simulation. */
   readonly founders?: readonly NodeId[];
-  /** Creates the state machine for each new process. An instance that rejoins within its process keeps the old one. */
+  /**
+   * Creates the state machine for each new process. An instance (a server with `discover`) that is removed and rejoins
+   * within its process keeps the old one.
+   */
   readonly machine: (node: NodeId, clock: Clock, random: Random) => StateMachine<Command>;
   /** Called when a node has replayed its disk. The replica's `ended` resolves when the node goes down. */
   readonly onStarted?: ((node: NodeId, replica: Replica<Command, unknown>) => void) | undefined;
@@ -322,7 +325,8 @@ export class SimulatedCluster<Command, Result> {
   }
 
   /**
-   * The options with which a node starts. An admitted disk restarts as an initial member if it was one, or with `join`.
+   * The options with which a node starts. An admitted disk restarts as an initial member if it was one, and otherwise
+   * with `join`.
    */
   #placeOf(node: NodeId): Pick<MultiOptions, 'founders' | 'join' | 'replacement'> {
     const identity = this.simulation.disk(node).damaged ? undefined : this.stored(node, 'identity');
