@@ -48,8 +48,8 @@ const aTimeout = must(
 const needsDiscover: Rule = (_, { discover }) => (discover === undefined ? 'needs `discover`' : undefined);
 
 /**
- * The validation rules for the options that were added after the first release. They run in this order and an invalid
- * option is dropped, so each rule must come after the rules of the options that it depends on.
+ * The validation rules for options that were added after the first release, and that `usableOptions` may drop. The
+ * rules run in this order, so each rule must come after the rules of the options that it depends on.
  */
 const laterOptions = {
   restore: aFunction,
@@ -80,7 +80,7 @@ const laterOptions = {
 } satisfies Partial<Record<keyof Options, Rule>>;
 
 export interface CheckedOptions {
-  /** The cluster's name and initial members. For a server that joins, `servers` lists only that server. */
+  /** The cluster's name and initial members. With the option `join` or `discover`, `servers` lists only this server. */
   readonly cluster: Pick<Cluster, 'id' | 'servers'>;
   readonly quorumTimeoutMs: number;
   readonly instance?: NonNullable<MultiOptions['instance']> & { readonly discover: Discover };
@@ -178,7 +178,7 @@ function instanceOf(
 
 /**
  * Parses the option `discover`, which accepts the same address forms as a client's `endpoints`. A list with commas
- * becomes an array, so a string in the result is always a DNS name.
+ * becomes an array, so a string in the result is a single `host:port`, whose host will be looked up as a DNS name.
  */
 function normaliseDiscover(discover: unknown, hasTls: boolean): Discover {
   // An array that needs no change is not copied, because the program may keep it up to date.

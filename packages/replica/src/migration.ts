@@ -100,8 +100,8 @@ class Migration {
   }
 
   async run(): Promise<void> {
-    // Every old store with data has an identity record, which `#moveState` deletes last. So without one, nothing is
-    // left to convert.
+    // Every old store with data has an identity record, which `#moveState` deletes in the write that completes the
+    // conversion. So without one, nothing is left to convert.
     const identity = this.#old(paxosKeys.identity, 'identity');
     if (identity) {
       await this.#moveBlocks();
@@ -133,8 +133,8 @@ class Migration {
   }
 
   /**
-   * Converts one block's record of throws into a note. Returns the height up to which all blocks have their outcomes on
-   * record. Up to that height, a block in which nothing threw needs no note.
+   * Converts one block's record of throws into a note (see `apply/replay-check.ts`). Returns the height up to which all
+   * blocks have their outcomes on record. Up to that height, a block in which nothing threw needs no note.
    */
   #moveOutcomes(height: number): number {
     const { applied } = this.#log;
@@ -147,7 +147,10 @@ class Migration {
     return continues ? height : applied;
   }
 
-  /** Converts the acceptor's state and the identities in one write, which also removes the old identity. */
+  /**
+   * Converts the acceptor's state and the disk ids of this server and its peers in one write, which also deletes the
+   * old identity record.
+   */
   async #moveState(identity: OldRecord<'identity'>): Promise<void> {
     const { head } = this.#log;
     const accepted = this.#old(paxosKeys.accepted, 'accepted');

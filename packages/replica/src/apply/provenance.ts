@@ -1,8 +1,8 @@
 // Checks that the application's state and functions belong to this log.
 //
-// A state that claims more blocks than the whole log has comes from another cluster, or from before a backup was restored. And each command
-// must be applied by the version that its batch names, so that all servers switch at one height, whichever snapshot
-// they start from.
+// The option `after` gives the last block that the application's saved state includes. If the cluster's log is shorter,
+// that state comes from another cluster, or from before a backup was restored. Also, each command must be applied by
+// the version that its batch names, so that all servers switch at one height, whichever snapshot they start from.
 import { SynodError } from '@synod/kernel';
 import { tagOf, type VersionTag } from '../encoding/version-tag.js';
 import type { Ports } from '../ports/ports.js';
@@ -43,15 +43,15 @@ export class Provenance<Command> {
     }
   }
 
-  /** This store has no record of outcomes up to this height, because it first started with that value of `after`. */
+  /** The height up to which the option `after` skipped blocks before this store recorded which commands threw, or 0. */
   get unrecordedUpTo(): number {
     return this.#note.fields.skipped ?? 0;
   }
 
   /**
    * Returns the application's version for a command or a snapshot, given the version that is stored in it (`named`).
-   * Earlier releases of Synod stored none. Their data counts as the oldest version that the options listed when this
-   * store's metadata record was created.
+   * Releases of Synod up to 0.2.0 stored none. Their data counts as the oldest version that the options listed when
+   * this store's metadata record was created.
    */
   versionOf(named: VersionTag | undefined): VersionTag {
     return named === undefined ? (this.#note.fields.unnamed ?? null) : named;

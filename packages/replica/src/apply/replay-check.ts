@@ -23,7 +23,7 @@ type Throws = [place: number, message: string | null][];
 /**
  * The outcome that a command had when this server first applied it.
  *
- * - `isFirst`: this is the first time.
+ * - `isFirst`: the command is being applied for the first time now.
  * - `unknown`: it may have been applied before, but a crash has lost the record, or that was before this store existed.
  */
 type FirstOutcome =
@@ -38,7 +38,9 @@ const noneListed: ReadonlyMap<number, FirstOutcome> = new Map();
 export interface ReplayCheckOptions {
   /** The option `acceptChangedOutcomes`. */
   readonly acceptsChanges: boolean;
-  /** No outcomes are on record up to this height. */
+  /**
+   * The option `after` skipped the blocks up to this height, so a missing note there does not mean that nothing threw.
+   */
   readonly unrecordedUpTo: number;
   /** Called before a new outcome of a block replaces the recorded one. */
   readonly onAccepted: (height: number) => void;

@@ -40,7 +40,8 @@ export class Restorer<Command> {
   }
 
   /**
-   * Reads the prelude, and returns the function that begins the restore. Nothing may be applied from then until `onRestored`.
+   * Loads the results in the prelude into `state.results`, and returns the function that begins the restore. No block
+   * may be applied from the beginning of the restore until `onRestored`.
    *
    * @throws `SynodError` `config` if the options lack the functions for this snapshot.
    */
@@ -70,7 +71,8 @@ export class Restorer<Command> {
         } catch (error) {
           return this.#parts.onFailed(error as Error);
         }
-        // Unpin the snapshot. If the server was removed during the restore, this step also lets it stop.
+        // Unpin the snapshot. A server that was removed during the restore may have put off its stop
+        // (`MultiOptions.mayStop`), and this command also makes it check again.
         this.#ports.invoke({ type: 'pin', snapshot: undefined });
       });
     };
@@ -116,8 +118,8 @@ export class Restorer<Command> {
 
 /**
  * The height of the last block with commands that a snapshot includes. This is the height to compare with `after`:
- * `apply` sees only blocks with commands, while a snapshot is often taken a few blocks later, after the library's own
- * notices. Snapshots of earlier releases do not store this height, so their own is used.
+ * `apply` sees only blocks with commands, while a snapshot is often taken a few blocks later, after log entries of the
+ * library (`encoding/notices.ts`). If the snapshot does not store this height, its own is used.
  */
 function lastChangeOf({ head }: Manifest, { library }: Omit<Prelude, 'results'>): number {
   const height = library?.comparison.lastChange.height ?? 0;

@@ -1,5 +1,5 @@
 // Computes and remembers the outcomes of commands. The outcomes of the latest commands with an id are kept, so that a
-// repeat of such an id gets the same answer and is not applied again.
+// repeat of such an id is not applied again, and gets the first outcome if this server knows it.
 import { isNativeError } from 'node:util/types';
 import { Fifo, SynodError } from '@synod/kernel';
 import type { Decoded } from '../encoding/commands.js';
@@ -35,12 +35,13 @@ export function applyCommand<Command>(
 }
 
 /**
- * A copy of an outcome, in a form that is cheap to keep and to put into a snapshot. A string starts with its kind:
- * `s` a string, `v` a serialised result, `t` a thrown value, `e` the fields of a thrown error, `?` not known.
+ * A copy of an outcome, in a form that is cheap to keep and to put into a snapshot. A result that is a `Primitive`
+ * other than a string is kept as it is. Any other outcome becomes a string whose first character gives its kind: `s` a
+ * string, `v` a serialised result, `t` a thrown value, `e` the fields of a thrown error, `?` not known.
  */
 type Stored = Primitive;
 
-/** The first outcomes of the last commands with ids. It is part of the replicated state. */
+/** Maps each of the latest command ids to the outcome of the first command with that id. Snapshots include this map. */
 export class Results {
   #ids = new Fifo<string>();
   #stored = new Map<string, Stored>();

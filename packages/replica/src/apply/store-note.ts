@@ -6,7 +6,10 @@ import type { Ports } from '../ports/ports.js';
 export interface StoreNoteFields {
   /** The version of the commands and snapshots that name none, because an earlier release wrote them. */
   readonly unnamed?: VersionTag;
-  /** The option `after` at the store's first start. No outcomes are on record for the blocks up to that height. */
+  /**
+   * The option `after` when this record was created, if it was above 0 and the store had recorded no outcomes yet. The
+   * blocks up to that height were skipped, so it is unknown which of their commands first threw.
+   */
   readonly skipped?: number | undefined;
   /** A value of `after` that was found not to belong to this log. */
   readonly foreignAfter?: number | undefined;

@@ -1,7 +1,7 @@
 import { messageOf } from '../encoding/message-of.js';
 import type { Ports } from '../ports/ports.js';
 
-/** The minimum time between two log lines about throws. Throws in between are only counted. */
+/** The minimum time between two `apply-threw` log lines. Throws in between are only counted. */
 const quietMs = 1_000;
 
 /**

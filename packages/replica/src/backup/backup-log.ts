@@ -19,8 +19,9 @@ export interface Log extends Omit<MultiRecord<'log'>, 'type'>, Pick<MultiRecord<
 }
 
 /**
- * Returns a batch or watermark with its session set to 0. A session numbers the starts of a server, and the restored
- * disks count theirs from 1 again, so their new batches must not look older than those in the backup.
+ * Returns a batch, or a watermark (which identifies a server's last batch in the log), with its session set to 0. A
+ * session numbers the starts of a server, and the restored disks count theirs from 1 again, so their new batches must
+ * not look older than those in the backup.
  */
 export function inSession0<T extends { readonly session: number }>(old: T): T {
   return { ...old, session: 0 };
@@ -32,8 +33,9 @@ export function renewed(head: Head, config: Config): Head {
 }
 
 /**
- * Yields the blocks, their notes and the chunks of the snapshot, and throws `corrupt` if they are incomplete or do not
- * fit together. A last block that was only accepted is included, because a majority may have accepted it too.
+ * Yields the blocks, their notes (see `apply/replay-check.ts`) and the chunks of the snapshot, and throws `corrupt` if
+ * the blocks or chunks are incomplete or do not fit together. A last block that was only accepted is included, because
+ * a majority may have accepted it too.
  */
 export async function* recordsOf(log: Log): AsyncGenerator<[string, MultiRecord]> {
   const { image, head, accepted, first, current } = log;
@@ -83,7 +85,10 @@ function compareLength(a: Log, b: Log): number {
   return a.head.height - b.head.height || compareBallots(a.accepted ?? noBallot, b.accepted ?? noBallot);
 }
 
-/** The message that describes the divergence of this store's server, if the store holds a final verdict against it. */
+/**
+ * Describes how this store's server has diverged from its peers. Undefined unless the store holds a final verdict (see
+ * `comparison/comparison.ts`).
+ */
 export async function divergenceIn(log: Pick<Log, 'image'>): Promise<string | undefined> {
   const note = await storeNoteOf(log);
   const { verdict, isFinal } = note?.library?.comparison ?? {};

@@ -25,7 +25,10 @@ interface Replayed<Command> {
   restore(data: AsyncIterable<Uint8Array>): Promise<void>;
 }
 
-/** The oldest application version in the options of the store's first start. Undefined for releases up to 0.2.0. */
+/**
+ * Returns the oldest application version that the options listed when the longest log's metadata record (`StoreNote`)
+ * was created. Undefined if there is no such record, as in a store of release 0.2.0.
+ */
 export async function versionIn(images: readonly Image[]): Promise<VersionTag | undefined> {
   return (await storeNoteOf(await longestLog(images)))?.unnamed;
 }
@@ -83,7 +86,8 @@ export async function fillWithState(
       }
     }
   };
-  // The old comparison of states is left out: its digests would contradict the changed state.
+  // Write the library's part of the snapshot without the old `SavedLibraryState`, whose digests would contradict the
+  // changed state.
   await addAll([new Results().save(snapshot.version)]);
   const reserved = chunks;
   await addAll(snapshot.write());

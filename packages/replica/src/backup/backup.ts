@@ -70,7 +70,7 @@ export function planReplica(
   };
 }
 
-/** The voters as of the end of a store's log. A server that has yet to join knows none. */
+/** The voters as of a store's last committed block. The list may be empty for a server that has yet to join. */
 export async function votersIn(image: Image): Promise<string[]> {
   const { head } = await readLog(image);
   return head.config.members.filter(({ role }) => role === 'voter').map(({ id }) => id);

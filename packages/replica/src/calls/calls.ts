@@ -4,8 +4,8 @@
 // a command or a change of membership notes when it is handed to the log. If the call gives up before then, its failure
 // is definite. If it gives up later, its outcome is unknown.
 //
-// An open command is in one of four places: held for its version (`HeldCommands`), queued for a batch or sent in one
-// (`Submissions`), or applied, with an answer that waits for a write (`Answers`).
+// While its server runs, an open command is in one of four places: held for its version (`HeldCommands`), queued for a
+// batch or sent in one (`Submissions`), or applied, with an answer that waits for a write (`Answers`).
 import { Alarm, ChurnMap, invariant, SynodError, type Clock, type Time } from '@synod/kernel';
 import { checkSignal, invalid } from '@synod/kernel/internal/arguments';
 import { nothingDone, outcomeError, outcomes } from '@synod/kernel/internal/error-fields';
@@ -116,7 +116,10 @@ export class Calls {
     return call;
   }
 
-  /** Moves the open calls of a removed server here, with their deadlines and signals. Returns them, oldest first. */
+  /**
+   * Moves the open calls of `previous` here, with their deadlines and signals, when a replica that was removed from its
+   * cluster rejoins on an empty store. Returns them, oldest first.
+   */
   takeOver(previous: Calls): Call[] {
     // Expire overdue calls first, so that none is carried over and sent just because its timer is late.
     previous.#sweep();

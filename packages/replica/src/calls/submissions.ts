@@ -14,8 +14,8 @@ import type { Outcome } from '../ports/state-machine.js';
 import type { Call, Calls } from './calls.js';
 
 /**
- * A batch is full at `batchBytes`, where each command counts `commandOverhead` bytes more than its data. No further
- * batch is sent while `window` bytes are in flight.
+ * A batch is full at `batchBytes`, where each command counts `commandOverhead` bytes more than its data. JSON counts
+ * one byte per character. No further batch of commands is sent while `window` bytes are in flight.
  */
 const limits = { batchBytes: 512 << 10, commandOverhead: 16, window: 4 << 20 };
 
@@ -64,9 +64,10 @@ export class Submissions implements NoticePort {
   #isSyncing = false;
   #isScheduled = false;
   /**
-   * Set when an instance could not send, as when it had no leader. It may have been removed meanwhile, and may hear
-   * from the leader before it learns of that. Commands sent then would all fail with an unknown outcome. So they wait
-   * until a sync has succeeded, which the leader answers only for a member.
+   * Set when an instance (a server with the option `discover`) could not send, as when it had no leader. It may have
+   * been removed meanwhile, and may hear from the leader before it learns of that. Commands sent then would all fail
+   * with an unknown outcome. So they wait until a sync has succeeded, because the leader answers no sync of a removed
+   * disk.
    */
   #mayBeRemoved = false;
 
@@ -109,14 +110,16 @@ export class Submissions implements NoticePort {
     this.wake();
   }
 
-  /** Calls `then` once the state is current. */
+  /**
+   * Asks the leader for the height of the log, and calls `then` once the state includes it, if the call is still open.
+   */
   #sync(call: Call, then: () => void): void {
     call.onGiveUp = () => this.#syncs.delete(call);
     this.#syncs.set(call, then);
     this.wake();
   }
 
-  /** Syncs first, so that the change is judged by the current membership. */
+  /** Syncs first, so that the change is checked against the current membership. */
   #change(call: Call, change: Change): void {
     this.#sync(call, () => {
       const ticket = ++this.#lastTicket;
@@ -233,8 +236,8 @@ export class Submissions implements NoticePort {
 }
 
 /**
- * Marks a call as unsent, so that it is sent again after this instance has rejoined. That is safe: the log answers with
- * `removed` only if it knew of the removal before it got the request, so nothing has left this server.
+ * Marks a call as unsent, so that it is sent again after this removed server has rejoined. That is safe: the log
+ * answers with `removed` only if it knew of the removal before it got the request, so nothing has left this server.
  */
 function takeBack(call: Call): void {
   call.isSent = false;

@@ -30,8 +30,8 @@ import { DivergenceTracker } from './divergence-tracker.js';
 /** How long a server normally collects further evidence before it sends its next report. */
 const reportMs = 300;
 /**
- * No digest is taken at a block that is more than this much older than the head of the server's log. The other servers
- * have long dropped their digests of that height, so there would be nothing to compare.
+ * No digest is taken at a block that is more than this much older than the head of the server's log. Servers keep only
+ * their last few digests, so under steady load the peers have none of that height left to compare.
  */
 const behindMs = 10_000;
 
@@ -171,7 +171,7 @@ export class Comparer {
   /**
    * Moves the comparison forward to the height of a snapshot.
    *
-   * @param saved - The comparison that the snapshot holds. Undefined if an earlier release took the snapshot.
+   * @param saved - The comparison that the snapshot holds. Undefined if it holds none, as in releases up to 0.4.0.
    * @param isRestored - True if the snapshot has replaced the application's state, and false if the state already
    *   included it.
    */
@@ -180,8 +180,8 @@ export class Comparer {
     this.#periods.skipTo(saved?.lastChange);
     if (!isRestored) return before.skipTo(height);
     if (this.finding && saved?.disk !== this.#self.disk) this.#warnOfReplacement(height);
-    // A snapshot of a height that this server had applied before its start holds the very state that was judged. So
-    // keep the verdict, even if an earlier release took the snapshot and stored no comparison in it.
+    // A snapshot of a height that this server had applied before its start is assumed to hold this server's own state.
+    // So if that snapshot holds no comparison, keep any verdict against this server.
     const wasAppliedHere = height <= this.#startGap.from;
     const verdict = wasAppliedHere ? { verdict: before.verdict, isFinal: before.isFinal } : {};
     this.#comparison = new Comparison(this.#self, saved ?? { ...comparisonFrom(height), ...verdict });
@@ -200,8 +200,8 @@ export class Comparer {
     if (comparison.verdict && this.#host.hasLatestLog) comparison.confirmVerdict();
     const wasInDoubt = this.isInDoubt;
     this.#tracker.follow(comparison);
-    // Save every change of doubt. If this instance is removed, its next start must know whether its state may be wrong,
-    // so that it does not rejoin with that state.
+    // Save every change of `isInDoubt`. If this server is removed from the cluster, its next start must know whether
+    // its state may be wrong, so that it does not rejoin with that state.
     if (this.isInDoubt !== wasInDoubt) this.#host.save();
     this.#publishFinding();
     if (this.#host.hasLatestLog) this.#tracker.warnOfPeers(comparison);

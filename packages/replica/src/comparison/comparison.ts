@@ -174,7 +174,8 @@ export class Comparison {
 
   /**
    * Called when a replay with `acceptChangedOutcomes` has changed an outcome of the block at `height`. Drops a verdict
-   * about that block, and retracts all evidence up to `lastHeight`, the last block that the old code may have applied.
+   * whose range ends at that block, and retracts all evidence up to `lastHeight`, the last block that the old code may
+   * have applied.
    */
   acceptChange(height: number, lastHeight: number): void {
     if (this.verdict?.to === height) this.#dropVerdict();

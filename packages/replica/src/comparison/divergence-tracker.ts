@@ -1,4 +1,5 @@
 // Tracks whether this server agrees with its peers, is in dispute or has diverged, and logs that for the operator.
+// `comparison.ts` defines the terms, such as difference, verdict and retraction.
 import { invariant, type NodeId, type Time } from '@synod/kernel';
 import { checkTransition } from '@synod/kernel/internal/transitions';
 import type { Ports } from '../ports/ports.js';
@@ -6,7 +7,7 @@ import type { Divergence } from '../status.js';
 import type { Comparison } from './comparison.js';
 import { disputed, diverged } from './findings.js';
 
-/** A difference is a dispute if the other voters have not decided it within this time. */
+/** A server becomes `disputed` once it has been `differing` for this long. */
 const disputeMs = 3_000;
 
 /**
@@ -27,7 +28,7 @@ export type DivergenceState = 'agreeing' | 'differing' | 'disputed' | 'suspected
  * The states that may follow each one.
  *
  * - To `differing`: a report differs from this server's evidence, or names a dispute.
- * - `differing` to `disputed`: time has passed. There is no other way to a dispute, except that a restart remembers one.
+ * - `differing` to `disputed`: time has passed. A server that was `disputed` before a restart may also start as such.
  * - To `suspected` or `diverged`: a majority of the voters contradicts this server.
  * - From `differing` or `disputed` to `agreeing`: a majority has sided with this server, later digests are equal, or the member
  *   that differed has left, has admitted its divergence or has withdrawn its evidence. A retraction, or a snapshot that

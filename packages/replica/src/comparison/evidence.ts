@@ -50,7 +50,10 @@ export function above(evidence: Evidence, height: number): Evidence {
 /** The most gaps that the evidence lists. If there are more, the oldest two are merged into one that spans both. */
 const maxGaps = 8;
 
-/** Returns the evidence with `gap` added, merged with the last gap if they touch. Gaps must come in order of `from`. */
+/**
+ * Returns the evidence with `gap` added. A gap is a range of blocks in which `apply` may have skipped commands. If
+ * `gap.from` is not beyond the end of the last gap, the two are merged into one that spans both.
+ */
 export function withGap(evidence: Evidence, gap: Range): Evidence {
   if (gap.to <= gap.from) return evidence;
   const gaps = [...evidence.gaps];

@@ -21,7 +21,7 @@ export function disputed({ difference, servers }: Dispute): Divergence {
   return { verdict: 'disputed', ...heightsOf(difference), message };
 }
 
-/** The message for a removed instance that refuses to rejoin automatically, because its state may be wrong. */
+/** The message for a removed server with `discover` that refuses to rejoin, because its state may be wrong. */
 export function doubtAtRejoin(server: NodeId): string {
   const problem = `${server} does not join afresh, because the servers differed and its state may be the wrong one`;
   return `${problem}. Move its data directory and any saved state aside, and start it again (${manual})`;

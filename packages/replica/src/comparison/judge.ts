@@ -1,4 +1,5 @@
-// Decides from the reports in the log whether this server has diverged. `judge` is a pure function.
+// Decides from the reports in the log whether this server has diverged. `judge` is a pure function. `comparison.ts`
+// defines the terms, such as evidence, witness and verdict.
 //
 // A server has diverged only if a majority of the voters agree with each other and differ from it, and each of them has
 // computed its answer independently. Say that the state of S1 is wrong, and S2 restores a snapshot of S1. The two then
@@ -13,13 +14,13 @@ export interface JudgeInput {
   readonly self: NodeId;
   readonly version: VersionTag;
   readonly own: Evidence;
-  /** The servers that have a report in the log. This server is among them once it has reported. */
+  /** The servers whose latest report `Comparison` holds. This server may be among them. */
   readonly witnesses: readonly Witness[];
   /** The size of a majority of the present voters. */
   readonly quorum: number;
   /** Whether this server takes digests. */
   readonly hasDigests: boolean;
-  /** The last height at which a majority had this server's digest. */
+  /** The last height for which a majority of the voters reported the same digest as this server took, or 0. */
   readonly matchedAt: number;
 }
 
@@ -56,7 +57,7 @@ class Trial {
   readonly #witnesses: Map<NodeId, Witness>;
   #settledUpTo: number;
   #matchedAt: number;
-  /** The height of the first block whose outcomes no majority has agreed on. */
+  /** The lowest height at which this run has left a question about outcomes unsettled. */
   #firstOpen = Infinity;
 
   constructor(given: JudgeInput) {
@@ -129,7 +130,10 @@ class Trial {
     return kind === 'outcomes' ? outcomesAt(evidence, height) : digestAt(evidence, height, this.#case.version);
   }
 
-  /** Whether a voter has computed its answer itself, from a state that cannot be a copy of a wrong one. */
+  /**
+   * Whether an answer counts towards a verdict: a voter has computed it, and any state that the voter had copied before
+   * passes the checks below.
+   */
   #isIndependent({ witness, observation }: Answer, { height }: Question): boolean {
     const { isVoter, copiedUpTo } = witness.report;
     if (!isVoter || !observation.isComplete || height <= copiedUpTo) return false;

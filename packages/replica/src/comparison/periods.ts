@@ -4,9 +4,10 @@
 // second. The log is therefore divided into periods, by the times of its blocks, which all servers see alike. Only blocks with
 // commands count, because no other changes the state.
 //
-// Those times never go back. So after a leader whose clock was ahead, they stand still until the other clocks have reached them,
-// which may take years. Periods then end at heights that are multiples of a power of two. Each server picks that power by its own
-// rate of blocks, and even if two servers pick different ones, they share all multiples of the larger.
+// The times of blocks never go back. So after a leader whose clock was ahead, they stand still until the other clocks
+// have reached them, which may take years. Periods then end at heights that are multiples of a power of two. Each
+// server picks that power by its own rate of blocks, and even if two servers pick different ones, they share all
+// multiples of the larger.
 import type { Time } from '@synod/kernel';
 import type { Block } from '@synod/paxos/multi';
 import type { LastChange } from '../encoding/saved-library-state.js';
@@ -56,7 +57,7 @@ export class Periods {
     this.#changedAt = this.#clock.now();
   }
 
-  /** Continues from a snapshot. `lastChange` is undefined if an earlier release took the snapshot. */
+  /** Continues from a snapshot. `lastChange` is undefined if the snapshot holds no `SavedLibraryState`. */
   skipTo(lastChange: LastChange = { height: 0, time: 0 }): void {
     this.lastChange = lastChange;
     this.#beginning = undefined;

@@ -54,7 +54,7 @@ export interface Encoded {
 
 /** The commands of a batch. */
 export interface Decoded<Command> {
-  /** The application's version that is to apply the batch. Undefined if an earlier release of Synod wrote it. */
+  /** The application's version that is to apply the batch. Undefined if Synod 0.2.0 or older wrote it. */
   readonly version: VersionTag | undefined;
   /** The library's own log entry, such as a version switch. Only a batch without commands carries one. */
   readonly notice: Notice | undefined;
@@ -67,7 +67,8 @@ export interface Decoded<Command> {
 }
 
 /**
- * Encodes a command with the codec, or as JSON. Throws `SynodError` `invalid_argument` if that fails or is too large.
+ * Encodes a command with the codec, or as JSON. Throws `SynodError` `invalid_argument` if the encoding fails, or its
+ * result exceeds `maxCommandBytes`.
  */
 export function encodeCommand<Command>(command: Command, codec: Codec<Command> | undefined): Encoded['data'] {
   let data: unknown;
@@ -101,7 +102,7 @@ function withinLimit<T>(data: T, bytes: number): T {
 
 /**
  * Packs commands that are all JSON or all bytes: the number of ids, each with its place; whether they are JSON; and
- * then one JSON array, or the bytes of each command. The version comes last, where earlier releases ignore it.
+ * then one JSON array, or the bytes of each command. The version comes last, where release 0.2.0 ignores it.
  */
 export function packBatch(
   commands: readonly Encoded[],
@@ -142,7 +143,8 @@ export function unpackBatch<Command>({ count, data }: Batch): Decoded<Command> {
 
 function decodeWith<Command>(codec: Codec<Command>, bytes: Uint8Array): Command {
   try {
-    // Give the codec a copy of the bytes, because it may keep or change them, or read their whole underlying `buffer`.
+    // Copy the bytes unless the codec sets `decodesInPlace`, because a codec may keep or change them, or read their
+    // whole underlying `buffer`.
     return codec.decode(codec.decodesInPlace ? bytes : Uint8Array.prototype.slice.call(bytes));
   } catch (error) {
     throw haltForRefusedHeader(bytes, error) ?? error;

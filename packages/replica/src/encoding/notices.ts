@@ -14,11 +14,11 @@ export interface SwitchNotice {
   readonly type: 'switch';
   /** The version that was active when the switch was proposed. Absent if none was active yet. */
   readonly from?: VersionTag | undefined;
-  /** The versions that the new one succeeds. */
+  /** The versions that precede the new one, from the proposing server's option `earlierVersions`. */
   readonly earlier: readonly VersionTag[];
 }
 
-/** A server takes or keeps its place in the queue for snapshots, or leaves it. */
+/** A server takes or keeps its place in the queue for taking a snapshot (see `SnapshotTurns`), or leaves it. */
 export interface SnapshotNotice {
   readonly type: 'snapshot';
   readonly isWanted: boolean;

@@ -1,8 +1,8 @@
 // The prelude of a snapshot: the library's part, which comes before the application's bytes.
 //
-// Its bytes are those of version 15 of V8's serializer for a Map and two more values, none of which is an object. They are
-// written and read here, because a runtime's own serializer is no stable format: Bun has another one, and a newer V8 writes
-// a header that an older one refuses.
+// The prelude is a Map of primitives and two more primitives, in version 15 of V8's serialization format. The bytes are
+// written and read here, because a runtime's own serializer is no stable format: Bun has another one, and a newer V8
+// writes a header that an older one refuses.
 import { ByteWriter, SynodError } from '@synod/kernel';
 import type { SavedLibraryState } from './saved-library-state.js';
 import { portableHeader } from './serializer.js';
@@ -13,10 +13,9 @@ export type Primitive = number | boolean | bigint | null | undefined | string;
 export interface Prelude {
   /** The remembered results by the ids of their commands, oldest first. */
   readonly results: Map<string, Primitive>;
-  /**
-   * The application's version that wrote the snapshot. Snapshots of earlier releases lack `library`, or both fields.
-   */
+  /** The application's version that wrote the snapshot. Undefined if release 0.2.0 took it. */
   readonly version: VersionTag | undefined;
+  /** Undefined in the snapshots of releases up to 0.4.0, and in those that `fillWithState` makes from a backup. */
   readonly library: SavedLibraryState | undefined;
 }
 
@@ -41,8 +40,8 @@ const beyondAscii = /[\x80-\uffff]/;
 const beyondLatin1 = /[\u0100-\uffff]/;
 
 /**
- * Encodes the library's part of a snapshot. The version and the library's state come last, where earlier releases
- * ignore them.
+ * Encodes the library's part of a snapshot. The version and the library's state come last, so that a release which does
+ * not know them can ignore them.
  */
 export function writePrelude({ results, version, library }: Prelude): Uint8Array {
   const writer = new ByteWriter().raw(portableHeader);
@@ -101,7 +100,7 @@ function writeBigInt(writer: ByteWriter, value: bigint): void {
   writer.raw(magnitude);
 }
 
-/** Decodes the library's part of a snapshot. Throws `SynodError` `corrupt` if the bytes are malformed. */
+/** Decodes the library's part of a snapshot. Throws `SynodError` `corrupt` if its V8 encoding is malformed. */
 export function readPrelude(bytes: Uint8Array): Prelude {
   const reader = new PreludeReader(bytes);
   reader.skipHeader();

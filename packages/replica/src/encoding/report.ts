@@ -48,7 +48,7 @@ export interface Report extends Evidence {
   readonly retractedUpTo: number;
   /** Set if the sender has diverged: the blocks in which a majority has contradicted it. */
   readonly verdict?: Difference | undefined;
-  /** The sender differs from a member, and no majority says which of them is right. */
+  /** An undecided difference between the sender and a member. Set only once the sender is in the state `disputed`. */
   readonly dispute?: Difference | undefined;
 }
 

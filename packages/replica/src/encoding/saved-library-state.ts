@@ -10,7 +10,7 @@ export interface SavedLibraryState {
   readonly comparison: SavedComparer;
 }
 
-/** The versions that a log has had. */
+/** The application's active version, and a bounded list of the versions that are known to precede it. */
 export interface VersionHistory {
   /** The active version. Absent until the log has a command or a version switch. */
   readonly inForce?: VersionTag | undefined;
@@ -24,7 +24,7 @@ export type LastChange = Pick<Block, 'height' | 'time'>;
 export interface SavedComparison {
   readonly own: Evidence;
   readonly witnesses: readonly Witness[];
-  /** The last height at which a majority had this server's digest. */
+  /** The last height for which a majority of the voters reported the same digest as this server took, or 0. */
   readonly matchedAt: number;
   /** Evidence up to this height is void, because a server has changed outcomes with `acceptChangedOutcomes`. */
   readonly retractedUpTo: number;

@@ -1,4 +1,4 @@
-// Hosts a replica without ports or files, for the test cluster and for a store in memory.
+// Hosts a replica without ports or files, for the test cluster and for the in-memory key-value store.
 import { MemoryStorage, NodeLoop, SynodError, type MemoryNetwork } from '@synod/kernel';
 import type { MultiOptions, MultiProtocol } from '@synod/paxos/multi';
 import { restoreFrom } from '../apply/restore-from.js';

@@ -14,7 +14,7 @@ export const tuning = { heartbeatMs: 25, electionMs: 150, keptBlocks: 1 } as con
 
 const levels = ['debug', 'info', 'warn', 'error'] as const;
 
-/** Throws `SynodError` `config` if a logger is given and lacks a level. */
+/** Throws `SynodError` `config` if a logger is given and lacks the function for one of the `levels`. */
 export function checkLogger(logger: GivenLogger): void {
   if (logger === undefined || levels.every((level) => typeof logger?.[level] === 'function')) return;
   const given = inspect(logger, { breakLength: Infinity });

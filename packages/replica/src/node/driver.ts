@@ -9,10 +9,10 @@
 //
 // A stop: the host calls `beginStop` and `finishWork`, stops its loop, and calls `serverEnded`.
 //
-// A failure: the host calls `serverEnded` with the cause. If that is the removal of an instance, the driver normally
-// asks the host to `rejoin` (`#rejoinsAfter` has the exceptions), and the start begins again on an empty disk. The
-// application's state stays in memory, so the next node skips the blocks that it includes. The program keeps its
-// replica, and the calls that had not been sent go on.
+// A failure: the host calls `serverEnded` with the cause. If that is the removal of an *instance* (a server with the
+// option `discover`) from its cluster, the driver normally asks the host to `rejoin` (`#rejoinsAfter` has the
+// exceptions), and the start begins again on an empty disk. The application's state stays in memory, so the next node
+// skips the blocks that it includes. The program keeps its replica, and the calls that had not been sent go on.
 import { SynodError, type Input, type MachineDefinition, type Output } from '@synod/kernel';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import type { MultiProtocol } from '@synod/paxos/multi';
@@ -45,7 +45,7 @@ export interface ServerHost {
   onEnded?(error: Error | undefined): void;
 }
 
-/** Takes the nodes of one replica through their phases, one node after another. */
+/** Takes the nodes of one replica through their phases (see `phase.ts`), one node after another. */
 export class ReplicaDriver<Command, Result> {
   /** Receives the status events of the current node, and of any node that replaces it after a rejoin. */
   onChange: StatusOwner['onChange'] | undefined;
@@ -141,7 +141,10 @@ export class ReplicaDriver<Command, Result> {
     this.#resign(resignMs, undefined, stepDone);
   }
 
-  /** Hands over the vote, and removes this server from the cluster. A failure does not stop the server. */
+  /**
+   * Removes this server from the cluster. An instance first tries to hand over its vote. A failure does not stop the
+   * server.
+   */
   leave(options: CallOptions, settle: Settle<void>): void {
     const { node } = this;
     const { timeoutMs = Infinity, signal } = options;
@@ -158,7 +161,8 @@ export class ReplicaDriver<Command, Result> {
       settle.reject(error);
     };
     this.#isLeaving = true;
-    // Wait for a successor for at most half of the caller's time. The rest is for the removal, which works without one.
+    // Spend at most half of the caller's time on handing over the vote. The rest is for the removal, which is requested
+    // even if no server has taken the vote.
     this.#resign(Math.min(resignMs, timeoutMs / 2), signal, () => {
       try {
         const remaining = afterSpending(options, node.clock.now() - startedAt);
@@ -170,8 +174,8 @@ export class ReplicaDriver<Command, Result> {
   }
 
   /**
-   * Tells the node that its loop has stopped, which ends its open calls or keeps them for a rejoin. A host calls this
-   * before it closes its other resources, so that callers need not wait for that.
+   * Tells the node that its loop has stopped, which ends its open calls or keeps them for a rejoin. A host may call
+   * this before it closes its other resources, so that callers need not wait for that.
    */
   loopEnded(cause?: Error): void {
     const node = this.#node;
