@@ -9,10 +9,12 @@ import { createRequire } from 'node:module';
  */
 const ts = createRequire(import.meta.url)('typescript');
 
-/** These stay, because other declarations pick them by name. pack-root.test.mjs finds one that is missing here. */
+/** These stay, because other declarations pick them by name. The tests in e2e/compatibility find one that is missing here. */
 const pickedMembers = [
+  'Application.mayHaveOtherId',
   'Context.roles',
   'GrpcHostOptions.isSocket',
+  'Machine.useIdSource',
   'PeerLinks.histories',
   'PeerLinks.refusalOf',
   'RegisterConnection.changeLayout',
