@@ -150,7 +150,9 @@ describe('a server of the ledger', () => {
     const { code, stderr } = await runMain('cluster', 'replace', 'S3', address, '--timeout', '10');
     const cause = `S2 does not answer at ${cluster.servers[1]!.address}`;
     expect(stderr).toContain(`waiting for a majority to accept the new S3; ${cause}\n`);
-    expect(stderr).toContain(`no majority has accepted the new S3 in time: ${cause}. Start`);
+    expect(stderr).toContain(
+      `no majority has accepted the new S3 in time: ${cause}. Follow what \`synod status\` says`,
+    );
     expect(code).toBe(exitCodes.unknown);
 
     await start('S2', { dataDirectory: join(folder, 'S2-new'), replacement: true });
