@@ -26,8 +26,9 @@ interface Wait {
 }
 
 /**
- * Warns when a client's waits cannot reach a working store. A wait cannot tell an outage from a busy lock or a quiet
- * key, so while a wait is registered, this class probes the store with a periodic linearizable read.
+ * Warns when a client's waits, such as watches, registrations and waits for locks, cannot reach a working store. A wait
+ * cannot tell an outage from a busy lock or a quiet key, so while one is open, this class probes the store with a
+ * periodic linearizable read.
  */
 export class OutageWarner {
   readonly #backend: Backend;

@@ -17,8 +17,9 @@ import { follow, LazyController } from '../../common/signals.js';
 /** The holder gives up after this share of the TTL. The rest covers clocks that differ in speed, and late timers. */
 const trustedShare = 0.9;
 /**
- * A renewal takes some turns of the event loop, so a busy process must begin earlier. From `from` after a renewal, a timer
- * runs at intervals of `every`. If it is more than `late` behind, the next renewal is sent at once. All are shares of the TTL.
+ * A renewal takes several turns of the event loop, so a busy process must send it earlier. A timer first fires `from`
+ * after a renewal, and then at intervals of `every`. If it fires more than `late` behind schedule, the next renewal is
+ * sent at once. The three values are shares of the TTL.
  */
 const busyCheck = { from: 1 / 7, every: 1 / 20, late: 1 / 40 };
 /**

@@ -23,7 +23,7 @@ interface SpareContext extends GrantContext {
   readonly draining: AbortSignal;
 }
 
-/** The spare leases of one TTL. It exists for as long as locks with that TTL are released now and then. */
+/** The spare leases of one TTL. The release of a lock creates the stock, and `#sweep` drops it when it is unused. */
 interface Stock {
   /** The unused leases, oldest first. The newest is used first, so that surplus ones age and are revoked. */
   readonly grants: Grant[];

@@ -43,14 +43,17 @@ export type Task<T> = (held: Holding) => T | PromiseLike<T>;
 /** Is consulted and notified when a task still runs long after its signal has fired. */
 export interface StuckObserver {
   /**
-   * Whether to leave out the report that the task is stuck. Asked again if the task is later told to stop for another
-   * reason.
+   * Whether to leave out the report that the task is stuck. Asked again if the task later gets another reason to stop,
+   * such as the loss of its lease.
    */
   isExcused(): boolean;
   stuck(): void;
 }
 
-/** One place in the queue of a lock, with a lease that serves nothing else. Its create revision is its fencing token. */
+/**
+ * One place in the queue of a lock: a key, and a lease that serves nothing else. The key's create revision is the
+ * fencing token.
+ */
 export class Contender {
   /** Whether this contender has had to wait behind another one. */
   wasBlocked = false;
@@ -68,10 +71,7 @@ export class Contender {
   #wait: AbortController | undefined;
   /** Tells the task to stop. */
   readonly #controller = new LazyController(() => this.isLost);
-  /**
-   * Starts the timer that reports a stuck task. Set while a task of the program runs that has not been reported as
-   * stuck.
-   */
+  /** Starts the timer that reports a stuck task. Set while `supervise` runs a task that has not been reported yet. */
   #onSignal: (() => void) | undefined;
   /** The caller's signal has fired, or the client has closed. */
   #isToldToStop = false;
@@ -91,7 +91,10 @@ export class Contender {
     this.#followsRelease = context.spareLeases.isInDemand(this.#ttl);
   }
 
-  /** Whether the lease has ended or has missed its deadline. Like the task's signal, this never resets. */
+  /**
+   * Whether the lease has ended or has missed its deadline, or the key was seen to be gone. Like the task's signal,
+   * this never resets.
+   */
   get isLost(): boolean {
     return this.#lease.isLost;
   }

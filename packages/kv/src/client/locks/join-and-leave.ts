@@ -1,5 +1,6 @@
-// How a contender joins and leaves the queue of a lock. On Synod each is one command. On etcd, and in a cluster that has
-// a server of 0.4.0 or earlier, each is a few of etcd's requests, which are sent at once so that they share a commit.
+// How a contender joins and leaves the queue of a lock. Each is one command if the store is known to support Synod's
+// lock calls. Otherwise, as on etcd or in a cluster with a server of 0.4.0 or earlier, the client uses etcd's requests,
+// and sends them concurrently so that they can share a commit.
 import { EtcdError, hasCode, ignoring, notOffered } from '../../protocol/errors.js';
 import { contenderKeyOf, type JoinRequest, type JoinResponse } from '../../protocol/lock-calls.js';
 import type { LeaveRequest, LeaveResponse } from '../../protocol/lock-calls.js';
@@ -24,8 +25,8 @@ export async function join(backend: Backend, request: JoinRequest, signal: Abort
 }
 
 /**
- * Tries once to leave the queue of a lock. With a `spareTtl`, it also asks for a spare lease, which goes to the
- * client's stock.
+ * Tries once to leave the queue of a lock. If `spareTtl` is above 0, it also asks for a new lease, which `SpareLeases`
+ * keeps for a later lock of this client.
  */
 export async function leave(context: ClientContext, request: LeaveRequest, limits: Limits): Promise<void> {
   const { backend, spareLeases } = context;

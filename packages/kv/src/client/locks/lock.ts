@@ -25,8 +25,8 @@ export async function lock<T>(context: ClientContext, name: string, task: Task<T
     const holder = await acquire(context, name, options, context.attempts.locksEnd);
     const outcome = await runTask(holder, `the task of the lock ${name}`, task);
     if ('lost' in outcome) throw outcome.lost;
-    // A task that stops early for the close returns as if it had done its work. If a job's task has called this `lock`,
-    // its attempt must not count as done.
+    // A task that stops early because the client closes may return as if it had done its work. If a job's task has
+    // called this `lock`, that attempt of the job must not count as done.
     const mayBeCutShort = context.closing.aborted && holder.isSignalObserved;
     if (mayBeCutShort) context.attempts.callFailed(context.closing.reason);
     return outcome.value;
@@ -58,9 +58,10 @@ export function checkWait(task: unknown, { signal, timeoutMs = Infinity }: CallO
 }
 
 /**
- * Queues until it holds the lock. It queues again after losing its lease, and within a given time limit after an outage.
+ * Waits for the lock, and resolves to the contender that holds it. Queues again after a lost lease, and also after an
+ * outage if the caller has given a `timeoutMs` above 0. The rules are in `wait-verdicts.ts`.
  *
- * @param closed - Ends the wait with its reason, when the closing client gives no more locks of this kind.
+ * @param closed - Fires when the closing client stops serving this caller. The wait then rejects with its reason.
  */
 export async function acquire(
   context: ClientContext,
@@ -207,8 +208,9 @@ function valueOf({ value }: LockOptions): Buffer {
 }
 
 /**
- * Whether the embedded server was removed while a write was in flight. An instance then rejoins the cluster by itself,
- * and the wait goes on with a new lease. Whatever the write has left ends with the old one.
+ * Whether the embedded server was removed from its cluster while a write was in flight. A server that uses the option
+ * `discover` then rejoins by itself, and the wait goes on with a new lease. If the write has put a key, that key is
+ * deleted with the old lease.
  */
 function isCutOffByRemoval(error: unknown): boolean {
   return isTransient(error) && !error.definite && hasCode(error.cause, 'removed');

@@ -80,7 +80,10 @@ export class QueueReader {
     }
   }
 
-  /** Passes on the events below the name, from the view's revision on, until `take` returns true or there is a gap. */
+  /**
+   * Passes the events below the lock's name to `take`, from the view's revision on. Resolves when `take` returns true,
+   * the signal fires, or events may have been missed.
+   */
   follow(view: QueueView, signal: AbortSignal, take: (events: readonly Event[]) => boolean): Promise<void> {
     return untilEvents(this.#backend, keysBelow(this.#name), view.revision, signal, take);
   }

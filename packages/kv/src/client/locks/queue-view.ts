@@ -31,9 +31,10 @@ export interface QueueListing {
 }
 
 /**
- * The front of a lock's queue, as one read and the gapless events after it show it. A contender holds the lock once the
- * older ones are fewer than its own permits and than those of each of them. No older key can appear, so it goes on
- * holding, and each event costs the same however long the queue is.
+ * The front of a lock's queue, built from one read and the gapless events after it. A contender's `permits` is the most
+ * holders that it allows, itself included. It holds the lock once the number of older contenders is below both its own
+ * `permits` and the smallest of theirs. No older key can appear, so a holder need not be checked again, and an event
+ * needs no search through the queue.
  */
 export class QueueView {
   readonly isWhole: boolean;
@@ -44,7 +45,7 @@ export class QueueView {
    */
   readonly offLease = new Map<string, bigint>();
   readonly #name: string;
-  /** The contenders that hold the lock, and below those that wait. Both are by key, oldest first. */
+  /** The contenders that hold the lock, by key and oldest first. `#waiters` has the others in the same form. */
   readonly #holders = new Map<string, Place>();
   readonly #waiters = new Map<string, Place>();
   /** For each value of `permits`, the number of current holders that have it. */

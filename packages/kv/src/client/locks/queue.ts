@@ -1,5 +1,6 @@
 // The queue of a lock, in the form that etcdctl uses: each contender puts the key `NAME/LEASE` under its lease, and the
-// create revisions give the order. A contender that admits others says how many at the start of its value.
+// create revisions give the order. A contender that shares the lock begins its value with its *permits*: the most
+// holders that it allows, itself included.
 import { isText } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Entry, WatchEvent } from '../../protocol/api.js';
@@ -92,8 +93,8 @@ export async function holdersOf(backend: Backend, name: string, most: number, op
 }
 
 /**
- * Returns a function that turns changes into the oldest contender, whenever that or its value has changed. Its first
- * call gets the current keys.
+ * Returns a function that takes the watch events of a queue, and returns the oldest contender each time that it is
+ * replaced or its key is written. Undefined stands for an empty queue. The first call must pass the current keys.
  */
 export function leaders(name: string): (changes: readonly WatchEvent[]) => (Entry | undefined)[] {
   const queue = new Map<string, Entry>();

@@ -6,12 +6,13 @@ interface Counted {
 }
 
 /**
- * The attempts of jobs and of `runOnce` whose tasks run on one client. It decides until when a closing client gives locks.
+ * Tracks the attempts of jobs and of `runOnce` whose tasks run on one client, and decides when a closing client stops
+ * granting locks.
  *
- * A task may call `lock` or `runOnce` for a part of its work, and go on if that fails. A refusal would then leave a run done with
- * a part of its work missing. The client cannot tell a task's calls from the rest of the program's, so it serves all of
- * them while a task from before the close runs and the grace period lasts. It holds a later refusal of such a call
- * against every task that still runs.
+ * A task may call `lock` or `runOnce` for a part of its work, and go on if that call fails. A refusal could then leave
+ * the run marked as done with that part missing. The client cannot tell a task's calls from the rest of the program's,
+ * so it serves all such calls while a task from before the close runs and the grace period (`graceMs`) lasts. A later
+ * refusal is reported to every attempt that still runs, because any of their tasks may have made the call.
  */
 export class RunningAttempts {
   readonly #draining: AbortSignal;
@@ -43,8 +44,8 @@ export class RunningAttempts {
   }
 
   /**
-   * Reports that a call which needs a lease has failed or was cut short. If `locksEnd` has fired, the close is taken to
-   * be the cause, and every running attempt is notified.
+   * Reports that a call of `lock`, `runOnce`, `lease` or `register` has failed or was cut short. If `locksEnd` has
+   * fired, the close is taken to be the cause, and every running attempt is notified.
    */
   callFailed(error: unknown): void {
     if (!this.locksEnd.aborted) return;

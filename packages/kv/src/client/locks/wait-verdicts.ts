@@ -15,8 +15,8 @@ export interface RequeueFacts {
    */
   readonly waitsThroughOutages: boolean;
   /**
-   * The embedded server was removed while a write was in flight. An instance rejoins the cluster by itself, so the wait
-   * can go on.
+   * A write has failed because the server embedded in this process was removed from its cluster. A server that uses the
+   * option `discover` rejoins by itself (docs/operating/instances.md), so the caller can queue again.
    */
   readonly isCutOffByRemoval: boolean;
 }
@@ -27,10 +27,10 @@ export type NextStep = 'queueAfterLoss' | 'queueAfterOutage' | 'giveUp';
 export interface GiveUpFacts {
   readonly isClientClosing: boolean;
   readonly isCancelled: boolean;
-  /** The caller has given `timeoutMs: 0`, and has found another contender ahead. */
+  /** The caller has given `timeoutMs: 0`, and has found the lock busy. */
   readonly isTurnedAway: boolean;
   readonly isOver: boolean;
-  /** Another contender was seen ahead of the caller's. */
+  /** The lock was seen to be busy while the caller's latest contender waited for it. */
   readonly wasBlocked: boolean;
   /**
    * The store has confirmed that the contender has left, or the contender had no lease to revoke. Otherwise the client

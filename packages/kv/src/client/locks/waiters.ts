@@ -17,8 +17,8 @@ const timing = {
    */
   idleMs: 1_000,
   /**
-   * A followed view is read again after this time. A watch that resumes on etcd can miss a delete at the compacted
-   * revision.
+   * A queue that is watched as a whole is read again after this time, because a watch that resumes on etcd can miss a
+   * delete at the compacted revision.
    */
   viewMs: 60_000,
 };
@@ -53,8 +53,9 @@ export class LockQueues {
   }
 
   /**
-   * Sends a contender's key once its lease is granted, and after those that this client has begun earlier. Otherwise one
-   * with a spare lease, which has no `granted`, would overtake them.
+   * Calls `send` once the contender's lease is `granted`, and this client's earlier contenders for the lock have sent
+   * their keys or given up. Otherwise a contender that already has a lease, and passes no `granted`, would overtake
+   * them.
    */
   async sendInOrder<T>(
     name: string,

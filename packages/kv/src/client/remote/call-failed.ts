@@ -4,10 +4,11 @@ import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import type { Method } from '../../protocol/protocol.js';
 
 /**
- * The error of a call that is given up. It states the outcome of all attempts, in place of that of the one in `cause`.
+ * Builds the error of a call that is given up. `cause` is the failure to report, and `definite` says whether all
+ * attempts of the call have certainly had no effect.
  *
- * @param stated - The error with which a server has answered an earlier attempt. That says more than a dead endpoint or
- * the deadline does.
+ * @param stated - The error with which a server has answered an earlier attempt. The message names it first, because it
+ * explains more than a dead endpoint or a timeout does.
  */
 export function callFailed(method: Method, cause: SynodError, definite: boolean, stated?: SynodError): SynodError {
   const last = withoutOutcome(cause);

@@ -12,8 +12,8 @@ import { renewSingly } from './renewal-stream.js';
 export type CallKind = 'reads' | 'writes' | 'renewals';
 
 /**
- * How calls travel: on one stream, alone beside the streams, or by etcd's methods to a server without batches. Calls that
- * take different ways can overtake each other.
+ * The route of a call: a batch stream, a unary gRPC call because it cannot be batched (represented by the call itself),
+ * or `'etcd'` for the unary calls to a server without batches. Calls on different routes can overtake each other.
  */
 type Way = BatchStream | PendingCall | 'etcd';
 
@@ -28,7 +28,7 @@ export class CallQueue {
   readonly #deadlines: Deadlines;
   #waiting = new Set<PendingCall>();
   #waitingBytes = 0;
-  /** The writes that were sent and have not ended, and below the route (`Way`) that they all took. */
+  /** The writes that were sent and have not ended. `#way` is the route on which they were sent. */
   readonly #inFlight = new Set<PendingCall>();
   #way: Way | undefined;
   #stream: BatchStream | undefined;
@@ -41,7 +41,7 @@ export class CallQueue {
     this.#deadlines = new Deadlines(context.clock, (call) => this.#expire(call));
   }
 
-  /** Whether calls are waiting, but no more than fit into one message. */
+  /** Whether calls are waiting, and their requests take at most `batchLimits.bytes` together. */
   get isGathering(): boolean {
     return this.#waiting.size > 0 && this.#waitingBytes <= batchLimits.bytes;
   }

@@ -56,7 +56,7 @@ export class Channel {
     return watcher;
   }
 
-  /** The addresses at which the members serve clients. */
+  /** The URLs at which the voting members serve clients. */
   clientUrls(): Promise<string[]> {
     return this.#transport.clientUrls();
   }

@@ -31,7 +31,7 @@ export abstract class ClientStream {
     return this.#state === 'open';
   }
 
-  /** Whether anybody waits for a message on this stream. */
+  /** Whether the stream is still in use. A periodic check cancels an opened stream that is not. */
   protected abstract get isNeeded(): boolean;
   protected abstract opened(): void;
   /** Handles a message from the server. If this throws, the stream ends with an error. */

@@ -66,7 +66,7 @@ export class Endpoints {
   #learnedAt = -Infinity;
   #isClosed = false;
 
-  /** Throws `SynodError` `config` if an endpoint or another option is invalid. */
+  /** Throws `SynodError` `config` if `endpoints` or `learnEndpoints` is invalid. Errors of `dial` pass through. */
   constructor(options: RemoteOptions, clock: KvClock, dial: (address: string) => Channel) {
     const { endpoints, tls, learnEndpoints = false } = options;
     const given: unknown = typeof endpoints === 'string' ? endpoints.split(',') : endpoints;
@@ -199,8 +199,8 @@ export class Endpoints {
   }
 
   /**
-   * Adds the addresses from the cluster's member list. The given endpoints always stay, because the members may name
-   * addresses that this client cannot reach.
+   * Replaces the learned addresses with those of the cluster's voting members. The given endpoints always stay, because
+   * the members may name addresses that this client cannot reach.
    */
   #learn(link: Link): void {
     const hasTls = this.#options.tls !== undefined;

@@ -16,7 +16,7 @@ export interface Attempt {
   readonly deadline: number;
   /** The request does no harm if it arrives twice. */
   readonly mayRepeat: boolean;
-  /** Set by the channel: the first bytes of a long response have arrived. */
+  /** Set by the channel when the response headers of a unary gRPC call arrive. Stays false for a call on a stream. */
   hasBegun: boolean;
   /** Set by the channel: ends the attempt with `cancelled`. It costs much less than an `AbortSignal`. */
   cancel: (() => void) | undefined;
@@ -37,7 +37,10 @@ export class PendingCall {
   readonly encoded: Buffer;
   readonly readOnly: boolean;
   readonly attempt: Attempt;
-  /** `streamed`: it was written to a stream. `unary`: it has a gRPC call of its own, which also ends it. */
+  /**
+   * `streamed`: the request was handed to a stream. `unary`: it has a gRPC call of its own, which enforces the
+   * deadline.
+   */
   state: 'waiting' | 'streamed' | 'unary' | 'ended' = 'waiting';
   /** Called once, before the caller hears of the end. */
   onEnd: (call: PendingCall) => void = () => {};

@@ -72,8 +72,8 @@ export class RemoteBackend implements Backend {
   }
 
   /**
-   * Every server that supports batches revokes the emptied lease of a `ttl` by itself, once its cluster has no member
-   * of 0.2.0.
+   * Whether the server revokes the lease behind a write's `ttl` by itself, once that lease has no keys. A server that
+   * supports batches does so, unless its cluster still has a member of release 0.2.0.
    */
   endsTtlLeases(): boolean {
     return this.#endpoints.hasBatches;

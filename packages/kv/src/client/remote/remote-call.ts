@@ -19,8 +19,8 @@ import { follow } from '../../common/signals.js';
 
 const timing = {
   /**
-   * A request that can be repeated also goes to the next server if this one answers nothing for so long. The time
-   * doubles with each round over the endpoints, up to `maxSilenceMs`.
+   * A request that can be repeated also goes to the next server if the current one answers nothing for so long. The
+   * time doubles with each round over the endpoints, up to the call's option `maxSilenceMs` (default: 30 s).
    */
   silenceMs: 1_500,
   /** Silence is counted in so many timer ticks, so that a stall of this process counts as only one. */

@@ -12,8 +12,8 @@ import type { WatchFeed, WatchReader } from './watch-reader.js';
 
 const limits = {
   /**
-   * The period in which silence is counted. A quiet stream asks for the revision from the second period on, unless its
-   * server reports it unasked.
+   * The period in which silence is counted. From the second silent period on, a watch requests progress notifications,
+   * unless its server sends them by itself.
    */
   quietMs: 2_000,
   /**
@@ -186,7 +186,10 @@ export class RemoteWatch implements WatchFeed {
     return mayStartAhead || this.#next <= this.#seen ? this.#next : this.#seen;
   }
 
-  /** Opens a watcher on the link, and delivers its events. Returns when another stream should take over. */
+  /**
+   * Opens a watcher on the link, and delivers its events until the watcher ends, the watch fails, or the watcher needs
+   * an earlier start revision.
+   */
   async #read(link: Link, signal: AbortSignal): Promise<StreamEnd> {
     const { clock, endpoints } = this.#context;
     const request = { ...this.#request, startRevision: this.#startAt(link), progressNotify: true, fragment: true };

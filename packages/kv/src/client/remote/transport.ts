@@ -49,7 +49,7 @@ export interface StreamListener {
 export interface Transport {
   unary<M extends Method>(method: M, request: Request<M>, options: UnaryOptions): Promise<Response<M>>;
   open(path: string, listener: StreamListener): Promise<Stream>;
-  /** The addresses at which the members serve clients. */
+  /** The URLs at which the voting members serve clients. */
   clientUrls(): Promise<string[]>;
   /** While the connection is idle, its open streams do not keep the process alive. */
   setIdle?(isIdle: boolean): void;

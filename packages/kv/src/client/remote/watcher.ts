@@ -3,8 +3,8 @@ import type { pb } from '../../protocol/protocol.js';
 import { follow } from '../../common/signals.js';
 
 /**
- * A watcher with more unread bytes than this is cancelled at the server, because pausing the stream would stop the
- * others too.
+ * A watcher with more unread bytes than this is cancelled at the server, because pausing its stream would also stop the
+ * other watchers on that stream.
  */
 export const maxUnreadBytes = 4 << 20;
 /** The bytes that are counted for a decoded response or event, in addition to its encoding. */
