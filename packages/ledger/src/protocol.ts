@@ -1,3 +1,6 @@
+// The commands and answers of a ledger server. An account's *home* is the only server that may debit it. The home keeps
+// an executed transfer in its *local log*, until a *round* of Paxos commits the transfer in a block
+// (docs/internals/ledger-paxos.md).
 import type { NodeId, PerformanceReport } from '@synod/kernel';
 import type { ReasonCode } from './internal/transfer-reasons.js';
 import type { Ballot, Block, Change, PaxosMessage, ReplaceResult } from '@synod/paxos';
@@ -55,7 +58,10 @@ export type LedgerCommand =
    */
   | { readonly type: 'replace'; readonly change: Change };
 
-/** Restricts a balance map to a page of the accounts and to named ones. Without `limit` and `accounts` it has all. */
+/**
+ * Restricts a balance map to one page of accounts plus those named in `accounts`. If `limit` and `accounts` are both
+ * absent, nothing is left out.
+ */
 export interface AccountSelection {
   /** The size of the page. Pages list the configured accounts, then the others in the order of their opening. */
   readonly limit?: number | undefined;
@@ -77,7 +83,10 @@ export interface MajorityOptions {
    * this option, a majority is asked only for the first page of a statement, or about an unknown account name.
    */
   readonly requireMajority?: boolean | undefined;
-  /** The longest wait for the majority and the missing blocks. It ends sooner after 2 s without a block. Default 5,000. */
+  /**
+   * The longest wait for a majority's confirmation, including the time to fetch missing blocks. The wait also ends once
+   * 2 s pass without a new block. Default 5,000.
+   */
   readonly waitMs?: number | undefined;
 }
 
@@ -110,7 +119,10 @@ export interface StatementPage {
   readonly confirmed?: boolean;
   /** The committed balance before the page. */
   readonly openingBalance?: bigint;
-  /** How many movements have no time and may lie on either side of a bound of the period. They count as the earliest. */
+  /**
+   * The number of movements that have no time, if it is uncertain whether they belong to the requested period;
+   * otherwise 0. The statement treats such movements as earlier than any `since` or `until`.
+   */
   readonly undated?: number;
   /** A committed block is dated at or after `until`, so the period will never change. Only on a first page. */
   readonly final?: boolean | undefined;
@@ -187,7 +199,7 @@ export interface PendingCommand {
 /** Pending transfers of one account, in the order in which they will be paid. */
 export interface PendingPage {
   readonly transfers: readonly Transfer[];
-  /** Where the next page begins, even if transfers leave the queue meanwhile; undefined on the last page. */
+  /** The `after` for the next page, which stays valid if transfers leave the queue. Undefined on the last page. */
   readonly next: number | undefined;
 }
 
@@ -231,9 +243,9 @@ export interface TransferOutcome {
    */
   readonly reason: string;
   /**
-   * The reason for programs, if there is one. A rejection uses up its id whatever the code, so try again with a new id.
-   * When a pending transfer is repeated or looked up, the code reflects its place in the queue and the servers that are
-   * connected then, and not a round.
+   * The machine-readable form of `reason`. A rejection uses up its id whatever the code, so try again with a new id.
+   * When a pending transfer is repeated or looked up, the server derives the code from the transfer's place in the
+   * queue and the number of connected servers, instead of from the result of a round.
    *
    * - `insufficient_funds`: a round heard from all servers, and the money is not there.
    * - `incomplete_round`: the round did not hear from some servers, so the money may exist.
@@ -296,7 +308,10 @@ export interface LedgerStatus {
   readonly round: { readonly ballot: Ballot; readonly phase: 'prepare' | 'accept' } | undefined;
   readonly logLength: number;
   readonly pending: number;
-  /** The number of transfers that wait for a round to execute, queue or reject them. */
+  /**
+   * The number of transfers that wait for a round to execute, queue or reject them. Transfers that are held up by an
+   * unknown account name do not count.
+   */
   readonly undecided: number;
   /** Peers whose links are up, in natural order. */
   readonly connected: readonly NodeId[];

@@ -114,7 +114,7 @@ export class Statements {
     this.#check(effects);
   }
 
-  /** Compares a complete index with the balances, and begins it again if they disagree. */
+  /** If the index covers the whole chain, compares it with the balances, and discards it if they disagree. */
   #check(effects: Effects<LedgerProtocol>): 'kept' | 'discarded' {
     if (!this.#index.isComplete) return 'kept';
     const wrong = this.#index.findDisagreement(this.#requests.map(({ command }) => command.account));

@@ -7,7 +7,8 @@ export type AccountId = string;
 /** A payment from one account to another. */
 export interface Transfer {
   /**
-   * An idempotency key of 1 to 128 characters, chosen by the client. Each sending account decides an id at most once.
+   * An idempotency key of 1 to 128 characters, chosen by the client. Repeating an id from the same account does not pay
+   * twice. Different accounts may use the same id.
    */
   readonly id: string;
   readonly from: AccountId;

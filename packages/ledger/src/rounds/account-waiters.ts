@@ -36,7 +36,10 @@ interface WaitersContext {
 export class AccountWaiters {
   readonly #context: WaitersContext;
   #waiters: Waiter[] = [];
-  /** The ids of the waiting transfers, by the normal form of their sender. Later transfers of a sender wait too, to keep their order. */
+  /**
+   * The ids of the waiting transfers, keyed by the sender's name in Unicode NFC. Later transfers of such a sender wait
+   * too, to keep their order.
+   */
   #transfers = new Map<AccountId, Set<string>>();
 
   constructor(context: WaitersContext) {

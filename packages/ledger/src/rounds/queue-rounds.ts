@@ -10,6 +10,7 @@ const closestMs = 50;
  * Schedules the rounds that a server starts for its pending transfers: when a transfer joins others in a queue, when a
  * link comes up and a majority is connected, and periodically with backoff. Without these rounds, a transfer at S1
  * could wait for ever for money that was already paid to its account, but is only in the local log of S2.
+ * If `automatic` is false, no round is scheduled.
  */
 export class QueueRounds {
   readonly #automatic: boolean;

@@ -58,7 +58,10 @@ export class Shortage {
   readonly #replies: Replies;
   readonly #commits = new CommitWaiters();
   readonly #attempts = new QueueAttempts();
-  /** The request number of the round that the queues wait for, if any. */
+  /**
+   * The number that the last `attemptQueues` got from `Consensus.nextRequestNumber`, while that call still needs a
+   * round. Otherwise undefined.
+   */
   #queuesAsked: number | undefined;
 
   constructor(context: {
@@ -115,7 +118,10 @@ export class Shortage {
     this.#attempts.executed(executed, () => this.#consensus.nextRequestNumber());
   }
 
-  /** Called when a round ends or a block arrives. Decides what it can, and requests another round if one is needed. */
+  /**
+   * Called when a round ends or a block arrives. Answers the calls whose wait is over, and requests another round if
+   * one is needed.
+   */
   ended(end: RoundEnd, effects: LedgerEffects, now: Time): void {
     for (const account of this.undecided.accounts()) this.#decide(account, end, effects);
     const noQuorum = end.kind === 'no-quorum';

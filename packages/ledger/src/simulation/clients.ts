@@ -39,7 +39,7 @@ export class Clients {
     bank.onReplaced = (server) => this.#replaced(server);
   }
 
-  /** Whether every transfer has an answer, except those whose home is lost. */
+  /** Whether every transfer has an answer, except those whose sender's home server has lost its disk. */
   get allAnswered(): boolean {
     return this.#submissions.every((submission) => submission.answer ?? this.#bank.isLost(this.#homeOf(submission)));
   }

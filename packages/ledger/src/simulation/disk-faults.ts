@@ -20,7 +20,8 @@ export function excuseFor(fault: Fault, bank: SimulatedBank): Excuse | undefined
   // later refuse the server's real disk.
   if (bank.runsBackup && !(swapped && cut)) return 'peers could not detect an outdated disk';
   const others = firm.filter((server) => server !== fault.node);
-  // Count the healthy servers that the fault leaves. A swapped disk is mounted already, so `firm` lacks its server.
+  // Count the healthy servers (`firm`) that the fault leaves. For `swapped-disk`, the simulator mounts the other disk
+  // before it calls this function, so `firm` already excludes that server.
   const left = fault.kind === 'swapped-disk' ? others.length : firm.length - 1;
   if (left < quorumSize(servers.length)) return 'a fault would leave no majority of the disks';
   const isUndetected = fault.kind === 'lying-fsync' && !simulation.isRollbackDetected(fault.node, fault.kept, firm);

@@ -4,7 +4,10 @@ import type { Disturbances } from '@synod/simulator/internal/excuses';
 import type { LedgerCommand, LedgerProtocol, LedgerResult } from '../protocol.js';
 import type { Excuse } from './excuses.js';
 
-/** How long a disturbance may go on delaying calls after its end, in virtual ms: a server waits 2 s for its majority. */
+/**
+ * How long, in virtual ms, a fault that has ended still explains the failure of a new call. This exceeds the 2 s for
+ * which a server waits for a majority.
+ */
 const aftermathMs = 3_000;
 /** The interval, in virtual ms, at which `watch` samples which servers are healthy. */
 const watchMs = 100;
@@ -15,7 +18,7 @@ interface Bank {
   readonly simulation: Simulation<LedgerProtocol>;
   readonly disturbances: Disturbances;
   nodeOf(server: NodeId): NodeId;
-  /** Whether the node runs release 0.3.0, which answers no poll of a majority. */
+  /** Whether the node runs release 0.3.0, which ignores the polls with which a peer confirms that a read is current. */
   isOutdated(node: NodeId): boolean;
 }
 
@@ -27,8 +30,8 @@ interface Call {
 }
 
 /**
- * Sends the simulated clients' calls. Checks that each call is answered unless its server stops, and that a failed call
- * has a cause, such as an injected fault.
+ * Checks the calls that simulated clients send through `invoke`: each must be answered unless its server stops, and a
+ * failed call must have a cause, such as an injected fault.
  */
 export class FailureCauses {
   onExcuse: (reason: Excuse) => void = () => {};

@@ -9,7 +9,7 @@ import { genesis } from './simulated-bank.js';
 
 type Records = ReadonlyMap<string, Uint8Array>;
 
-/** The kinds of records that a restore writes. */
+/** The kinds of records that the simulated `restore` keeps. */
 const restoredKinds: readonly LedgerRecord['kind'][] = ['block', 'head', 'owner', 'account', 'balances'];
 
 /**
@@ -79,7 +79,10 @@ export function restore(records: Records): Records | undefined {
   return new Map([...records].filter(([key]) => restoredKinds.includes(decode(records, key)?.kind ?? 'round')));
 }
 
-/** Whether a disk is admitted, and no other server knows a different one under its name. */
+/**
+ * Whether the disk of the server `id` is admitted to the cluster, and none of `disks` records another disk for that
+ * server or an accepted block that replaces it.
+ */
 function isPresent(id: NodeId, disks: ReadonlyMap<NodeId, Records>): boolean {
   const own = stored(disks.get(id)!, paxosKeys.identity, 'identity');
   return [...disks.values()].every((records) => {

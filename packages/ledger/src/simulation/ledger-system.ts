@@ -52,11 +52,14 @@ export type LedgerOperation =
    */
   | { readonly type: 'replace'; readonly server: NodeId; readonly cutOff: boolean; readonly rebootMs: number };
 
-/** The numbers of transfers, openings and reads in a run of 30 s. They scale with the length of the run. */
+/**
+ * For a run of 30 s: the numbers of transfers in `drawOperations`, of new accounts in `drawOpenings`, and of pairs of
+ * reads in `drawReads`. The numbers scale with the length of the run.
+ */
 const transfers = 200;
 const openings = 6;
 const reads = 12;
-/** How often, in virtual ms, the order of execution is judged while the run goes on. */
+/** The interval, in virtual ms, between checks that each account's transfers were executed in order of arrival. */
 const judgeMs = 5000;
 
 /**
@@ -68,8 +71,8 @@ const judgeMs = 5000;
  * - An acknowledged transfer is durable, a rejected one is never applied, and a repeat gets the same outcome.
  * - Each account's transfers are executed in order of arrival.
  * - An account has the home of its first opening, and is never reported as unknown afterwards.
- * - Statements agree with the chain. A statement without a warning holds every transfer committed before its call.
- * - A final statement never changes, and any other statement of an ended period warns.
+ * - Statements agree with the chain. A statement that a majority confirmed covers all blocks committed before its call.
+ * - A statement that is marked `final` never changes. Any other statement of a past period warns that it is not final.
  * - The times of blocks never decrease, and one wrong clock cannot advance them.
  * - A call fails only if a fault explains it.
  * - After the faults end, all chains are equal, new calls succeed, and no queue's first transfer is payable.
@@ -257,8 +260,9 @@ function withWithdrawals(operations: Timed<LedgerOperation>[], seed: number): Ti
 }
 
 /**
- * Each name is opened twice at nearly the same time, and used from then on, also before it exists. Every other name has
- * two Unicode forms, and its second opening writes the decomposed one.
+ * Draws openings of new accounts, with transfers and statements that may name an account before a block has opened it.
+ * Two clients open each account at nearly the same time. Half of the names have two Unicode forms, and the second
+ * client uses the decomposed one.
  */
 function drawOpenings({ random, nodes, scaled, moment }: OperationDraw): Timed<LedgerOperation>[] {
   const anyNode = (): NodeId => nodes[drawIndex(random, nodes.length)]!;

@@ -18,7 +18,7 @@ interface Period {
   readonly until?: number | undefined;
 }
 
-/** A statement that the server has marked as final. It is kept to check that later blocks do not change it. */
+/** A statement that a server has returned. Final ones are kept, to check that later blocks do not change them. */
 interface Issued {
   readonly account: AccountId;
   readonly period: Period;
@@ -26,9 +26,10 @@ interface Issued {
 }
 
 /**
- * Clients that read statements and balances, and compare each answer with the audit's chain. An answer that
- * a majority has confirmed must cover every block that any server had committed before the call. A final statement
- * must never change, any other of an ended period must warn, and no statement may hide a payment.
+ * Clients that read statements and balances, and compare each answer with the audit's chain. An answer that a majority
+ * has confirmed must cover every block that any server had committed before the call. A statement that is marked
+ * `final` must never change, and any other statement of a past period must warn that it is not final. A statement must
+ * also list the account's acknowledged payments that are in no block yet.
  */
 export class Readers {
   readonly #bank: SimulatedBank;
@@ -46,7 +47,10 @@ export class Readers {
     bank.onBlock = (block) => this.#committed(block);
   }
 
-  /** Reads an account while the run goes on. Returns whether it exists, and its home is up and has its disk. */
+  /**
+   * Requests an account's statements and balance, and checks the answers when they arrive. Returns false, and sends
+   * nothing, if the account does not exist, or its home is down or has lost its disk.
+   */
   read(account: AccountId): boolean {
     const home = this.#bank.audit.homeOf(account);
     if (home === undefined || !this.#bank.isUp(home) || this.#bank.isLost(home)) return false;

@@ -41,7 +41,11 @@ export interface Payment {
   readonly chainTime: number | undefined;
 }
 
-/** A simulated ledger with an audit. A broken invariant ends the run as soon as it is noticed. */
+/**
+ * A simulated ledger with an audit. A broken invariant ends the run as soon as it is noticed. Here a *server* is a
+ * member of the cluster, such as `S2`. A *node* is the simulated machine that acts as that server: at first the one of
+ * the same name, and after a replacement a spare, such as `S2+1`.
+ */
 export class SimulatedBank {
   readonly servers: readonly NodeId[];
   readonly accounts: readonly Account[];
@@ -59,7 +63,7 @@ export class SimulatedBank {
   readonly lives = new Map<NodeId, number>();
   /** Called at the first commit of each block that replaces a server. */
   onReplaced: (server: NodeId) => void = () => {};
-  /** Called when the first server commits a block. */
+  /** Called once for each block, at its first commit on any server. */
   onBlock: (block: LedgerBlock) => void = () => {};
   /**
    * The nodes that have release 0.3.0 installed. `#startedOutdated` holds the nodes whose last start used that release.
@@ -172,8 +176,8 @@ export class SimulatedBank {
   }
 
   /**
-   * Installs today's release on a server's first node, and restarts it if it runs and has its disk. Returns whether it
-   * was outdated.
+   * Installs the current release on a server's original node, and restarts that node if it is up and has its disk.
+   * Returns false, and does nothing, if the node has that release already.
    */
   upgrade(server: NodeId): boolean {
     const { simulation } = this;
@@ -337,9 +341,9 @@ export class SimulatedBank {
   }
 
   /**
-   * Handles a message from the node `from`, whose server name `node` associates with another node. If the chain says
-   * that `from` is the current one, `node` is redirected to it. Otherwise returns the reply for a replaced node, if
-   * any.
+   * Called when `node` hears from the node `from`, but believes that another node acts as that server. If the chain
+   * shows this belief about a peer to be outdated, redirects `node` to `from`. Otherwise returns the message, if any,
+   * that tells `from` that it was replaced.
    */
   #meet(node: NodeId, from: NodeId): LedgerProtocol['message'] | undefined {
     const server = this.#nameOf(from);

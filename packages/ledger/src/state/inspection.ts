@@ -18,7 +18,7 @@ import type {
 } from '../protocol.js';
 import type { AccountId, Transfer } from '../transfer.js';
 
-/** The most opened accounts that a server's report lists. Reports are sent often, so its size must be bounded. */
+/** The most opened accounts that a server's report lists. Reports are sent often, so they must stay small. */
 const mostOpenedInReport = 100;
 
 type Query = Extract<LedgerCommand, { type: 'balance' | 'balance-map' | 'own' | 'log' | 'blocks' | 'status' }>;
