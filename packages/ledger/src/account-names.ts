@@ -41,8 +41,8 @@ export function normalName(name: string): string {
 }
 
 /**
- * Whether an account could exist under this name or its NFC form. This is more lenient than `whyNoNewName`, because
- * earlier releases also opened names with invisible characters.
+ * Whether an account could have been opened under this name or its NFC form. This is more lenient than `whyNoNewName`,
+ * because earlier releases also opened names with invisible characters.
  */
 export function isAccountName(name: string): boolean {
   return wellFormed.test(name) || wellFormed.test(normalName(name));

@@ -61,7 +61,7 @@ export class AccountRequests {
     return error ? { type: 'error', error } : { type: 'pending', ...inspection.pending(command) };
   }
 
-  /** Returns an error unless this server is the account's home. */
+  /** Returns an error unless this server is the account's home, the server that executes its outgoing transfers. */
   validateOwner(id: AccountId): SynodError | undefined {
     const { self, state } = this.#context;
     const account = state.accounts.get(id);

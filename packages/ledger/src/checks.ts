@@ -83,8 +83,9 @@ export function unknownAccount(field: string, account: string): SynodError {
 }
 
 /**
- * The error for a memo or an opening before all members are known to read them. A server knows only the releases of its
- * `linked` peers. So the message asks to connect any missing peers, and asks for an upgrade only if none is missing.
+ * The error for a transfer with a memo, or for the opening of an account, before all members are known to run a release
+ * that supports both. A server knows only the releases of its `linked` peers. So the message asks to connect any
+ * missing peers, and asks for an upgrade only if none is missing.
  */
 export function notUpgraded(self: NodeId, members: readonly NodeId[], linked: ReadonlySet<NodeId>): SynodError {
   const absent = members.filter((server) => server !== self && !linked.has(server)).join(', ');

@@ -3,7 +3,10 @@ import type { LedgerCommand } from './protocol.js';
 import type { Accounts } from './state/accounts.js';
 import type { AccountId } from './transfer.js';
 
-/** Spells the accounts of a command as the chain does, if the caller wrote another Unicode form. */
+/**
+ * Gives a command's account names the spelling that the ledger stores, if the caller wrote another Unicode form. For
+ * any account but the receiver of a transfer, the restriction of `exactSubject` applies.
+ */
 export function withExactNames(command: LedgerCommand, accounts: Accounts): LedgerCommand {
   if (command.type === 'transfer') {
     const { transfer } = command;
@@ -18,7 +21,7 @@ export function withExactNames(command: LedgerCommand, accounts: Accounts): Ledg
 }
 
 /**
- * Returns the chain's spelling of the account that a command acts on. Only a name in Unicode NFC is mapped to another
+ * Returns the stored spelling of the account that a command acts on. Only a name in Unicode NFC is mapped to another
  * spelling, because the caller's permissions were checked against the name as written. Otherwise a permission for
  * `cafe*` would reach the account `café` through its decomposed form, which begins with `cafe`.
  */

@@ -23,8 +23,9 @@ export interface Holdings {
 }
 
 /**
- * Checks a ledger's invariants from outside, while it runs or from a dump. It receives what servers commit and hold,
- * and the answers that clients got, in any order except that heights must rise. It computes all balances itself.
+ * Checks a ledger's invariants from outside, while it runs or from a dump. The audit receives what servers commit and
+ * hold, and the answers that clients got, and computes all balances itself. Report a block to `committed` before
+ * `stands` or `ended` refers to it.
  */
 export class LedgerAudit {
   /** The violations found so far, in the order of their discovery. */

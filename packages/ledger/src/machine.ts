@@ -289,7 +289,10 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer>, L
     if (up && hasMajority && !this.#state.queues.isEmpty) this.#queueRounds.hurry(now);
   }
 
-  /** A command that names an unknown account waits for a round, which may bring that account's opening. */
+  /**
+   * Runs a command, unless `AccountWaiters` must hold it for a round, which may bring the opening of an account that
+   * this server does not know yet.
+   */
   #invoke(id: OperationId, command: LedgerCommand, now: Time): void {
     // An `open` command always runs at once, because it must log its openings before it waits for their block.
     if (command.type === 'open' || !this.#waiters.mustWait(command)) this.#run(id, command, now);

@@ -45,11 +45,11 @@ export interface LedgerOptions {
   readonly allUpgraded?: () => boolean;
   /**
    * The time of day in Unix milliseconds, such as `Date.now`, for the times of blocks and the warnings of statements.
-   * Default: blocks get no time.
+   * By default this server reports no time. A block gets a new time only if a majority of the servers reports one.
    */
   readonly wallClock?: () => number;
   /**
-   * Returns whether every member is known to run a release that reads blocks with a time. The server proposes such
+   * Returns whether every member is known to run a release that reads blocks with a time. The server may propose such
    * blocks once this function has returned true, which is recorded on disk, or once the chain has such a block. By
    * default all members are assumed to read them.
    */

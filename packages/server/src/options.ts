@@ -47,8 +47,10 @@ export interface RunOptions {
    */
   readonly diskIo?: DiskIo;
   /**
-   * Turns on mutual TLS for peers and clients: `{ ca, cert, key }` as PEM, where `cert` names this server's id. Pass a
-   * function that returns them to renew certificates without a restart. `false` means no TLS.
+   * Turns on mutual TLS for peers and clients: `{ ca, cert, key }` as PEM, where `cert` names this server's id. Servers
+   * that use `discover` may share one certificate instead. Pass a function that returns the three to renew certificates
+   * without a restart. `false` means no TLS, and is refused if the cluster has a `tls` section. Default: the files that
+   * this section names, or else no TLS.
    */
   readonly tls?: ServerTlsOptions;
 }
@@ -132,7 +134,9 @@ export function checkOptions(options: ServerOptions): ClusterServer {
   return { ...own, admin: admin ?? own.admin };
 }
 
-/** Throws `SynodError` `config` if the server cannot join a cluster through these addresses. */
+/**
+ * Throws `SynodError` `config` if an address in `join` is not `host:port`, or if a joining server listens on port 0.
+ */
 export function checkJoin({ listen }: ServerOptions, join: readonly string[]): void {
   for (const address of join) {
     if (addressPattern.test(address)) continue;

@@ -7,13 +7,14 @@ import type { HealthPage } from './observation/health-page.js';
 import type { Instruments } from './observation/instruments.js';
 import type { ServedProtocol } from './served-protocol.js';
 
-/** How long a stop waits for requests in flight, and then for their responses to be sent. */
+/** How long a stop waits for the requests in flight. */
 const drainMs = 3_000;
+/** How long a stop then waits for their responses to be sent. */
 const closeMs = 1_000;
 
 export type Host = Pick<GrpcHost, 'address' | 'setServing' | 'close'>;
 
-/** The parts of a server that must be closed when it ends. */
+/** The parts of a server that `RunningServer` uses, mostly to close them when the server ends. */
 export interface ServerParts extends Instruments {
   readonly host: Host;
   readonly page: HealthPage | undefined;

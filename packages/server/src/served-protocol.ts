@@ -8,7 +8,7 @@ export interface ServedProtocol extends Protocol {
   message: { readonly type: string };
 }
 
-/** The error result of a command, from the machine or from a closed gate. */
+/** The error result of a command, from the state machine or from a closed `RequestGate`. */
 export interface Refusal {
   readonly type: 'error';
   readonly error: SynodError;

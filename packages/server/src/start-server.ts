@@ -116,8 +116,9 @@ async function open<P extends ServedProtocol>(
     opened.keep(instances ? assembly.instanceDiscovery.start(instances, parts) : new Discovery(join, parts, joiner));
   const troubleLogs: { close(): void }[] = [slowdowns];
   if (discovery instanceof Discovery) assembly.monitor.joinProblems = () => discovery.problems;
-  // `ReadinessLog` is not needed if the application logs its readiness and no wait for admission is left to explain. A
-  // single-node store has no such wait, and an instance with `discover` logs it by itself.
+  // An application with `logsReadiness` logs its own problems once the peers have admitted this disk, so `ReadinessLog`
+  // only covers the wait for that. A single-node store has no such wait, and a server with the option `discover`
+  // (`instances`) logs the wait by itself.
   const logsAllItself = application.logsReadiness && (isAlone(options) || instances !== undefined);
   if (!logsAllItself) troubleLogs.push(opened.keep(new ReadinessLog(() => readinessToLog(assembly), report)));
   slowdowns.start();

@@ -25,7 +25,7 @@ export function certificatesOf(cluster: ServerOptions['cluster'], id: string): (
   return files && (() => ({ ...readCertificates(files), clientCertificate: cluster.tls?.clientCertificate }));
 }
 
-/** Logs `tls-off` if other machines can reach a port that has no TLS. */
+/** Logs `tls-off` unless the host listens on a loopback address. Call this only for a host without TLS. */
 export function warnOfPlainText(host: GrpcHost, events: Pick<EventLog, 'add'>): void {
   if (host.isLoopback) return;
   const risk = 'anybody who can reach this port can read and change all data; see synod init and the tls option';

@@ -8,8 +8,8 @@ import { SynodError } from '@synod/kernel';
 export async function ensureWritable(name: string, path: string): Promise<void> {
   try {
     await make(path);
-    // Try a real write, because permissions do not tell enough: the disk may be read-only, and /proc refuses every
-    // write.
+    // Try a real write, because permissions do not tell enough: the disk may be read-only, and not even root can create
+    // a directory in /proc.
     await rmdir(await mkdtemp(join(path, '.synod-')));
   } catch (error) {
     throw refused(`${name} ${path}`, error, 'a writable directory');

@@ -13,7 +13,7 @@ export type LedgerRecord =
   | BalancesRecord
   | PendingRecord
   | OutcomeRecord
-  /** The accounts that one block, or one snapshot, has opened. */
+  /** The accounts that were added by one block, one snapshot, or the restore of a backup. */
   | { readonly kind: 'opened'; readonly accounts: readonly NewAccount[] }
   /** Marks that all members can read a newer format. The key says which: memos and openings, or blocks with a time. */
   | { readonly kind: 'upgraded' }

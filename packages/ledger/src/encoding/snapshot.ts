@@ -6,7 +6,6 @@ import { readAccounts, writeAccounts } from './records.js';
  * The state that results from all committed blocks, which is sent to a server that is far behind. It has no queues,
  * local logs or outcomes, because each server keeps only its own.
  */
-
 export interface LedgerSnapshot {
   readonly balances: ReadonlyMap<AccountId, bigint>;
   /** The accounts that blocks have opened, in the order of their opening. */

@@ -7,7 +7,8 @@
 // 4. If they are read by name, `columns.ts` puts each row into the default order. If they are read by position, no row above
 //    them may name the receiver first (`refuseReversedParties`).
 // 5. If a row was invalid, or step 3 has refused, `transaction-file.ts` tries once more. It skips the first row, and reads the
-//    others by position. That counts only if all are valid, and the first row allows it (`mayBeHeader`, `contradictsPositions`).
+//    others by position. The result is used only if they are all valid, and the first row can be a header
+//    (`mayBeHeader`) that does not contradict the default order (`contradictsPositions`).
 //
 // "By position" means the default order: set, transactions (or sender, receiver, amount), live servers. The user gets a note
 // about that after step 5, and whenever a column is used under a heading that is not known.

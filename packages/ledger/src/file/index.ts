@@ -8,12 +8,12 @@
  * 2,"(S2, S4, 30); (S5, S1, 50)","[S1, S2, S3]"
  * ```
  *
- * Read alike: byte order mark, CRLF, LF or CR, no final newline, a header row, blank lines and blank padding cells,
- * odd spaces, missing quotes, set number and live list repeated on every row, several transactions in one cell (line
- * breaks, `;` or `,`), and the flat form `1,s1,s3,45,s1,s2,s3`.
+ * The reader accepts these variations: a byte order mark, CRLF, LF or CR, no final newline, a header row, blank lines
+ * and blank padding cells, odd spaces, missing quotes, set number and live list repeated on every row, several
+ * transactions in one cell (separated by line breaks, `;` or `,`), and the flat form `1,s1,s3,45,s1,s2,s3`.
  *
- * Also read: `;`, tabs or `|` between cells, a `sep=` line, titles, comments, curly quotes, and a header whose names
- * decide the columns (docs/reference/formats.md).
+ * A file may also have `;`, tabs or `|` between cells, a `sep=` line, titles, comments, curly quotes, and a header
+ * whose names decide the columns (docs/reference/formats.md).
  *
  * Choices of this reader:
  * - A server named twice in a live list counts once; the order in a live list means nothing.

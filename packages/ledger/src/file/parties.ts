@@ -15,8 +15,9 @@ const plainWords: Words = {
 };
 
 /**
- * Words of business only suggest a party, because a `Credit Card` or a `Merchant` can pay too. Such a word counts only if the
- * other heading points to the opposite party, as in `Creditor,Debtor`.
+ * Business terms only suggest a party, because a `Credit Card` or a `Merchant` can pay too. So one such word is not
+ * enough to refuse a file. A word for the opposite party is needed too, in another heading (`Creditor,Debtor`) or in
+ * the same one (`Credit Debit Amount`).
  */
 const businessWords: Words = {
   sender:
@@ -33,11 +34,11 @@ const nouns =
 const transferLabel = /^\s*(transfer|transaction|payment|txn?)s?\s*$/i;
 
 /**
- * Whether the headings of separate sender and receiver columns are in the wrong order. `headings` begins at the column
- * of the set number.
+ * Whether a row puts the receiver before the sender, in separate headings or within its second heading. `headings`
+ * begins at the column of the set number.
  *
- * @param isCertain - The row is known to be a header, so one misplaced party can be enough. In a title, a comment or
- *   a short row, both parties must be misplaced.
+ * @param isCertain - The row is taken for the header, so one misplaced heading can be enough. In a title, a comment or
+ *   a short row, separate headings must both be misplaced.
  */
 export function headingsReverseParties(headings: readonly string[], isCertain: boolean): boolean {
   const [first = '', second = '', third = ''] = headings;

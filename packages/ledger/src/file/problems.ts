@@ -39,7 +39,7 @@ export function refusal(reasons: readonly string[]): SynodError {
   return new SynodError('invalid_argument', `invalid transaction file, nothing was run:\n${reasons.join('\n')}`);
 }
 
-/** Text from the file, made safe for one line of a terminal. */
+/** Quotes text from the file for a message, as a JSON string. Text beyond 60 characters is cut off. */
 export function quote(written: string): string {
   return JSON.stringify(written.length > 60 ? `${written.slice(0, 60)}…` : written);
 }

@@ -14,7 +14,7 @@ export interface FileTransfer extends Transfer {
 }
 
 export interface TransactionSet {
-  /** The set number as the file spells it, such as `1` or `01`. */
+  /** The set number as the set's first row spells it, such as `1` or `01`, without a trailing `.0` or `.00`. */
   readonly set: string;
   /** The servers that are live during this set, sorted by name and without duplicates. */
   readonly live: readonly NodeId[];

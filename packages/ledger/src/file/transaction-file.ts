@@ -82,7 +82,10 @@ export function readTransactionFile(text: string, options: TransactionFileOption
   return note === undefined ? { sets } : { sets, notes: [note] };
 }
 
-/** Reads a file with the default order of the columns. Undefined unless it has a header and only valid rows. */
+/**
+ * Skips a file's first row, and reads the others with the default order of the columns. Returns undefined unless the
+ * first row can be a header for that order, and all others are valid. May throw as `refuseReversedParties` does.
+ */
 function readByPosition(text: string, options: TransactionFileOptions): TransactionFile | undefined {
   const problems = new Problems();
   const { commands, isName, readSets } = newPass(options);

@@ -1,7 +1,7 @@
 import { errorFields, type FieldsOfErrors } from '@synod/kernel/internal/error-fields';
 
 export interface FileErrorFields {
-  /** The first refused line of a file in which the offending text is not UTF-8. */
+  /** The line of the first problem in the error's message that quotes text which was not valid UTF-8. */
   readonly garbledLine?: number;
 }
 

@@ -39,7 +39,8 @@ export function warningsOf(reading: Reading): Warning[] {
 }
 
 function incomplete({ account, firstPage }: Reading): Warning | undefined {
-  // A final period is complete even without a majority's confirmation: any block that the home lacks is dated after it.
+  // `final` means that the account's home server has a block dated at or after the period's end. Block times never
+  // fall, so any block that the home lacks is outside the period, and no majority needs to confirm the statement.
   if (firstPage.confirmed || firstPage.final) return undefined;
   const reason =
     firstPage.confirmed === undefined

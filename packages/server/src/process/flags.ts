@@ -33,7 +33,7 @@ export interface ServerCommand {
   readonly manifest: URL;
   /** The flags that only this command has. */
   readonly own: readonly Option[];
-  /** Values of `--config` and `--data`, which are otherwise required. */
+  /** Default values of `--config` and `--data`, which make both flags optional. */
   readonly defaults?: { readonly config: string; readonly data: string };
   /** Other spellings of long flags, such as `-ip` for `--host`. */
   readonly aliases?: Readonly<Record<string, string>>;

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 const header = 4096;
 
 /**
- * Erases the second half of the journal of a closed store. The store loses its last writes but looks intact, as if its disk had
- * acknowledged writes that it did not keep. It must not have had a checkpoint yet.
+ * Erases the second half of the journal of a closed store. The store loses its last writes but looks intact, as if its
+ * disk had acknowledged writes that it did not keep. The store must not have had a checkpoint yet.
  */
 export async function cutJournalIn(directory: string): Promise<void> {
   for (const file of (await readdir(directory)).filter((name) => name.startsWith('journal-'))) {

@@ -33,7 +33,7 @@ export interface PlayedCluster {
   /** Adds the accounts that `homes` lacks. */
   addAccounts(balances: readonly AccountBalance[]): void;
   isRunning(server: NodeId): boolean;
-  /** Gives every server the links that `allowed` names. Waits until they are up, and linked servers hold the same chain. */
+  /** Gives every server the links that `allowed` names. If that changes any link, waits as `settle` does. */
   setLinks(allowed: (server: NodeId) => readonly NodeId[]): Promise<void>;
   /** Waits until these servers have their links, and the blocks of their linked peers. */
   settle(servers: readonly NodeId[]): Promise<void>;

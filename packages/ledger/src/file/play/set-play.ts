@@ -35,7 +35,7 @@ export class SetPlay {
    * The transfers played so far, with their results. They are in file order, unless accounts are played in parallel.
    */
   readonly played: PlayedTransfer[] = [];
-  /** The transfers reported to the observer so far. Unlike `played`, it is complete even if the set fails. */
+  /** The transfers reported to the observer so far. If the set fails, `played` may lack some of them. */
   readonly reported: PlayedTransfer[] = [];
   /** The transfers that were pending on live servers when the set began. */
   readonly waited: { readonly id: string; readonly from: AccountId }[] = [];
@@ -67,7 +67,7 @@ export class SetPlay {
     if (this.#options.concurrent) await this.#cluster.settle(this.live);
   }
 
-  /** Fetches the list of accounts. After `setLinks` the live servers hold the same chain, so asking one is enough. */
+  /** Fetches the list of accounts. The live servers are linked and catch up with each other, so only one is asked. */
   async #learnAccounts(): Promise<void> {
     const [first] = this.live;
     if (first === undefined) return;
