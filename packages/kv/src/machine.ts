@@ -1,6 +1,6 @@
 /**
- * The state machine of the key-value store, for simulations and for a replica that you start yourself. Its commands and
- * results are the messages of etcd's protocol. Applications use `openKv` instead.
+ * The state machine of the key-value store, for simulations and for a replica that you start yourself. Commands such as
+ * `put` and `txn` carry a request of etcd's protocol, and return its response. Applications use `openKv` instead.
  *
  * @packageDocumentation
  */

@@ -1,7 +1,8 @@
 // The parts that an import into Synod and one into etcd have in common.
 //
-// Both read the source at one revision. Its writers are stopped, but keys with a lease go on expiring, which the records of jobs
-// do for days. So both leave out the keys whose lease has ended, and check at the end that nothing else has changed.
+// Both read the source at one revision. The user must have stopped its writers, but keys with a lease, such as the
+// records of jobs, may go on expiring for days. So both leave out the keys whose lease has ended, and check at the end
+// that nothing else has changed.
 import { SynodError } from '@synod/kernel';
 import { fieldsOf, withoutOutcome } from '@synod/kernel/internal/error-fields';
 import { keysOf, rangeOf, revisionOf } from '../protocol/requests.js';

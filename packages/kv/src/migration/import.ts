@@ -91,7 +91,7 @@ async function backendOf(store: RemoteOptions | AttachOptions): Promise<Backend>
   return (await attachShared(store)).backend;
 }
 
-/** One attempt of an import. It only reads the source. */
+/** One attempt of an import into Synod. The attempt never writes to the source. */
 export class Importer {
   readonly #source: Store;
   readonly #target: Store;
@@ -114,8 +114,8 @@ export class Importer {
   async run(): Promise<Imported> {
     const total = Number((await this.#range({ countOnly: true })).count);
     const readAt = Number(this.#first!.revision);
-    // A store at revision 1 has never been written to. The target must be such a store, so this check also keeps a
-    // store from being imported into itself.
+    // A store at revision 1 has never held a key. The target must be such a store, so this check also keeps a store
+    // from being imported into itself.
     if (readAt <= 1) throw new SynodError('refused', 'the source has never held a key: there is nothing to import');
     await this.#send({});
     await this.#copyLeases();

@@ -20,7 +20,8 @@ export async function clientOfCopy(images: readonly Image[], isAbandoned: boolea
  * Replays a copy of a store's files, and returns a backend that reads keys and leases from the resulting state. The
  * backend refuses all other requests, and its leases never expire.
  *
- * @param isAbandoned - No process runs the store. Its locks are then left out, because their holders are gone.
+ * @param isAbandoned - Whether to leave out the keys of locks. Callers set this when no process runs the store, and
+ * the holders are therefore gone.
  */
 export async function backendOfCopy(images: readonly Image[], isAbandoned: boolean): Promise<Backend> {
   const machine = new KvMachine();

@@ -2,8 +2,8 @@
 //
 // A queued run has no lease, so it does not expire. A worker must lock, start and end it, and all of that needs room.
 // So a store that queued runs have filled would stay full until an operator steps in. The commands of workers therefore
-// carry a slightly larger quota, and those that queue further runs do not. The ended runs expire, and each round leaves
-// more room for the next.
+// carry a slightly larger quota, and those that queue further runs do not. The records of ended runs expire after the
+// job's `keep`, which frees room for the workers to continue.
 import { jobPrefixes, runPrefix } from '../protocol/job-keys.js';
 import { spanOf, type pb, type Request } from '../protocol/protocol.js';
 import { keysOf } from '../protocol/requests.js';

@@ -13,7 +13,7 @@ export function currentBytesOf(machine: KvMachine): number {
   return machine.bytes - historyBytes;
 }
 
-/** Whether the history takes more than its share of the room that the current keys and the leases leave. */
+/** Whether the history (old values and deletions) exceeds the size that `allowedHistoryBytes` allows. */
 export function isHistoryTooLarge(machine: KvMachine, quota: Sizes): boolean {
   const { store } = machine.state;
   return store.bytes - store.liveBytes > allowedHistoryBytes(machine, quota);

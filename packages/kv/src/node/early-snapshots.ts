@@ -1,7 +1,8 @@
 // Keeps the log of a single-node store short, because no other server answers while it is replayed.
 //
-// The replica takes a snapshot when the log is as large as the last one. That suits a fast writer. But such a log takes several
-// times as long to replay as the snapshot takes to read, and a store that fills over days has the time for more snapshots.
+// By default, the replica takes a snapshot when the log has grown by the size of the last snapshot, and by at least
+// 4 MiB. That suits a fast writer. But such a log takes several times as long to replay as the snapshot takes to read,
+// and a store that fills over days has the time for more snapshots.
 import type { Clock } from '@synod/kernel';
 import type { ReplicaStatus } from '@synod/replica';
 

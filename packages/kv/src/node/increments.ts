@@ -22,8 +22,8 @@ import { Updates } from '../updates/updates.js';
 
 const conflictBackoff = {
   /**
-   * After a conflict on a key, new increments wait for it to be "calm": `calmWrites` times as long as the last write
-   * took, but no longer than `maxCalmMs`.
+   * After a conflict on a key, new increments wait for it to be "calm": `calmWrites` times as long as this server's
+   * last write of an increment took, but no longer than `maxCalmMs`.
    */
   calmWrites: 2,
   maxCalmMs: 200,

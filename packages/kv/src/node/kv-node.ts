@@ -31,8 +31,8 @@ import { WatchStream } from './watch-stream.js';
  */
 export const etcdVersion = '3.5.13';
 /**
- * A range read yields to the event loop after about this many keys. A write cannot yield, so if it changes more keys,
- * the time that it takes is not counted against leases.
+ * The size, in keys, of the slices between which a long range read yields to the event loop (see `rangeInSlices`). A
+ * write cannot yield, so if it changes more keys than this, the time that it takes is not counted against leases.
  */
 const sliceKeys = 2_048;
 
@@ -370,8 +370,9 @@ export class KvNode implements Omit<Backend, 'close'> {
         if (!isTtlLease(ID) || !this.endsTtlLeases()) return undefined;
         return this.#replica.submit({ type: 'bind', id: ID }, limitsOf(options));
       };
-      // Submit `bind` together with the grant if possible. Otherwise try again after the grant: a lagging server may
-      // learn only by then that the feature level allows `bind`.
+      // The command `bind` makes the lease end after it has lost its last key. Submit it together with the grant if
+      // possible. Otherwise try again after the grant: a lagging server may learn only by then that the feature level
+      // allows `bind`.
       const [response] = await Promise.all([granted, bind() ?? granted.then(bind)]);
       return response;
     },
@@ -416,7 +417,8 @@ export class KvNode implements Omit<Backend, 'close'> {
       const { id, leader, index, members, divergence } = this.#replica.status();
       const errors = leader === undefined ? ['etcdserver: no leader'] : [];
       if (divergence) errors.push(divergence.message);
-      // Only Synod's own commands get the warning, because etcd's tools may take a server with errors out of service.
+      // Only the `synod` CLI, which sets `withSynodBuild`, gets the warning, because etcd's tools may take a server
+      // with errors out of service.
       const warning = withSynodBuild ? (this.#replica.diskProblem ?? writeWarning(this)) : undefined;
       if (warning !== undefined) errors.push(warning);
       const bytes = BigInt(Math.max(1, this.machine.bytes)); // etcdctl divides by it

@@ -3,8 +3,8 @@ import type { Lease } from '../store/state.js';
 import { LeaseIndex } from './lease-index.js';
 
 /**
- * How often the leader logs the time that has passed for the leases: after a fraction of the shortest TTL or of its
- * time as leader, whichever is less, but within `leastMs` and `mostMs`.
+ * How often the leader logs an `age` command, which records the time that has passed for the leases: after a fraction
+ * of the shortest TTL or of its time as leader, whichever is less, but within `leastMs` and `mostMs`.
  */
 const ageing = { leastMs: 1_000, mostMs: 60_000, shareOfTtl: 1 / 5, shareOfLead: 1 / 8 };
 /** The TTL, in seconds, from which the interval between `age` commands is limited by `mostMs` and not by the TTL. */
@@ -27,7 +27,8 @@ export class LeaseClock {
   /** The extended deadlines that `reprieve` has given to leases after this process was blocked. */
   readonly #reprievedUntil = new WeakMap<Lease, number>();
   /**
-   * The total time that does not count against leases. `#pausedAt` is the start of the current pause, if there is one.
+   * The total length of past pauses and stalls, which do not count against leases. `#pausedAt` is the start of the
+   * current pause, if there is one.
    */
   #pausedMs = 0;
   #pausedAt: number | undefined;

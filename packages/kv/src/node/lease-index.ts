@@ -6,8 +6,8 @@ import { DeadlineQueue } from './deadline-queue.js';
 export class LeaseIndex {
   readonly #deadlineOf: (lease: Lease) => number;
   /**
-   * The leases of keys that were written with a `ttl`. Synod's clients do not renew these, so they are kept apart from
-   * the leases that `forEachRenewable` has to visit.
+   * The leases of keys that were written with a `ttl`. Synod's clients do not renew these, with one exception (see
+   * `isTtlLease`), so they are kept apart from the leases that `forEachRenewable` has to visit.
    */
   readonly #ofTtlKeys: DeadlineQueue;
   readonly #renewable: DeadlineQueue;
@@ -50,8 +50,8 @@ export class LeaseIndex {
   }
 
   /**
-   * Visits all renewable leases that expire by `time`. May also visit some whose deadline has since moved beyond
-   * `time`.
+   * Visits the leases that expire by `time`, except those of writes with a `ttl`. May also visit some whose deadline
+   * has since moved beyond `time`.
    */
   forEachRenewable(time: number, visit: (lease: Lease) => void): void {
     this.#renewable.forEachFiledBy(time, visit);

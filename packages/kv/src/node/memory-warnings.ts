@@ -14,7 +14,7 @@ const repeatMs = 60 * 60_000;
 const outsideHeapBytes = 160 * MiB;
 /** V8 lets a heap grow to about so many times the store's size before it collects, unless it comes near its limit. */
 const heapGrowth = 5;
-/** The smallest heap with which a server can run. A warning never recommends less. */
+/** The smallest heap limit that the warning `container-too-small` recommends. */
 const leastHeapBytes = 96 * MiB;
 
 export type MemoryWarningKind = 'heap-too-small' | 'quota-near' | 'container-too-small';

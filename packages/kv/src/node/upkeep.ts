@@ -281,7 +281,7 @@ function isVoter({ id: self, members }: ReplicaStatus): boolean {
   return members.some(({ id, role }) => id === self && role === 'voter');
 }
 
-/** The lease whose TTL begins with this command, unless the command is refused. */
+/** The id of the lease that this command asks to grant or renew, if any. The command may have been refused. */
 function leaseRenewedBy(command: Command): bigint | undefined {
   if (command.type === 'leaseGrant' || command.type === 'leaseKeepAlive') return command.request.ID;
   if (command.type === 'lockJoin' && command.request.renews) return command.request.lease;

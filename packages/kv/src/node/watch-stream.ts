@@ -372,8 +372,9 @@ export function toEvent(change: Change, previous: Change | undefined): Event {
 }
 
 /**
- * An array that makes each event when it is read, and keeps none. A watcher must get a revision whole, and the delete of a full
- * store would otherwise take more of the heap for a few watchers than the store does.
+ * An array that makes each event when it is read, and keeps none. All events of a revision are sent together, and one
+ * revision can delete every key. If those events were built at once for a few watchers, they would take more of the
+ * heap than the store does.
  */
 function lazyEventsOf({ changes, previous }: Part): Event[] {
   const get = (target: Change[], property: string | symbol): unknown => {

@@ -1,6 +1,6 @@
 // Builds the warning for a store that refuses writes because it is full or being imported. The warning does not make
 // the server unready, so that deletes can reach a full store. During an import, however, the client port fails its
-// health checks (see `whyClosed`).
+// health checks (see `whyClosed` in server/availability.ts).
 import type { KvMachine } from '../store/kv-machine.js';
 
 /** The approximate size of a lock's lease and key. A store with less room than this counts as full. */

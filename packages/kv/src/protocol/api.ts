@@ -162,9 +162,9 @@ export interface LockOptions {
   /** Ends the wait with `cancelled`, and later fires the holder's signal. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Ends the wait with `deadline` after this many milliseconds. With 0, the lock is only taken if it is free. The error
-   * has `busy: true` only if somebody else had the lock, and not if the store was out of reach. Default: no limit for a
-   * busy lock, but an outage can fail the call.
+   * Ends the wait after this many milliseconds, with `deadline` or the error of an outage. With 0, the lock is only
+   * taken if it is free. The error has `busy: true` only if somebody else had the lock, and not if the store was out of
+   * reach. Default: no limit for a busy lock, but an outage can fail the call.
    */
   readonly timeoutMs?: number | undefined;
   /** Any number of `shared` holders run together, but never beside an `exclusive` one. Default `exclusive`. */
@@ -202,9 +202,10 @@ export type RunOnceResult<T> = { readonly ran: true; readonly value: T } | { rea
 
 export interface CloseOptions {
   /**
-   * Lets the running tasks of `lock`, `elect`, `runOnce` and `defineJob` finish for up to so many milliseconds, or `Infinity`. Their
-   * locks are renewed, and they can use the store. Waits of `elect` are cancelled at once, and those of `lock` and `runOnce` as
-   * soon as no task of a job or of `runOnce` from before the call runs. Default 0.
+   * Lets the running tasks of `lock`, `elect`, `runOnce` and `defineJob` finish for up to so many milliseconds, or
+   * `Infinity`. Their locks are renewed, and they can use the store. Waits of `elect` are cancelled at once. Waits of
+   * `lock` and `runOnce` go on only while a task of a job or of `runOnce` that began before `close` is still running,
+   * because that task may need them. Default 0.
    */
   readonly graceMs?: number | undefined;
 }
@@ -494,8 +495,8 @@ interface FullKvMethods {
    * key.
    *
    * `change` must be synchronous and without side effects, because it runs again if somebody else has written the key.
-   * This client's calls for one key run in order and share a write, so an entry may be the result of the call before.
-   * Its `version` and revisions are 0 then. If `change` throws, only this call rejects.
+   * This client's calls for one key run in order and may share a write, so an entry may be the result of the call
+   * before. Its `version` and revisions are 0 then. If `change` throws, only this call rejects.
    *
    * @throws Whatever `change` threw, `SynodError` `invalid_argument` if it returns a promise or the entry itself, or
    * the errors of {@link Kv.put}.
@@ -573,8 +574,8 @@ export interface EmbeddedKv extends FullKv {
 }
 
 /**
- * The client that {@link openKv} returns for one of several identical instances, and for a single-node or in-memory
- * store.
+ * The client that {@link openKv} returns for an instance (one of several identical servers that form their cluster
+ * themselves), and for a single-node or in-memory store.
  */
 export interface KvInstance extends EmbeddedKv {
   /**

@@ -56,9 +56,11 @@ export class Cleanups {
   }
 
   /**
-   * Waits up to a second for a job, which goes on afterwards. Resolves to whether its first attempt has succeeded.
+   * Waits up to a second for a clean-up, which goes on afterwards. Resolves to whether its first attempt has succeeded
+   * in that time.
    *
-   * @param awaitsRepeats - Whether the rest of the second is spent on the repeats of a job whose first attempt fails.
+   * @param awaitsRepeats - Whether to keep waiting after a failed first attempt, until no clean-up is left to retry or
+   * the second is over.
    */
   briefly(firstAttempt: Promise<unknown>, awaitsRepeats = true): Promise<boolean> {
     return new Promise((resolve) => {

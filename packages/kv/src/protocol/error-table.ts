@@ -5,7 +5,7 @@ import type { ErrorCode } from '@synod/kernel';
 export interface ErrorMeaning {
   /** Whether a write that fails so may have happened, or may still. */
   readonly effect: 'none' | 'possible';
-  /** `member`: the cause lies in the server that was asked, so another endpoint may serve the request. */
+  /** Whether a client should try another endpoint (`member`), or has nothing to gain from that (`cluster`). */
   readonly scope: 'member' | 'cluster';
   readonly advice?: string | undefined;
 }

@@ -1,4 +1,5 @@
-// Finds the tick that an operator means by a date or a time. A misread one would run the same work under a second id.
+// Finds the tick (a scheduled time of a job) that an operator means by a date or a time. A tick's time is the id of its
+// run, so a misread time could run the same work again under a second id.
 import type { Ticks } from './ticks.js';
 import { offsetOf } from './zones.js';
 
@@ -14,9 +15,10 @@ const anyTime = /^(?:T|[,.]?\s+(?:at\s+)?|[-_/@:](?=\d+:))\d{1,6}(?:[:.,h-]\d*)*
 const anyZone = /^\s*(?:[Zz]|UTC|utc|gmt|[A-Z]{1,4}T)?\s*(?:[+-][\d:]+)?\s*(?:\[?[A-Z]\w+\/[\w/]+\]?)?$/;
 
 /**
- * The times that a text may stand for. A time without an offset is in the schedule's zone, and a date alone stands for the first
- * ticks of that day. There are two times in an hour that comes twice. There is none if the date does not exist, or if its
- * reading would be a guess, as for `1/2/2027` or `yesterday`. Returns undefined if the text is no date.
+ * The times that a text may stand for, or undefined if the text does not look like a date. A date alone stands for the
+ * first two ticks of that day, or fewer if it has fewer. A time without an offset is in the schedule's zone, where a
+ * clock change can skip or repeat it. The list is empty if the date does not exist, or if its reading would be a
+ * guess, as for `1/2/2027` or `yesterday`.
  */
 export function timesIn(text: string, ticks: Ticks): number[] | undefined {
   const written = parse(text);
@@ -31,7 +33,9 @@ export function instantIn(text: string): number | undefined {
   return written && written.wall - (written.offsetMs ?? 0);
 }
 
-/** The ticks before and after the time that a refused text most likely means. */
+/**
+ * The ticks before and after the time that a text most likely means. An error suggests them if the text names no tick.
+ */
 export function ticksNear(text: string, ticks: Ticks, now: number): number[] {
   const time = timesIn(text, ticks)?.[0] ?? guessOf(text.trim(), now);
   const earliest = ticks.after(0);

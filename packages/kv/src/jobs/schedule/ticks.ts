@@ -59,8 +59,8 @@ export class Ticks {
   }
 
   /**
-   * The last tick up to and including `until`, given an earlier one. It does not step through all the ticks between
-   * them.
+   * Finds the last tick at or before `until`, without stepping through every tick. `earlierTick` must be a tick at or
+   * before `until`, and limits the search.
    */
   lastUntil(until: number, earlierTick: number): number {
     // Looks back twice as far each time, until there is a tick.
@@ -81,7 +81,10 @@ export class Ticks {
     return this.pattern === other.pattern && this.timeZone === other.timeZone;
   }
 
-  /** Whether a pattern in UTC has other ticks in that zone within a year, so that summer time counts. */
+  /**
+   * Whether this pattern would tick at other instants in `timeZone` than in UTC. The zone's offset is sampled over the
+   * year after `from`, to include daylight saving time.
+   */
   differsIn(timeZone: string, from: number): boolean {
     if (!isTimeZone(timeZone)) return false;
     const months = Array.from({ length: 13 }, (_, month) => from + month * 30 * dayMs);
