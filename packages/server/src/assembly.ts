@@ -41,7 +41,7 @@ const keepRequests = 100_000;
 export interface Assembly<P extends ServedProtocol> extends Instruments {
   readonly application: Application<P>;
   readonly links: PeerLinks<P['message']>;
-  /** Started only if the application has `instances`. */
+  /** Finds peers through the option `discover`. Started only if the application has `dynamic.instances`. */
   readonly instanceDiscovery: ServerDiscovery;
   readonly failpoints: Failpoints<P>;
   readonly trace: MessageTrace<P>;
@@ -61,8 +61,8 @@ interface Security {
 }
 
 /**
- * The callbacks through which the assembled parts end the server. Failures of the state machine or the storage take
- * another path.
+ * The callbacks through which the assembled parts end the server. Failures of the state machine or the storage are
+ * reported through `NodeLoop`'s `onFatal` instead.
  */
 export interface Ends {
   /** Stops the server gracefully. Called when the admin service is asked to shut it down. */

@@ -33,8 +33,8 @@ export class BackupEncoder {
   }
 
   /**
-   * Returns a frame that pads the file to a multiple of `blockBytes`. It is a second time frame with trailing zeros,
-   * which every release ignores.
+   * Returns a frame that pads the bytes before the checksum to a multiple of `blockBytes`. The frame repeats the
+   * backup's time, followed by zeros that readers ignore.
    */
   padding(blockBytes: number): Buffer {
     const zeros = blockBytes - ((this.#length + frameHeadBytes + this.#time.length) % blockBytes);

@@ -8,8 +8,8 @@ import type { EventLog } from './observation/event-log.js';
 import type { ServedProtocol } from './served-protocol.js';
 
 /**
- * Streams a server's store for a backup. Also loads the cluster's generation, the id of the backup that it was restored
- * from, which keeps the restored servers from linking to those of the old cluster.
+ * Streams a server's store for a backup. Also loads the cluster's generation, which identifies the backup that it was
+ * restored from, and keeps the restored servers from linking to those of the old cluster.
  */
 export class Backups<P extends ServedProtocol> {
   readonly #application: Application<P>;
@@ -26,8 +26,8 @@ export class Backups<P extends ServedProtocol> {
   }
 
   /**
-   * Loads the id of the backup that the store was restored from, if any. Call it before the links start, whose
-   * handshakes carry that id.
+   * Loads the cluster's generation (see `generationKey`), if the store has one. Call it before the links start, because
+   * their handshakes carry the generation.
    */
   open(storage: LevelStorage): void {
     this.#storage = storage;

@@ -19,8 +19,8 @@ export const logIn = (directory: string): string => join(directory, 'server.log'
  */
 export const configurationKey = 'server/configuration';
 /**
- * The key of the record with the id of the backup that the cluster was restored from. A cluster that was never restored
- * has none.
+ * The key of the record with the cluster's generation: the id of the backup that it was restored from, or a hash
+ * derived from that id. A cluster that was never restored has none.
  */
 export const generationKey = historyRecord.generationKey;
 

@@ -1,4 +1,5 @@
-// Connects the discovery of identical instances to a real server: its clock, its links and gRPC.
+// Connects `InstanceDiscovery` to a real server: its clock, its links and gRPC. An instance is a server that finds its
+// peers through the option `discover`.
 import { randomBytes } from 'node:crypto';
 import { systemClock } from '@synod/kernel';
 import type { NodeConnection } from '@synod/rpc/client';

@@ -1,5 +1,6 @@
 /**
- * A server inside another program: all of `@synod/server` but flags, signals and exit codes. Loads no CLI parser.
+ * Runs a server inside another program. Unlike `@synod/server`, this entry point has nothing for flags, signals or exit
+ * codes, and loads no CLI parser.
  *
  * @packageDocumentation
  */

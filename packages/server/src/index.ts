@@ -42,4 +42,6 @@ export {
 
 // Deprecated names.
 export { Door } from './deprecated.js';
+
+// The types of the option `tls`.
 export type { ServerCertificates, ServerTlsOptions } from './embed.js';

@@ -94,7 +94,7 @@ export class Discovery {
 
   async #follow(address: string): Promise<void> {
     const { members, events } = this.#options;
-    // A member that restarts first gives its links time to come up: its join addresses may be long gone.
+    // After a restart, a member lets its links come up before it queries a `join` address, which may be long gone.
     let waitMs = this.#hasJoined ? retryMs.longest : 0;
     for (;;) {
       if (waitMs > 0) await realTime.sleep(waitMs, { ref: false });
@@ -159,7 +159,7 @@ export interface QueryLimits {
   readonly signal: AbortSignal;
 }
 
-/** A server's description, without the addresses that cannot be dialled. */
+/** Asks a server to describe itself, and drops the listed servers whose addresses are not `host:port`. */
 export async function describe(connection: NodeConnection, question: QueryLimits): Promise<NodeDescription> {
   const description = await connection.describe(question);
   return { ...description, servers: description.servers.filter((member) => addressPattern.test(member.address)) };

@@ -65,7 +65,8 @@ export class Members {
   }
 
   /**
-   * The linked servers, as long as this one knows no membership. Empty instances pass on this list to find each other.
+   * The linked servers, as long as this one knows no membership. Servers with the option `discover` and an empty disk
+   * pass on this list to find each other.
    */
   get acquaintances(): ServerAddress[] {
     const ids = this.#membership ? [] : (this.#links?.connected ?? []);

@@ -49,8 +49,8 @@ interface ShortPath {
 
 /**
  * The folder with a shared store's socket, and with the lock that decides which process serves it. The store's own lock
- * cannot decide that: it is taken only after the ports are bound, and is released for a moment when a removed instance
- * rejoins.
+ * cannot decide that: it is taken only after the ports are bound, and is released for a moment when a server that was
+ * removed from its cluster replaces its store to rejoin (instance-store.ts).
  */
 export class SharedDirectory {
   /**
@@ -92,8 +92,9 @@ export class SharedDirectory {
   }
 
   /**
-   * Finds a directory whose socket is served, and changes nothing. It waits up to `timeoutMs` for an owner that is starting.
-   * Rejects with `SynodError` `unavailable` or `permission_denied`.
+   * Resolves once a process listens on the socket of the data directory `path`, and changes nothing there. Waits up to
+   * `timeoutMs` for a server that is starting. Rejects with `SynodError` `unavailable`, `permission_denied` or
+   * `config`.
    */
   static async find(path: string, timeoutMs: number): Promise<SharedDirectory> {
     const directory = await SharedDirectory.#existing(path);

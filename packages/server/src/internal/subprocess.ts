@@ -13,7 +13,7 @@ export interface Exit {
 }
 
 /**
- * A child process of the laboratory, a test or a tool. On Linux with `setpriv`, the kernel kills it when this process
+ * A child process of `@synod/lab`, a test or a tool. On Linux with `setpriv`, the kernel kills it when this process
  * ends, however that happens. Elsewhere the caller must stop it.
  */
 export class Subprocess {

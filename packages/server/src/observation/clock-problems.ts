@@ -4,8 +4,8 @@ import type { NodeId } from '@synod/kernel';
 import { clockToleranceMs, showSpan } from '@synod/kernel/internal/time-of-day';
 
 /**
- * Warnings for the operator: this server's clock differs from most peers', or the last block's timestamp is in the
- * future.
+ * Warnings for the operator: this server's clock differs from most of the peers' clocks that it knows, or the last
+ * block's timestamp is in the future.
  */
 export interface ClockProblems {
   readonly clockWrong?: string | undefined;
@@ -17,7 +17,7 @@ interface Clocks {
   readonly now: number;
   /** The time of the last block. */
   readonly chainTime: number;
-  /** How far this server's clock is ahead of each peer's. */
+  /** How far this server's clock is ahead of a peer's (negative: behind), for each linked peer where that is known. */
   readonly errors: readonly { readonly peer: NodeId; readonly ms: number }[];
 }
 
@@ -28,8 +28,8 @@ export function clockProblems(clocks: Clocks): ClockProblems {
 }
 
 /**
- * Returns a warning if this server's clock is far from those of more than half of its peers. Otherwise the peers that
- * differ are left to warn.
+ * Returns a warning if this server's clock is far from those of more than half of the peers in `errors`. If fewer
+ * differ, their clocks are more likely to be the wrong ones.
  */
 function clockWrong({ self, errors }: Clocks): string | undefined {
   const far = errors.filter(({ ms }) => Math.abs(ms) > clockToleranceMs);

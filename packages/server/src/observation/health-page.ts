@@ -16,9 +16,9 @@ interface PageSources {
   /** Returns all metrics in Prometheus's text format. */
   readonly metrics: () => Promise<string>;
   readonly status: () => Promise<Observation>;
-  /** Whether the server is ready. A rejection counts as not ready. */
+  /** Whether `/health` answers 200. A rejection counts as false. A plain `/readyz` uses `status` instead. */
   readonly ready: () => Promise<boolean>;
-  /** The peers whose links are down. */
+  /** Returns the peers that `/health` lists as awaited, each with the reason why its link is down. */
   readonly missing?: () => readonly MissingPeer[];
   /** Logs the errors that occur while an HTTP request is answered. */
   readonly report?: GrpcHostOptions['report'];

@@ -19,6 +19,6 @@ export interface Instruments {
    * answer.
    */
   readonly silence: Silences;
-  /** The memory budget that the client operations of all services share. */
+  /** The memory budget for client operations on the server's main port. A separate client port may have its own. */
   readonly backlog: Backlog;
 }

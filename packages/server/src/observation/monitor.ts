@@ -22,7 +22,10 @@ type Monitored = Pick<Application<ServedProtocol>, 'ready' | 'progress' | 'mayHa
 /** A server's status, with all that its application reports. */
 export interface Observation extends NodeStatus, ClockProblems {
   readonly progress: Progress;
-  /** How many servers with other cluster ids this server has met in the last few seconds. */
+  /**
+   * How many servers this one has met in the last few seconds that have another cluster id, or serve from a copy of its
+   * data directory.
+   */
   readonly otherHistoryPeers?: number;
 }
 
@@ -92,8 +95,9 @@ export class Monitor {
   }
 
   /**
-   * Warns of discovered servers with this cluster's name but another id. Such servers are normally not peers, so the
-   * status does not list them under `peers`, and `otherHistoryPeers` gives only their number.
+   * Warns of discovered servers with this cluster's name but another id, or with a copy of this server's disk. Such
+   * servers are normally not peers, so the status does not list them under `peers`, and `otherHistoryPeers` gives only
+   * their number.
    */
   get #otherHistoryWarning(): string | undefined {
     if (!this.#application.dynamic?.instances) return undefined;

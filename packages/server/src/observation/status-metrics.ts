@@ -6,7 +6,7 @@ import type { Observation } from './monitor.js';
 
 type Value = number | boolean | undefined;
 
-/** A server's status as metrics. What does not apply to its application is left out. */
+/** Converts a server's status to metrics. A metric for which the status has no value is left out. */
 export function statusMetrics(self: NodeId, observation: Observation, gauges: readonly Gauge[] = []): MetricFamily[] {
   const { problem, hasMajority, peers, commonVersion, progress, founding, otherHistoryPeers } = observation;
   const { height, lag, rounds, leader, members = {}, snapshots, layout, divergence, versions } = progress;

@@ -5,16 +5,24 @@ import type { HistoryClaim, NodeId } from '@synod/kernel';
 
 export interface Wait {
   readonly self: NodeId;
-  /** The disk, cluster id and role that this server, and each peer that it has met, have announced. */
+  /**
+   * The disk, cluster id and role that this server and its peers have last announced. A peer that has asked to join
+   * with an empty disk is left out while it is unreachable.
+   */
   readonly claims: ReadonlyMap<NodeId, HistoryClaim>;
-  /** The peers to which this server has no link. */
+  /**
+   * The peers that this server waits for because their links are down. The caller leaves out those that share no data
+   * with this server (`Application.mayHaveOtherId`).
+   */
   readonly missing: readonly NodeId[];
   /**
    * How this server enters the cluster: as one of the configured servers, with the option `join`, or with
    * `replacement`.
    */
   readonly entry: 'configured' | 'join' | 'replacement';
-  /** This server's peer address, if it is known. It appears in the command that the explanation suggests. */
+  /**
+   * This server's peer address, for the command that the explanation suggests. Undefined if the option `listen` is set.
+   */
   readonly address: string | undefined;
 }
 

@@ -3,13 +3,14 @@ import type { DiscoveryPorts, OwnState, Sighting } from './model.js';
 import type { Survey } from './survey.js';
 
 /**
- * After a member's link was refused, this instance does not bootstrap a cluster for this long. A live member dials
- * again every second.
+ * After refusing a link from a member of a cluster, this instance does not bootstrap a cluster for this long. A live
+ * member dials again every second.
  */
 const callerMs = 5_000;
 
 /**
- * Decides which cluster an instance with an empty disk may join, and when it must not bootstrap a new one.
+ * Decides which cluster an instance with an empty disk may join, and when it must not bootstrap a new one. An instance
+ * is a server that finds its peers through the option `discover`.
  *
  * Platforms reuse addresses. Say that S1 of staging still dials an address that now belongs to the empty S2 of
  * production, and both clusters have the same name. S2 must not join S1, so it joins only a cluster to which its own
@@ -88,7 +89,7 @@ export class ClusterChoice {
 
   /**
    * Whether this instance may join the cluster with the id `founding`: `discover` has led to it, or the instance has
-   * agreed to bootstrap it.
+   * agreed to bootstrap it. A cluster id is a list of disk ids, and one disk in common counts as a match.
    */
   allows(founding: readonly string[], own: OwnState): boolean {
     return founding.some((disk) => this.#chosen.includes(disk) || own.pledgedDisks.includes(disk));

@@ -3,8 +3,8 @@ import type { DiscoveryPorts, InstanceDescription, OwnState, Sighting } from './
 import type { Survey } from './survey.js';
 
 /**
- * How long an instance waits for the first result of `discover`, and a cluster's only voter for a successful one,
- * before it serves anyway. An outage of DNS must not keep it down.
+ * How long an instance (a server with the option `discover`) waits for its first lookup of addresses before it serves
+ * anyway. A cluster's only voter also waits this long if lookups fail. An outage of DNS must not keep either down.
  */
 const discoverWaitMs = 10_000;
 

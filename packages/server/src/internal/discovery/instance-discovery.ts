@@ -13,9 +13,10 @@ const pauseMs = { step: 100, longest: 1_000 };
 const healthyPauseMs = 10_000;
 
 /**
- * Finds the other instances, and decides what follows from their answers: whom this instance links to, which cluster it
- * may join, and whether it may bootstrap one or serve (docs/internals/replica.md). It takes time and IO only from
- * `DiscoveryPorts`, so that servers and the simulator run the same code.
+ * Finds the other instances (servers with the option `discover`), and decides what follows from their answers: whom
+ * this instance links to, which cluster it may join, and whether it may bootstrap one or serve
+ * (docs/internals/replica.md). It takes time and IO only from `DiscoveryPorts`, so that servers and the simulator run
+ * the same code.
  */
 export class InstanceDiscovery {
   readonly #ports: DiscoveryPorts;
@@ -44,8 +45,8 @@ export class InstanceDiscovery {
   }
 
   /**
-   * Whether this instance's description also lists the non-members that it is linked to. Instances need those only to
-   * bootstrap.
+   * Whether this server's description should include `Members.acquaintances`, the servers that it is linked to before
+   * it knows a membership. Instances need those only to bootstrap.
    */
   get namesAcquaintances(): boolean {
     return !this.#ports.own().knowsCluster;
@@ -172,8 +173,8 @@ export class InstanceDiscovery {
  * later entry wins.
  */
 function serversToLink(sightings: readonly Sighting[], own: OwnState): ServerAddress[] {
-  // Skip the servers that are still checking for copies of their disk. After linking to the copy that loses, this
-  // instance would refuse the one that wins.
+  // Skip the servers that have not passed the check for copies of their disk. After linking to the copy that loses,
+  // this instance would refuse the one that wins.
   const others = sightings.filter(({ server, phase }) => server !== own.server && phase === 'serving');
   const named = others.flatMap(({ servers }) => servers);
   const answering = others.map(({ server: id, address }) => ({ id, address }));

@@ -3,9 +3,7 @@ import { relationOf, type DiscoveryPorts, type Reply, type Sighting } from './mo
 
 /** The time limit for looking up the addresses of `discover`. */
 const lookupMs = 10_000;
-/**
- * The most addresses that are queried at once. Each query needs a connection, and many instances may start together.
- */
+/** The most addresses that are queried at once. Each query needs a connection, and many servers may start together. */
 const askedAtOnce = 8;
 /** After each lookup, at most this many of the addresses to which there is no link are queried again. */
 const repeatedAtOnce = 4;
