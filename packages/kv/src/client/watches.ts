@@ -41,7 +41,8 @@ export class Watches {
       let isAborted = false;
       const abort = (): void => {
         isAborted = true;
-        // End the wait here too, because the `finally` below never runs if the reader has stopped calling `next`.
+        // Unregister from the `OutageWarner` here too, because the `finally` below never runs if the reader has stopped
+        // calling `next`.
         endWait();
       };
       follow({ abort }, signal);

@@ -1,4 +1,5 @@
-// The store and its client take all their time and timers from one clock, so that a test or a simulator can control them.
+// The clock interface of the store and its client, and timers on top of it. A test or a simulator can pass its own
+// clock. Some code, such as logins, downloads and shared stores, uses `realClock` directly.
 import { systemClock, type Clock, type Time } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { backgroundClock, nextBeat } from '@synod/kernel/internal/system-clock';

@@ -59,8 +59,9 @@ export function sleepUnless(
 }
 
 /**
- * Waits for `ready`, and rejects with a definite error if the signal or the timeout comes first, so the call must not
- * have sent anything yet. Resolves to the call's options with the remaining time.
+ * Waits for `ready` before a call is sent. If the call's signal or timeout comes first, rejects with an error that says
+ * that nothing was done, so the call must not have had an effect yet. Resolves to the call's options with the remaining
+ * time.
  */
 export async function waitWithin(
   clock: KvClock,

@@ -7,14 +7,17 @@ export interface JobOptions extends Pick<LockOptions, 'ttl'> {
   readonly attempts?: number | undefined;
   /**
    * Milliseconds between the first failure of a run and its next attempt. It doubles each time, up to five minutes; a
-   * longer one stays as given. Default 1,000.
+   * `pauseMs` above five minutes is used unchanged. Default 1,000.
    */
   readonly pauseMs?: number | undefined;
   /** Fires the signal of an attempt after so many milliseconds. Default: no limit, but an attempt counts as stuck after an hour. */
   readonly limitMs?: number | undefined;
   /** Whether a new run waits or is skipped while a live worker is working on an earlier one. Default `wait`. */
   readonly overlap?: 'wait' | 'skip' | undefined;
-  /** Seconds for which a run is remembered after its end; at least 2. `Infinity` keeps it for ever. Default: a week. */
+  /**
+   * Seconds for which a run is remembered after its end. The store raises a value below 2 to 2. `Infinity` keeps the
+   * run for ever. Default: a week.
+   */
   readonly keep?: number | undefined;
   /** Makes this process stop working for the job, and fires the signal of a running task. The client stays open. */
   readonly signal?: AbortSignal | undefined;
@@ -84,9 +87,9 @@ export interface Job<T> {
    * Queues the run with this id unless the store knows it, and waits for its end. `ran` says whether this process has
    * completed it for this caller. The options end only the wait: a run that has reached the store goes on.
    *
-   * @throws The task's last error if that was thrown in this process, or a `SynodError`: `refused` with the last
-   * failure, `unknown_key` if the run was deleted, `cancelled` by the signal or by `close`, and `deadline` or the error
-   * of an outage after `timeoutMs`.
+   * @throws The task's last error if that was thrown in this process, and this was the oldest call here that waited for
+   * the run. Otherwise a `SynodError`: `refused` with the last failure, `unknown_key` if the run was deleted,
+   * `cancelled` by the signal or by `close`, and `deadline` or the error of an outage after `timeoutMs`.
    */
   run(id: string, options?: CallOptions): Promise<RunOnceResult<T>>;
   /**

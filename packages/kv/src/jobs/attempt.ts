@@ -31,13 +31,15 @@ const lateRunnerMs = 1_000;
  * - `reading`: it holds the lock, and reads the record.
  * - `awaitingLateRunner`: the record shows another attempt without an end. Its runner may be alive and done, because an
  *   outage can end a lock just before the last write arrives. That runner gets up to a second to say so.
- * - `settling`: it records what has become of the attempt before, and the end of the run if that follows.
+ * - `settling`: it ends the run if an earlier attempt is done, or a job's run has no attempt left. For a job, it also
+ *   records how the previous attempt has ended.
  * - `starting`: the task is needed. After a job's backoff, the start is recorded, so that a crash in the task leaves a
  *   trace.
  * - `running`: the task runs.
- * - `stopping`: the task runs, and the client has begun to close. Unless it is done, it will count as interrupted.
- * - `overdue`: the task runs beyond its limit, or long after its signal. A restart is the remedy for that, so a close
- *   no longer excuses it.
+ * - `stopping`: the task runs, and the client has begun to close or the job's signal has fired. Unless the attempt ends
+ *   as done, it will count as interrupted.
+ * - `overdue`: the task runs beyond its limit, or long after its signal. A close no longer leads to `stopping`, so that
+ *   restarting a process whose task hangs uses up an attempt.
  * - `ending`: the task has ended, `outcomeOf` has judged it, and that is being recorded.
  * - `released`: the lock is given up. Any state that waits for the store leads here if the run is over or the lock is
  *   lost.
@@ -114,11 +116,13 @@ export interface Run<T> {
   read(hold: Hold): Promise<boolean>;
   /** How much longer this process may wait before the task, and the signal that ends such a wait. */
   waitLimit(): { readonly ms: number; readonly signal: AbortSignal };
-  /** Records what is known of earlier attempts. Resolves to whether the task is still needed. */
+  /**
+   * Does the work of the state `settling` (see `AttemptState`). Resolves to whether this attempt should go on to start.
+   */
   settle(hold: Hold): Promise<boolean>;
   /** Records the start of this attempt. Resolves to whether the task may start, which requires that record. */
   recordStart(hold: Hold): Promise<boolean>;
-  /** Calls the task. `observed` is `hold.held`, but tells the attempt what the task reads. */
+  /** Calls the task. `observed` is the task's view of `hold.held`, and notes whether the task uses any member. */
   callTask(hold: Hold, observed: Holding): T | PromiseLike<T>;
   recordEnd(hold: Hold, end: TaskEnd<T>): Promise<void>;
   /** Tells the store without the lock that an attempt is done. */
@@ -211,9 +215,9 @@ export class Attempt<T> {
     this.#enter('reading');
     const isOpen = await this.#run.read(hold);
     if (!isOpen) return false;
-    // If the record has an unfinished attempt, its process may be about to record a completion. Waiting for that is
-    // pointless if the attempt is our own (`unrecorded` is set), and is skipped if the lock was free, because the
-    // process is then probably long gone.
+    // If the record has an unfinished attempt, its process may be about to record a completion. Do not wait for that if
+    // `unrecorded` is set, because the attempt is then probably our own, or if the lock was free, because the process
+    // is then probably long gone.
     const followsAnother = hold.contender.wasBlocked && this.#run.unrecorded === undefined;
     const mayHaveLateRunner = followsAnother && openAttemptOf(hold.record.record) !== undefined;
     const { ms, signal } = this.#run.waitLimit();
@@ -293,8 +297,9 @@ export class Attempt<T> {
   }
 
   /**
-   * Records at once that the client has begun to close, unless the attempt is overdue. If the process is killed during
-   * its grace period, the next holder then counts the attempt as interrupted, and not as lost.
+   * Records at once that the client has begun to close or the job's signal has fired, unless the attempt is overdue. If
+   * the process is killed during its grace period, the next holder then counts the attempt as interrupted, and not as
+   * lost.
    */
   #beginToStop(hold: Hold): void {
     if (this.#state === 'overdue') return;

@@ -152,7 +152,7 @@ function isFailure({ outcome }: Ending | JobAttempt): boolean {
   return outcome === 'failed' || outcome === 'lost';
 }
 
-/** Whether the holder of a job's lock pauses before it starts the next attempt. */
+/** Whether a backoff (the job's `pauseMs`) applies before the run's next attempt. */
 export function needsPause({ failures, attempts }: RunRecord): boolean {
   return failures > 0 && attempts.at(-1)?.outcome !== 'interrupted';
 }
@@ -184,7 +184,7 @@ export function outcomeWithoutRunner({ isStopping }: StoredAttempt): Ending['out
  */
 function summaryOf(error: unknown): string {
   const line = lineWithCodeOf(error);
-  // The message of a `SynodError` already describes its cause.
+  // The message of a `SynodError` usually describes its cause already.
   if (error instanceof SynodError) return line;
   const cause = causeOf(error);
   if (cause === undefined) return line;

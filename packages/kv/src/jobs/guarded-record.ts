@@ -19,7 +19,7 @@ export class GuardedRecord {
   #stored: KeyValue | undefined;
 
   /**
-   * @param guards - The conditions of every write. Once one has failed, it must fail for ever.
+   * @param guards - The conditions of every write. `update` takes the failure of one as final.
    * @param keepOf - The seconds for which a version of the record lasts.
    */
   constructor(store: RecordStore, key: string, guards: readonly Condition[], keepOf: (record: RunRecord) => number) {
@@ -45,8 +45,8 @@ export class GuardedRecord {
 
   /**
    * Applies `change` to the record and writes the result, repeating until `change` returns its argument unchanged. Each
-   * write is a compare-and-set on the key's revision, so a delayed copy of it changes nothing. Resolves to false if the
-   * guards or `conditions` do not hold.
+   * write is a compare-and-set on the key's revision, so a delayed copy of it changes nothing. Resolves to false if a
+   * write is needed, and the guards or `conditions` do not hold.
    */
   async update(
     change: (record: RunRecord) => RunRecord,
@@ -75,8 +75,8 @@ export class GuardedRecord {
   }
 
   /**
-   * Notes that an attempt is complete although it has lost its lock. Its process queues again to record the run, and each worker
-   * that is ahead of it would otherwise start the task once more. It never rejects.
+   * Notes that an attempt is complete although it has lost its lock. Its process queues for the lock again to record
+   * the run's end. Without the note, a process that gets the lock first would start the task once more. Never rejects.
    */
   noteCompletion(ending: Ending): Promise<void> {
     return this.tryToNote((record) => withCompletion(record, ending));

@@ -35,8 +35,8 @@ export class JobWarnings {
   }
 
   /**
-   * Warns that the last attempt in the record has ended without success. An interruption is reported only if it recurs.
-   * `thrown` is the task's error, if it ran in this process.
+   * Warns that the last attempt in the record has ended without success. While the run has attempts left, an
+   * interruption is reported only if it recurs. `thrown` is the task's error, if it ran in this process.
    */
   attemptEnded(id: string, record: RunRecord, thrown?: Thrown): void {
     const last = record.attempts.at(-1);

@@ -8,8 +8,8 @@ export interface Facts {
   /** The task's signal has fired, for whatever reason. */
   readonly wasSignalled: boolean;
   /**
-   * The task has read neither its signal, its guard nor its token, and has not called `setValue`. So it cannot have
-   * stopped early, or been fenced off.
+   * The task has read neither its signal, its guard nor its token, and has not called `setValue`. So none of these can
+   * have made it stop early.
    */
   readonly isBlind: boolean;
   /** The attempt's lock is lost, or was not renewed in time and may be lost. */
@@ -27,8 +27,8 @@ export interface OutcomeRules {
   /**
    * Decides whether a blind task (see `Facts.isBlind`) counts as done if it returns after its signal has fired. Jobs
    * use `anySignal`: the reason does not matter, because their tasks are expected to learn of a stop through their
-   * context. `runOnce` uses `lostLock`: the task is done only if the lock was lost, because it is a closure of its
-   * caller, and may have learnt of any other stop without reading its signal.
+   * context. `runOnce` uses `lostLock`: the task is done only if the lock was lost, because the task is a closure of
+   * its caller, and may have learnt of any other stop without reading its signal.
    */
   readonly blindTaskIsDoneAfter: 'anySignal' | 'lostLock';
 }

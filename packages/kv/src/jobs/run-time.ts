@@ -7,7 +7,7 @@ interface TimedRun {
   readonly queuedAt: number;
 }
 
-/** A run's time is its tick, or when it was queued if that is earlier or its id is no tick. */
+/** The time at which a run was queued, or the scheduled time (tick) that its id names, if that is earlier. */
 export function timeOfRun({ id, queuedAt }: TimedRun): number {
   return Math.min(tickInId(id) ?? Infinity, queuedAt);
 }

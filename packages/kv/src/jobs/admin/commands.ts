@@ -17,8 +17,9 @@ import { idOfTick, type TickRange } from '../schedule/ticks.js';
 type WallClock = () => number;
 
 /**
- * Puts an ended run back into the queue, and resets its count of failures. After its `keep`, that works only for the
- * job's last outcome. Throws `SynodError` `unknown_key` or `refused`.
+ * Puts an ended run back into the queue, and resets its count of failures. Once the run's record has expired (the
+ * option `keep`), that works only for the job's last outcome, which is its newest done or failed run. Throws
+ * `SynodError` `unknown_key` or `refused`.
  */
 export async function retryRun(kv: Kv, job: string, id: string): Promise<void> {
   const keys = keysOfJob(job);
@@ -151,7 +152,9 @@ export interface Resumed {
   readonly skipped?: TickRange | undefined;
   /** The ticks that were missed before the pause, and that no worker has caught up or dropped. */
   readonly dropped?: TickRange | undefined;
-  /** When a deploy has changed the schedule during the pause. `skipped` has only the ticks since then. */
+  /**
+   * The time of the last change of the schedule, if that was during the pause. `skipped` has only the ticks since then.
+   */
   readonly changedAt?: number | undefined;
 }
 

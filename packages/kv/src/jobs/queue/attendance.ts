@@ -1,6 +1,6 @@
 // Decides whether the oldest open run of a job is *attended*, which means that a live worker is working on it. Only
 // then does `overlap: 'skip'` skip a later run. The answer is an estimate: a worker that has died on another host looks
-// alive until its lock expires. A wrong no only makes the later run wait instead of being skipped.
+// alive until its lock expires. If a live worker is overlooked, the later run only waits instead of being skipped.
 import type { CallOptions } from '@synod/replica';
 import { keyValuesOf, txnOf } from '../../protocol/requests.js';
 import type { KeyValue } from '../../protocol/protocol.js';
@@ -36,8 +36,9 @@ export async function isAttended(
   const id = run.key.toString().slice(keys.open.length);
   if (run.createRevision > worker.startRevision() || worker.hasCallerFor(id)) return true;
 
-  // A run that was last active before the store started counts as abandoned, even if the lock is held. Leases do not
-  // expire while a store is down, so the lock may belong to a process that died with it.
+  // If this client has started a single-node store, a run that was last active before then counts as abandoned, even if
+  // the lock is held. Leases do not expire while a store is down, so the lock may belong to a process that died with
+  // it.
   const record = parseRecord(run.value.toString());
   const activeAt = record.attempts.at(-1)?.startedAt ?? record.queuedAt;
   const { startedAt: storeStartedAt = -Infinity } = store.context.backend;

@@ -35,7 +35,10 @@ const timing = {
   afterRefusalMs: 5_000,
 };
 
-/** One process's part in a job. Until the client closes or the job's signal fires, it makes attempts for the oldest open run of any process. */
+/**
+ * One process's part in a job. Until the client closes or the job's signal fires, it makes attempts for the job's
+ * oldest open (unfinished) run, whichever process has queued it.
+ */
 export class JobWorker<T> {
   readonly warnings: JobWarnings;
   readonly #store: RecordStore;

@@ -128,7 +128,7 @@ export class QueuedRun<T> implements Run<T> {
     await this.#store.commit({ conditions, writes, keep: Infinity, reads: [] }, limits);
   }
 
-  /** Stops working on the run. Called when another worker has ended it, or somebody has deleted it. */
+  /** Stops working on the run. Called when the worker sees that the run is no longer at the head of the queue. */
   giveUp(): void {
     if (this.isOver) return;
     this.isOver = true;

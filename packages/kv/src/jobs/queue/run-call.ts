@@ -143,7 +143,8 @@ export class RunCall<T> {
     try {
       while (!this.#ended) {
         this.#throwIfOver();
-        // The watch often shows this process's own record of the end before the answer to that write arrives.
+        // If this process is recording the run as done, wait for `end` and save a read. The worker's watch often shows
+        // that write before its answer arrives.
         const isEndingHere = this.own?.ending.outcome === 'done' && this.#isAttemptedHere();
         if (this.#isOutdated && !isEndingHere && !draining.aborted) await this.#read();
         else await new Promise<void>((resolve) => (this.#wake = resolve));

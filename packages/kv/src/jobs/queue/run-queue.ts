@@ -24,7 +24,7 @@ export class RunQueue {
   readonly #job: QueuedJob;
   readonly #isAttended: (limits: CallOptions) => Promise<boolean>;
 
-  /** `isAttended`: whether there is an open run that a live worker attends to. */
+  /** `isAttended` estimates whether a live worker is working on the oldest open (unfinished) run. */
   constructor(store: RecordStore, job: QueuedJob, isAttended: (limits: CallOptions) => Promise<boolean>) {
     this.#store = store;
     this.#job = job;

@@ -7,8 +7,8 @@ export interface TickPlace extends Place {
 }
 
 /**
- * The order of one client's calls of one job. Each call repeats its write until the store answers, so after an outage they would
- * arrive in any order, and an old tick could overwrite the work of a newer one.
+ * Orders one client's calls of `Job.run` for one job. Each call retries its write during an outage, so the runs could
+ * otherwise be queued in any order, and an older run could overwrite the work of a newer one.
  */
 export class TickOrder {
   readonly #order = new WriteOrder();

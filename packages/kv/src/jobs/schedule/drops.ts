@@ -1,9 +1,11 @@
-// Dropped ticks, from the write that drops them to the warning about them.
+// A *drop* is a range of missed ticks (scheduled times) that a worker has decided not to run. This file decides when to
+// warn of a drop, and of which ticks.
 //
-// A worker cannot tell whether other workers are late. Suppose that the store is away for four ticks, and that the worker B
-// starts meanwhile. If B reaches the store first, it drops those ticks, but the older worker A still queues them a moment later.
-// So a drop stays in the schedule's record as `unreported` until its last tick is too old for any worker to queue. Only then
-// does a worker, which need not be B, warn of the ticks that nobody has queued.
+// A worker cannot tell whether other workers are late. Suppose that the store is away for four ticks within a minute,
+// and that the worker B starts after them. If B reaches the store first, it drops at least three of them, but the older
+// worker A still queues them a moment later. So a drop stays in the schedule's record as `unreported` until its last
+// tick is too old for any worker to queue. Only then does a worker, which need not be B, warn of the ticks that nobody
+// has queued.
 import { isTime, Ticks, type TickRange } from './ticks.js';
 
 /** A worker that was running at a tick queues it as usual until it is this late. After that, the tick is missed. */

@@ -12,7 +12,9 @@ export interface ScheduleStatus {
   readonly pattern: string;
   readonly timeZone: string;
   readonly nextTick: number;
-  /** The oldest tick that no worker has queued or dropped in time. A paused job has none. */
+  /**
+   * The oldest tick (scheduled time) that is still neither queued nor dropped after `graceMs`. A paused job has none.
+   */
   readonly overdueTick: number | undefined;
   /** The latest ticks that were dropped. */
   readonly dropped: TickRange | undefined;

@@ -1,8 +1,8 @@
 // The clock of `scheduleJob`. It only queues runs, which the job's workers then attempt like any other.
 //
-// Every caller of `scheduleJob` has a scheduler, and none of them leads. At its start and at each tick it reads the
-// stored schedule, and makes any write conditional on what it has read. So of all workers, one queues the run and
-// advances the schedule, and the others find that done.
+// Every caller of `scheduleJob` has a scheduler, and none of them leads. At its start and at each *tick* (a time that
+// matches the cron pattern) it reads the stored schedule, and makes any write conditional on what it has read. So of
+// all workers, one queues the run and advances the schedule, and the others find that done.
 //
 // A tick is *live* for a worker that was running at its time, and is less than a minute late. Any other tick that
 // nobody has dealt with is *missed*, whether the cause was a deploy, a sleep of the machine or an outage of the store.
@@ -66,7 +66,10 @@ export class Scheduler {
   #position: number;
   /** The oldest unreported drop that this worker has seen in the store. The worker wakes when its warning is due. */
   #unreported: Drop | undefined;
-  /** The warning that this worker has tried to claim. It gives the warning once the store shows the claim. */
+  /**
+   * The warning about dropped ticks that this worker has tried to reserve for itself (`#claimWarning`). The worker
+   * warns once the stored `dropped.by` shows that it has won.
+   */
   #claim: Claim | undefined;
 
   constructor(parts: SchedulerParts) {
@@ -142,8 +145,8 @@ export class Scheduler {
   }
 
   /**
-   * Returns the stored schedule if it has this worker's pattern and zone. Undefined if a later worker has recorded
-   * another pattern, or somebody has retired the schedule.
+   * Returns the stored schedule if it has this worker's pattern and zone. Otherwise returns undefined, for example
+   * after a later worker has recorded another pattern, or somebody has retired the job.
    */
   #ownRecordIn({ record }: StoredSchedule): ScheduleRecord | undefined {
     return record && this.#parts.schedule.ticks.equals(record) ? record : undefined;
@@ -196,7 +199,10 @@ export class Scheduler {
     this.#position = until;
   }
 
-  /** Queues the latest of the missed ticks if the job wants that, and drops the others. */
+  /**
+   * Drops the missed ticks. The latest is not dropped if it has a run, and is queued instead if `missed` is `once` in
+   * the job's options and that tick cannot have run yet.
+   */
   async #catchUp(stored: StoredSchedule, own: ScheduleRecord, missed: TickRange, limits: CallOptions): Promise<void> {
     const { ticks, missed: policy } = this.#parts.schedule;
     const { first, last } = missed;

@@ -16,14 +16,14 @@ export interface ScheduleRecord {
   readonly pattern: string;
   readonly timeZone: string;
   /**
-   * Every tick up to this time was queued, dropped or paused. A new or changed schedule begins with the start time of
-   * the worker that records it.
+   * The ticks (scheduled times) up to this time count as handled, unless it is in the future. A new or changed schedule
+   * begins with the start time of the worker that records it.
    */
   readonly lastTick: number;
   /**
-   * The latest ticks that were dropped. `by` names the worker that has last claimed a warning, so that it learns of its
-   * claim even if the answer to its write was lost. It is `nobody yet` until a worker claims the warning, and `resume`
-   * if that command has reported the ticks.
+   * The latest ticks that were dropped. `by` names the worker that has last won the right to warn of dropped ticks, so
+   * that it learns of that even if the answer to its write was lost. `by` is `nobody yet` until a worker wins, and
+   * `resume` if that command has reported the ticks.
    */
   readonly dropped?: (TickRange & { readonly by: string }) | undefined;
   /** The drops of which no worker has warned yet, oldest first. */
@@ -35,7 +35,7 @@ export interface ScheduleRecord {
   readonly changedAt?: number | undefined;
 }
 
-/** A job's schedule, its pause and its last outcome, at one revision. */
+/** A job's schedule, its pause and its last outcome (the newest done or failed run), at one revision. */
 export class StoredSchedule {
   /** The stored schedule. Undefined if the job has none, or the value is malformed. */
   readonly record: ScheduleRecord | undefined;
@@ -134,8 +134,8 @@ export class StoredSchedule {
     if (tick <= known) return true;
     const isUnknowable = known === -Infinity && this.#isFarAhead(now) && now - tick >= liveMs;
     if (isUnknowable) return true;
-    // The tick may have run and then been replaced as the last outcome by a run that was queued after it, even by one
-    // for an older tick.
+    // The tick may have run and then been replaced as the last outcome by a run that was queued after it. Workers of
+    // earlier releases do that even with a run for an older tick.
     const last = this.#lastRun;
     if (last === undefined || last.queuedAt > now) return false;
     // If the last run belongs to a tick, allow a margin: a worker that is up to `liveMs` late queues its due ticks one
@@ -170,7 +170,10 @@ export class StoredSchedule {
     return results.some((entries) => entries.length > 0);
   }
 
-  /** The ticks after one time and up to another, from the first that has no run. Undefined if there is none. */
+  /**
+   * The range of ticks later than `after` and up to `until`, from the first that has no run. Undefined if there is no
+   * such tick, or `after` is `-Infinity`.
+   */
   async unqueued(ticks: Ticks, after: number, until: number): Promise<TickRange | undefined> {
     if (after === -Infinity) return undefined;
     for (let first = ticks.after(after); first <= until; first = ticks.after(first)) {
