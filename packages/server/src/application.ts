@@ -90,7 +90,10 @@ export interface Application<P extends ServedProtocol> {
     readonly replicaSets: readonly (readonly NodeId[])[];
     /** A value that must be equal for all stores in one backup. Default: the application's fingerprint. */
     readonly fingerprint?: string;
-    /** Resolves when the store holds all that was acknowledged before the call. */
+    /**
+     * Awaited before the store is copied, and may reject to refuse the backup. If `replicaSets` is empty, it must wait
+     * until the store holds all writes that were acknowledged before the call.
+     */
     barrier?(): Promise<void>;
     /**
      * Whether the disk holds no data and its peers have not admitted it. Only such a disk may adopt a restored
@@ -99,8 +102,8 @@ export interface Application<P extends ServedProtocol> {
     isEmpty(): Promise<boolean>;
   };
   /**
-   * @internal Whether the application logs its own readiness problems once its disk is admitted, so that the server
-   * need not.
+   * @internal Whether the application logs its own readiness problems. If so, the server logs none while `ready`
+   * resolves to true.
    */
   readonly logsReadiness?: boolean;
   /**
@@ -112,8 +115,7 @@ export interface Application<P extends ServedProtocol> {
   ready(): Promise<boolean>;
   /**
    * Reports the server's replication state for `/readyz`, `/metrics` and `synod status`. Called only while the request
-   * gate is open, and must not write. `responds` tells whether a member, this one included, can be counted towards a
-   * majority now.
+   * gate is open, and must not write. `responds` is true for this server, and for a peer whose link reports no problem.
    */
   progress?(responds: (member: NodeId) => boolean): Progress | Promise<Progress>;
   /** @internal Returns the application's own gauges for `/metrics`. */
@@ -133,8 +135,8 @@ export interface Application<P extends ServedProtocol> {
 }
 
 /**
- * The application's hooks for discovering its peers, if all servers have the same configuration. Used in place of
- * `join`.
+ * The application's hooks for discovering its peers, used in place of `join`. The instances are servers that all start
+ * with the same configuration, and find each other through a look-up, such as in DNS.
  */
 export interface Instances {
   /** The DNS name under which the instances are listed, if there is one. */
@@ -155,7 +157,7 @@ export interface Instances {
 }
 
 /**
- * The store and the certificates that `beforeRecovery` gets, so that it can compare the store with the peers' before
+ * The store and the certificates that `beforeRecovery` gets, so that it can read the store and call the peers before
  * links exist.
  */
 interface PeerAccess {
@@ -170,11 +172,14 @@ interface PeerAccess {
 export interface Progress {
   /** Whether the server can reach a quorum. By default, that is true if a majority of all members responds. */
   readonly hasMajority?: boolean;
-  /** A reason, other than a missing majority, why the server should get no requests, such as being far behind. */
+  /**
+   * Why the server should get no requests, such as being far behind. If this is undefined and a majority is missing,
+   * the server reports "no majority".
+   */
   readonly problem?: string | undefined;
   /**
-   * Why the server does not take part in the protocol yet. Replaces the default explanation, that it waits for its
-   * peers or their data.
+   * Why the server does not take part in the protocol yet. Used only while `Application.ready` resolves to false, in
+   * place of the default explanation, that the server waits for its peers or their data.
    */
   readonly whyNotAdmitted?: string | undefined;
   /** @internal The reasons that linked peers have given for refusing to record this server's disk. */

@@ -16,9 +16,9 @@ export class OnceJobs {
   }
 
   /**
-   * Checks the start of a task. It must not start after the record of completion if `isSafe`, which means that its lock
-   * was not broken and no clock was wrong. Otherwise a caller that has not heard of its lost lock may start late, but
-   * never if the record is older than its place in the queue.
+   * Checks the start of a task. `isSafe` means that the caller can still rely on its lock, so the job must have no
+   * record of completion yet. A caller that has lost its lock may start after that record was written, but only if it
+   * joined the lock's queue before the write. `limit` is the option `attempts`.
    */
   started(name: string, { token }: Holding, isSafe: boolean, limit = Infinity): void {
     const record = this.#recordOf(name);

@@ -4,7 +4,7 @@ import { oncePrefixes } from '../protocol/job-keys.js';
 
 export const remoteClients = 4;
 const lockNames = ['lock/a', 'lock/b', 'lock/c'];
-/** A lease with this TTL does not expire within a run, so only its client can end it. */
+/** A TTL, in seconds, that is too long to expire within a simulated run. */
 export const longTtl = 3_600;
 /** The `keep` of a job and the `ttl` of a counter, by which their leases are recognised. */
 export const recordTtl = 7_200;
@@ -66,7 +66,7 @@ type Action =
       readonly keep: number;
       readonly throws: boolean;
       readonly attempts?: number | undefined;
-      /** Its task reads neither signal, guard nor token. */
+      /** Whether the task ignores the lock's signal, guard and token. */
       readonly isBlind?: boolean;
     })
   /** Somebody else writes or deletes a contender's key, or revokes its lease. */
@@ -170,8 +170,8 @@ export function drawServices(
 }
 
 /**
- * Draws groups of contenders that ask for a lock at the same time and repeatedly, so that queues grow long and clients
- * use spare leases.
+ * Draws groups of contenders that ask for a lock at the same time and repeatedly. Queues then grow long, and clients
+ * use spare leases, which the release of one lock grants for the next.
  */
 export function drawCrowds(
   random: Random,
@@ -196,8 +196,8 @@ export function drawCopies(
 }
 
 /**
- * Draws clients that raise one counter at about the same time. Each call takes two bits of a safe integer, so a counter
- * has room for 26 calls.
+ * Draws clients that raise one counter at about the same time. A count records each call in two bits of a safe integer
+ * (see counters.ts), so a counter has room for 26 calls.
  */
 export function drawCounts(
   random: Random,
@@ -220,7 +220,10 @@ export function drawCounts(
   }).flat();
 }
 
-/** One call of each kind, for a client after healing. Each such client has its own `round`. */
+/**
+ * Returns the calls with which a client is tested after the faults have ended. `round` numbers the tested clients, to
+ * keep their ids apart.
+ */
 export function eachKindOfCall(round: number): KvOperation[] {
   // Start far above the ids of the drawn operations, so that these ids are unique.
   const firstId = (round + 1) * 1_000_000_000;
@@ -274,7 +277,7 @@ function drawTrouble(dice: Dice): KvOperation {
 }
 
 /**
- * Draws three simultaneous calls of `runOnce` for one name. Sometimes another client then tampers with a key or lease
+ * Draws three simultaneous calls of `runOnce` for one name. Sometimes a random client then tampers with a key or lease
  * of their lock.
  */
 function drawJob(dice: Dice, name: string, variant: JobVariant, at: number): Timed<KvOperation>[] {

@@ -5,8 +5,8 @@ import { longTtl } from './operations.js';
 import type { Truth } from './truth.js';
 
 /**
- * Calls and checks the client's methods that no other simulated operation covers. Nobody else may use the keys below
- * `name`.
+ * Calls and checks several methods of the client that have no simulated operation of their own. Nobody else may use the
+ * keys below `name`.
  */
 export async function makeOtherCalls(kv: FullKv, name: string, truth: Truth): Promise<void> {
   const lease = await kv.lease({ ttl: longTtl });

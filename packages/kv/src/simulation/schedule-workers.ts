@@ -26,8 +26,8 @@ export type ScheduleOperation =
   /** The operator pauses the job, and resumes it after `forMs`. */
   | { readonly type: 'schedule-pause'; readonly forMs: number }
   /**
-   * A fault of a worker, which ends after `forMs`. A `sleep` of all machines moves every wall clock by `ms`, and a
-   * `wrong clock` only one.
+   * A fault of the worker with the index `scheduler`, which is healed after `forMs`. A `wrong clock` offsets that
+   * worker's wall clock by `ms`. A `sleep` instead moves the wall clocks of all workers ahead by `ms`, permanently.
    */
   | {
       readonly type: 'schedule-trouble';

@@ -25,13 +25,16 @@ import { Truth } from './truth.js';
 export interface Client {
   readonly kv: FullKv;
   readonly process: ClientProcess;
-  /** Set only for an embedded client. Returns whether its server is a member that runs on its own, intact disk. */
+  /**
+   * Set only for an embedded client. Returns whether its server is a member that runs on its own, intact disk. Also
+   * returns false while any intact member is still waiting to become a voter.
+   */
   readonly isOnMember?: () => boolean;
 }
 
 /**
- * The share of a TTL by which the servers' clocks may be wrong without harm. A holder gives up a tenth of its TTL
- * early. The clock of a remote client may be slow by nearly half of that.
+ * The share of a TTL by which the servers' clocks may be wrong without harm. A holder stops trusting its lease 10% of
+ * the TTL before it expires. A remote client's slow clock may use up about 4% of the TTL, which leaves this much.
  */
 const spareShareOfTtl = 0.05;
 /** The error of a job's task that is planned to fail. */
@@ -76,7 +79,7 @@ export class Workload {
   /** The calls that have not ended, and for each watch and registration whether it is up to date. */
   readonly open = new Set<OpenCall>();
   readonly disturbances: Disturbances;
-  /** The clients that have lived to the end, from when they begin to close. */
+  /** The clients that were still alive at the end of the run. Each is added just before it is closed. */
   readonly closed = new Set<Client>();
   /** Set once all faults are over. After that, an outage does not excuse a failed call. */
   isHealed = false;
@@ -88,10 +91,7 @@ export class Workload {
   readonly #holds = new Set<Hold>();
   /** The keys that may end early without a violation: by a deliberate delete or revocation, or by a wrong clock. */
   readonly #broken = new Set<string>();
-  /**
-   * The lock keys that another client (an intruder) has tried to rewrite or delete, or whose lease it has tried to
-   * revoke.
-   */
+  /** The lock keys that an operation `rewrite`, `delete` or `revoke` has picked as its target. */
   readonly #intruded = new Set<string>();
   readonly #lastToken = new Map<string, number>();
 

@@ -23,8 +23,8 @@ export const emptiedLevel = 4;
 export const lockLevel = 5;
 
 /**
- * The requests that are logged as Protobuf. A request's index in this array is its stored type number, so the order
- * must not change.
+ * The requests of etcd's API that are logged as Protobuf. A request's index in this array is its stored type number, so
+ * the order must not change.
  */
 const requests = [
   ['deleteRange', pb.DeleteRangeRequest],

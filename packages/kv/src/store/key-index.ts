@@ -39,8 +39,8 @@ export class KeyIndex {
   /** Runs a task in a later turn. Without it, a sweep frees everything at once, and a snapshot does not pause. */
   defer: ((task: () => void) => void) | undefined;
   /**
-   * How many keys the walks have actually reached. `Revisions.scanned`, in contrast, is a nominal cost on which all
-   * servers agree.
+   * A running count of the keys that walks have reached in leaves. Unlike `Revisions.scanned`, it leaves out the
+   * subtrees that were skipped, and so depends on the shape of the tree.
    */
   visited = 0;
   #root = new IndexNode([], []);
@@ -191,7 +191,7 @@ export class KeyIndex {
     return parts;
   }
 
-  /** Frees the changes that no read at `compacted` or later can see. */
+  /** Frees the changes that no read at `compacted` or later can see. With `defer`, this may go on in later turns. */
   sweep(compacted: number): void {
     this.#compacted = compacted;
     let leaves = this.defer ? this.width : Infinity;

@@ -206,7 +206,8 @@ export class KvMachine {
   }
 
   /**
-   * Returns a summary of the state, which servers compare to detect divergence. It uses a running checksum, instead of reading all keys.
+   * Returns a summary of the state, which servers compare to detect divergence. The checksum in it is a running one, so
+   * the keys are read only by the first call after `Revisions.deferChecksum`.
    */
   digest(): string {
     const { store, leases } = this.state;

@@ -43,8 +43,8 @@ export class Revisions {
   bytes = 0;
   liveBytes = 0;
   /**
-   * A running count of the keys that reads have covered, which limits the work of a transaction. The total differs
-   * between servers, but its growth within one command does not.
+   * A running count of the keys that reads and range deletes have covered, which limits the work of a transaction. The
+   * total differs between servers, but its growth within one command does not.
    */
   scanned = 0;
   /** The changes from `compacted` on, in order. It is only appended to; a compaction replaces it. */
@@ -92,7 +92,7 @@ export class Revisions {
     return store.log.length - length;
   }
 
-  /** The size of the history that a compaction at a revision would leave. */
+  /** The bytes of replaced versions and of deletes that would remain after a compaction at `revision`. */
   static historyBytesAfter(store: Revisions, revision: number): number {
     const freedBytes = store.#freedUpTo[store.placeOf(revision + 1) - 1] ?? store.#freedBytes;
     return store.bytes - store.liveBytes - (freedBytes - store.#freedBytes);
@@ -155,7 +155,10 @@ export class Revisions {
     return countUpTo(this.log, revision - 1);
   }
 
-  /** Drops what no read at `revision` or later can see. The log keeps that revision whole, so a watcher gets its deletes. */
+  /**
+   * Drops the changes that no read at `revision` or later can see. `log` keeps all changes of `revision` itself, so
+   * that a watch from there gets its deletes too.
+   */
   compact(revision: number): void {
     const freedBytes = this.#freedUpTo[this.placeOf(revision + 1) - 1] ?? this.#freedBytes;
     this.bytes -= freedBytes - this.#freedBytes;

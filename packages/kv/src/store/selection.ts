@@ -39,7 +39,7 @@ export class Selection {
   readonly #field: keyof Change | undefined;
   readonly #direction: number;
   readonly #isBounded: boolean;
-  /** The walk ends when it has found so many keys. */
+  /** The walk over the index ends when it has found this many keys. */
   readonly #wanted: number;
   #count = 0;
   #found: Change[] = [];

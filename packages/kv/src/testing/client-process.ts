@@ -2,11 +2,11 @@ import type { Clock, Random, Time } from '@synod/kernel';
 
 /** The faults that a test can inject into one client. All but `reset` and `crash` last until `heal`. */
 export interface ClientFaults {
-  /** Nothing reaches the client or leaves it. What it sends meanwhile arrives late, after `heal`. */
+  /** Cuts the client off. It cannot connect, and the messages on its open connections are held back until `heal`. */
   cut(): void;
-  /** Each message takes so many milliseconds, or a random time up to `mostMs`. */
+  /** Delays each message by `ms` milliseconds, or by a random time between `ms` and `mostMs`. */
   delay(ms: number, mostMs?: number): void;
-  /** Each request that may be repeated arrives again, so many milliseconds later. */
+  /** Each request that may be repeated arrives a second time, `afterMs` milliseconds later. */
   repeat(afterMs: number): void;
   /** The client runs no timer and reads no response, as in a long garbage collection. */
   stall(): void;
@@ -32,8 +32,8 @@ export class ClientProcess implements Clock, ClientFaults {
   #wallSet = new AbortController();
   #delayMs: readonly [number, number] = [0, 0];
   /**
-   * The messages held back by `cut`, and below the tasks held back by `stall`. Each list is undefined without its
-   * fault.
+   * `#inTransit` has the messages that `cut` holds back, and `#due` the tasks that `stall` holds back. Each is
+   * undefined while its fault is not active.
    */
   #inTransit: (() => void)[] | undefined;
   #due: (() => void)[] | undefined;

@@ -25,13 +25,14 @@ export interface TestKv {
   readonly servers: readonly string[];
   /** Creates a client, which stands for one process of your application. `timeoutMs` is that of `openKv`. */
   client(options?: { readonly timeoutMs?: number | undefined }): TestClient;
-  /** Lets so many milliseconds pass, for the servers and all clients. */
+  /** Lets `ms` milliseconds pass, for the servers and all clients. */
   advance(ms: number): Promise<void>;
   /** Lets time pass until the promise settles, and returns its result. Rejects after `withinMs`, by default a minute. */
   advanceUntil<T>(promise: PromiseLike<T>, withinMs?: number): Promise<T>;
   /**
-   * Sets the time of day of all clients, which begins in 1970 and passes with `advance`. Schedules follow it, and no timer or
-   * TTL does. A jump ahead is like a sleep of the machine: ticks are missed, and a holder takes its lock for lost.
+   * Sets the time of day of all clients, which begins in 1970 and passes with `advance`. Schedules follow it, but
+   * timers and the servers' TTLs do not. A jump ahead is like a sleep of the machine: ticks may be missed, and after a
+   * jump of about a lock's TTL or more, its holder considers it lost.
    *
    * The result of {@link startTestKv} always has this method.
    */

@@ -60,9 +60,10 @@ export function leasesWantedBy(
 }
 
 /**
- * The leases behind the option `ttl`, one for each write. Synod ends such a lease some time after its last key. On etcd
- * and on release 0.2.0, the client that replaces or deletes the key revokes the lease after the same delay, or when it
- * closes. A lease that the client does not learn of, or fails to revoke, expires with its TTL.
+ * The leases behind the option `ttl`, one for each write. A Synod server ends such a lease by itself after it has lost
+ * its last key (see store/emptied-leases.ts). On etcd and on release 0.2.0, the client that replaces or deletes the key
+ * revokes the lease about a minute later, or when it closes. A lease that the client does not learn of, or fails to
+ * revoke, expires with its TTL.
  */
 export class TtlLeases {
   readonly #context: Context;
