@@ -16,8 +16,7 @@ import { TickOrder } from './queue/tick-order.js';
 
 /**
  * The hidden property under which a client has its `ClientJobs`. A bundler may put several copies of Synod into one program, and
- * each finds the property. The copy that made the client then does the work, because `instanceof` in another copy would
- * not recognise that client's `EtcdError`s.
+ * each finds the property. The copy that made the client then does the work.
  */
 const jobsKey = Symbol.for('synod.kv.jobs');
 
