@@ -16,8 +16,8 @@ import { jobsOf } from './jobs/client-jobs.js';
  *
  * @param kv - A client from {@link openKv} or `startTestKv`.
  * @throws Whatever `task` threw, or a {@link SynodError}: `cancelled` by the signal or by `close`, `deadline` or the
- * error of an outage after `timeoutMs`, and `lock_lost` if the task has lost its lock twice, or after `timeoutMs`;
- * `refused` with the last failure once `attempts` are used up.
+ * error of an outage after `timeoutMs`, `lock_lost` if the task loses its lock a second time or loses it after
+ * `timeoutMs`, and `refused` with the last failure once `attempts` are used up.
  *
  * @example
  * ```ts

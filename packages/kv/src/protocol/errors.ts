@@ -9,7 +9,7 @@ export type { Refusal };
 const prefix = 'etcdserver: ';
 const namesByText = new Map(errorNames.map((name) => [prefix + rowOf(name, 'unknown').text, name]));
 
-/** An error that etcd's protocol has a text for. */
+/** An error from error-table.ts: one of etcd's, or one that Synod has added in the same form. */
 export class EtcdError extends SynodError {
   static {
     recognizeAcrossCopies(this, 'EtcdError');
@@ -85,7 +85,7 @@ export const catchingUp: StatusError = new StatusError(
 /** A call that only Synod has was not run, and the client must use etcd's methods instead. */
 export const notOffered: StatusError = new StatusError(status.UNIMPLEMENTED, "use etcd's methods for this call");
 
-/** Whether the error has a known text of a server, so that the connection to it works. */
+/** Whether the error is one that servers are known to send. Receiving it shows that the connection works. */
 export function isFromServer(error: unknown): boolean {
   return error instanceof EtcdError || (error instanceof SynodError && error.message.startsWith(catchingUp.message));
 }
@@ -122,7 +122,7 @@ export function refusalOf(error: SynodError): ErrorName {
   return error.definite ? 'noLeader' : 'timedOut';
 }
 
-/** The error that a server's text stands for, if it is one of etcd's. etcd's protocol tells them apart by text alone. */
+/** Looks up a server's error text in the error table. The gRPC status is not enough, because many errors share one. */
 export function errorIn(details: string): EtcdError | undefined {
   const name = namesByText.get(details);
   return name && new EtcdError(name, 'unknown');

@@ -1,4 +1,5 @@
-// Where runs are stored. All releases must agree on these keys (docs/internals/stored-formats.md).
+// The keys under which `runOnce` and jobs store their state. All releases must agree on them
+// (docs/internals/stored-formats.md).
 
 /** All keys of `runOnce` and of jobs begin with this. */
 export const runPrefix = 'run-once/';
@@ -22,7 +23,10 @@ export const jobPrefixes = {
   paused: 'run-once/paused/',
 };
 
-/** The name of a job's lock, the keys of its last outcome, schedule and pause, and the prefixes that the ids of its runs follow. */
+/**
+ * The keys of one job. `open` and `ended` are prefixes, to which a run's id is appended. `lock` is the name of the
+ * job's lock. `last` (the last outcome), `schedule` and `paused` are whole keys.
+ */
 export type JobKeys = Readonly<typeof jobPrefixes>;
 
 /** The name is escaped, so that the keys of the job `a` do not include those of `a/b`. */

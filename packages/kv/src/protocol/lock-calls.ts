@@ -35,8 +35,8 @@ export interface LeaveRequest {
 export interface LeaveResponse {
   header: ResponseHeader | undefined;
   /**
-   * The id of the lease granted for the client's next lock, or 0. None is granted for a repeated request, or by a full
-   * store.
+   * The id of the lease granted for the client's next lock, or 0. None is granted if the store is full, or if the
+   * contender's lease was already gone, as when a request is applied twice.
    */
   readonly spare: bigint;
   readonly spareTtl: number;

@@ -4,8 +4,9 @@ import { pb, type Backend, type KeyValue } from './protocol.js';
 import { rangeOf } from './requests.js';
 
 /**
- * Fills in the leases of keys that were read without their values, unless one of them shows that the server has sent
- * them. It reads the same keys sorted by value, for which etcd must look past its index, and still sends no value.
+ * Fills in the leases of keys that were read with `keysOnly`. Does nothing if any key has a lease, because the server
+ * then does not omit leases. Otherwise reads the keys again, sorted by value. That makes etcd load the full records,
+ * although it still sends no values.
  */
 export async function addLeases(
   backend: Pick<Backend, 'call'>,

@@ -61,8 +61,9 @@ export interface EmbeddedOptions extends Omit<
   /** Whether clients must show a certificate on the client port. Needs `tls`. Default `required`. */
   readonly clientCertificate?: 'required' | 'optional' | undefined;
   /**
-   * Puts, leases and locks through this server are refused if the store would exceed this size. Default 512 MiB, or
-   * what this server's heap can hold if that is less: 42 MiB in a heap of 128 MiB.
+   * Puts, leases and locks through this server are refused if the store would exceed this size. A backlog of jobs gets
+   * a little more room, so that workers can run it. Default 512 MiB, or what this server's heap can hold if that is
+   * less: 42 MiB in a heap of 128 MiB.
    */
   readonly quotaBytes?: number | undefined;
   /**

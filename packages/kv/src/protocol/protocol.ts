@@ -50,13 +50,17 @@ export const embeddedTimeoutMs = 60_000;
 export interface Backend {
   call<M extends Method>(method: M, request: Request<M>, options: BackendOptions<M>): Promise<Response<M>>;
   /**
-   * Yields the events from `startRevision` on, in whole revisions and without gaps. Throws `compacted` otherwise, and
-   * `refused` if the store has gone back. `seen`: a revision that the store is known to have had.
+   * Yields the events from `startRevision` on, in whole revisions and without gaps. Throws `compacted` if a compaction
+   * has discarded some of them. A remote backend throws `refused` if it finds that the store has lost revisions, as
+   * after a restore. For that check, `seen` is a revision that the store is known to have had.
    */
   watch(request: pb.WatchCreateRequest, signal: AbortSignal, seen?: number): AsyncIterable<pb.Event[]>;
-  /** The time of day at which this client started the store, if that is a single-node store which nobody was running. */
+  /**
+   * When the store was started, in milliseconds since 1970. Set only if opening this client has started a single-node
+   * store.
+   */
   readonly startedAt?: number | undefined;
-  /** Fills a file with a backup of the store. A simulated store has none. */
+  /** Writes a backup of the store to a file. The backend of a simulated store lacks this method. */
   writeBackup?(file: string, options: CallOptions): Promise<void>;
   /**
    * True if the store is known to revoke the lease behind a write's `ttl` by itself, once that lease has no keys left.

@@ -1,4 +1,4 @@
-// Checks the client's arguments and turns them into etcd's requests, and its keys into entries.
+// Checks the client's arguments and turns them into etcd's requests. Also turns the keys in responses into entries.
 import { isUint8Array } from 'node:util/types';
 import { booleanOptions, readOptions, isText, SynodError, wrongOptionCheck } from '@synod/kernel';
 import { checkList, checkNotNull, invalid, textOf } from '@synod/kernel/internal/arguments';
@@ -71,7 +71,10 @@ export class StoredEntry implements Entry {
   }
 }
 
-/** Returns a check that refuses `null`, and warns of wrong values and of other options than these, because a misspelt `ttl` would make a key permanent. */
+/**
+ * Returns a check of a method's options, which throws if they are `null`. The check warns of a wrong value for a
+ * boolean option, and of options that are not in `names`, because a misspelt `ttl` would make a key permanent.
+ */
 export function optionCheck(method: string, ...names: readonly string[]): (options: object) => void {
   const known = Object.fromEntries(names.map((name) => [name, true as const]));
   return (options) => {

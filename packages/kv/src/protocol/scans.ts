@@ -71,7 +71,10 @@ export function untilChanged(backend: Backend, key: Keys, revision: number, sign
   return untilEvents(backend, key, revision, signal, (events) => events.some(isChange));
 }
 
-/** Shows `isAwaited` the events from a revision on, until it returns true, some may have been missed, or the signal fires. */
+/**
+ * Passes the events from `revision` on to `isAwaited`, until it returns true or the signal fires. Also resolves if
+ * events may have been missed, after a compaction or a restore.
+ */
 export async function untilEvents(
   backend: Backend,
   keys: Keys,
@@ -80,7 +83,8 @@ export async function untilEvents(
   isAwaited: (events: readonly Event[]) => boolean,
 ): Promise<void> {
   try {
-    // The watch starts one revision early, because older versions of etcd skip a delete at the compacted revision.
+    // The watch starts at `revision` and not after it, because older versions of etcd silently skip a delete at the
+    // start revision if the store was compacted at that revision.
     for await (const events of backend.watch(watchOf(keys, revision - 1), signal, revision)) {
       if (isAwaited(events)) return;
     }
@@ -89,7 +93,10 @@ export async function untilEvents(
   }
 }
 
-/** A put for each key of the listing, and then the changes. After a compaction it lists again, and yields the difference. */
+/**
+ * Yields a put event for each key in `first`, and then the later changes. If the watch falls behind a compaction, lists
+ * the keys again, and yields the difference.
+ */
 export async function* stateAndChanges(
   backend: Backend,
   keys: Keys,

@@ -15,7 +15,10 @@ export function whyClosed(node: KvNode): Error | undefined {
   return node.isImporting ? new EtcdError('importing') : undefined;
 }
 
-/** The status that ends a stream or a wait. Only a running member that has lost its majority says `no leader`. */
+/**
+ * Returns the gRPC status with which an error ends a call. Replaces `no leader` if this server has not had a majority
+ * yet, is catching up, is stopping or is no member, so that the client tries another server.
+ */
 export function endStatus({ node, hadMajority }: Port, error: unknown): ReturnType<typeof statusOf> {
   const end = statusOf(error);
   const isNoLeader = error instanceof SynodError && refusalOf(error) === 'noLeader';
@@ -24,7 +27,6 @@ export function endStatus({ node, hadMajority }: Port, error: unknown): ReturnTy
   const { replica } = node;
   const { id, members } = replica.status();
   if (replica.isStopping || !members.some((member) => member.id === id)) return statusOf(stopped);
-  // `hadMajority` may date from before this instance rejoined the cluster with an empty disk. It then reports that it
-  // is catching up.
+  // `hadMajority` stays true when a removed server rejoins the cluster with an empty store, so check `isJoining` too.
   return node.isJoining ? statusOf(catchingUp) : end;
 }

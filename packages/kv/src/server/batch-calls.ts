@@ -19,7 +19,7 @@ const responseBytes = 32 << 10;
 /** The first byte of a `BatchRequest` that has a call. */
 const callsTag = 0x0a;
 /**
- * The methods that must take effect in the order of their arrival, in addition to transactions that write. Lease
+ * The methods that must reach the node in the order of their arrival, in addition to transactions that write. Lease
  * renewals are left out, because they must not wait, and their order does not matter.
  */
 const writes: readonly Method[] = [
@@ -38,7 +38,7 @@ type Call = pb.BatchRequest['calls'][number];
 type Answer = pb.BatchResponse['answers'][number];
 
 /**
- * Serves one stream of the batch service, whose messages each carry many calls. Writes must take effect in order, so a
+ * Serves one stream of the batch service, whose messages each carry many calls. Writes must start in order, so a
  * large write waits here until memory is free. A read that is large, or would have to wait, is refused with
  * `notInBatch`, which tells the client to repeat it as an ordinary gRPC call.
  */

@@ -16,7 +16,7 @@ const limits = { maxConcurrentStreams: 65_536, maxCalls: 65_536, maxSessionMemor
 const heapBytesPerCall = 32 << 10;
 /** How long a stop waits for the calls of clients. */
 const graceMs = 1_000;
-/** How often health is checked, because neither catching up nor an import causes an event. */
+/** How often health is polled. The replica's `status` event is not enough: an import, for example, does not fire it. */
 const healthMs = 100;
 
 type Place = Pick<ClientPortOptions, 'address' | 'isSocket' | 'tls' | 'access' | 'clientCertificate'>;

@@ -97,8 +97,8 @@ export class EtcdServices {
   }
 
   /**
-   * Counts the memory that open calls hold. While that is at its limit, the gRPC host is quicker to reset clients that
-   * do not read.
+   * Counts the memory that open calls hold. While unread responses are at their limit, the gRPC host is quicker to
+   * reset stalled calls.
    */
   get backlog(): Backlog {
     return this.#port.turns.backlog;

@@ -49,7 +49,10 @@ export type Acquisition = pb.LeaderKey & Pick<pb.PutResponse, 'header'>;
 interface Place {
   readonly createRevision: bigint;
   readonly modRevision: bigint;
-  /** Whether an earlier call with the same lease had created the key. */
+  /**
+   * Whether the key already existed: from an earlier call with the same lease, or from a put of this call whose outcome
+   * was unknown.
+   */
   readonly isAdopted: boolean;
   /** Whether the call had already ended when the write was decided. */
   readonly isLate: boolean;

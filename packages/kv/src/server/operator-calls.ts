@@ -56,7 +56,7 @@ export function operatorCalls(port: Port, scheme: string): Record<Name, UntypedH
         if (hasCode(error, 'unknown_server')) throw notFound;
         const { definite, message } = error;
         // Here `no_quorum` is a refusal and not an outage. A call with a timeout gets that code only from a leader that
-        // finds that the removal would leave too few voters.
+        // cannot reach a majority of the voters that would remain.
         const isRefused = definite && (hasCode(error, 'no_quorum') || !isTransient(error));
         throw isRefused ? refusal(message) : error;
       });

@@ -1,4 +1,4 @@
-// Applies a client's access rules to requests. Each function throws `SynodError` `permission_denied`.
+// Applies a client's access rules to requests. A missing right throws `SynodError` `permission_denied`.
 import type { Rights } from '@synod/rpc/server';
 import { contenderKeyOf } from '../protocol/lock-calls.js';
 import { noBytes, type Method, type pb, type Request } from '../protocol/protocol.js';

@@ -86,8 +86,8 @@ export async function serveRequest<M extends Method>(
     const beforeRead = async (): Promise<void> => {
       releases.push(await caller.reserve(measure));
     };
-    // For a read, the node calls `beforeRead` after its sync, so that the response is estimated from the current state.
-    // Other requests reserve the memory for their response here, before they run.
+    // For a range or a read-only transaction, the node calls `beforeRead` after any sync, so that the response is
+    // estimated from the current state. Other requests reserve the memory for their response here, before they run.
     const waitsInNode = method === 'range' || (method === 'txn' && isRead(method, request));
     if (!waitsInNode && measure() > tinyBytes) {
       keepPlace();

@@ -103,8 +103,7 @@ function oldestLinkVersionFor(level: number): number | undefined {
  * the directory's lock, or before that at a port. Under pm2, that happens to every worker but one.
  */
 async function withSharingAdvice(error: unknown, dataDirectory: string): Promise<unknown> {
-  // A `config` error has a `cause` if the system has refused something, such as a lock or a port, but not if an option
-  // is invalid.
+  // A lock or a port that is taken gives a `config` error with a `cause`. Most errors for invalid options have none.
   const isFromSystem = error instanceof SynodError && error.code === 'config' && error.cause !== undefined;
   if (isFromSystem && (await isInUse(dataDirectory))) {
     const advice =

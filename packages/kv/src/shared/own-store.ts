@@ -12,7 +12,7 @@ const problems: Record<Displacement, string> = {
  * to another store. That store knows nothing of this one's locks, and on it the client would repeat finished jobs and
  * give out old fencing tokens again.
  *
- * The directory is polled only while the process has a lease, or waits for its store to come back. Otherwise it is
+ * The directory is polled only while the process has a lease, or waits for its store to come back. It is also
  * checked before each new stream, and before a unary call unless the last check is very recent. An open stream needs no
  * check, because it stays with the server that it was opened to.
  */

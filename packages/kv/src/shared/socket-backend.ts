@@ -9,9 +9,9 @@ import type { BackendOptions, Method, Request, Response } from '../protocol/prot
 import type { OwnStore } from './own-store.js';
 
 /**
- * How often the backend calls `runFakeTicks`, in addition to doing so at each call. A user's test may turn on fake
- * timers while answers or events are in flight. A client that has made no call for a while checks less often, so that
- * an idle process can sleep.
+ * How often the backend calls `runFakeTicks`, which keeps gRPC working under the fake timers of a user's test. Doing so
+ * at each call is not enough, because the test may turn them on while answers or events are in flight. A client that
+ * has made no call for a while checks less often, so that an idle process can sleep.
  */
 const fakeTimersCheck = { everyMs: 100, idleAfterMs: 2_000, whileIdleMs: 1_000 };
 

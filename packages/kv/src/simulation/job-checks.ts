@@ -28,8 +28,8 @@ export class JobChecks {
   /** The tokens of the attempts whose value a caller has got. */
   readonly #delivered = new Set<number>();
   /**
-   * The keys of the runs that may be queued despite `overlap: 'skip'`, because their caller may find the earlier run
-   * abandoned.
+   * The keys of the runs that may be queued despite `overlap: 'skip'`. A caller of each had not yet started a task of
+   * the job, and so may conclude that nobody works on the earlier run (see jobs/queue/attendance.ts).
    */
   readonly #mayWait = new Set<string>();
   /** Has `WORKER JOB` for each worker that has started a task of that job. */

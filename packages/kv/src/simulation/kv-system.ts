@@ -315,8 +315,8 @@ class Run implements RunningSystem<Operation> {
 
   /**
    * Whether a lease may be left over at the end. A long lease without keys stays if the answer to its grant was lost,
-   * if a late copy has granted it again, or if its client has died. The lease of a write's `ttl` depends on its client
-   * for its removal only before feature level 2.
+   * if a late duplicate of that request has granted it again, or if its client has died. The lease of a write's `ttl`
+   * may also stay if it dates from before feature level 2, from which on the store ends such leases by itself.
    */
   #mayStay({ id, ttl, renewal }: Lease): boolean {
     // The lease of a job's record or of a counter may stay, even without its key if the outcome of a write was unknown.
@@ -374,8 +374,8 @@ class Run implements RunningSystem<Operation> {
   }
 
   /**
-   * Creates a remote client. The last client has one endpoint, a balancer. The others know all servers, each in its own
-   * order.
+   * Creates a remote client. With the index `remoteClients - 1` it has one endpoint, a balancer. Otherwise it knows all
+   * servers, and `index` decides which is first in its list.
    */
   #connect(index: number): Client {
     const { nodes } = this.simulation;
