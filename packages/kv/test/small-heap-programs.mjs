@@ -53,6 +53,8 @@ const programs = {
   async renewedLeases() {
     const first = await kv.lease({ ttl: 3_600 });
     const result = await fill(100, () => kv.lease({ ttl: 3_600 }));
+    // These calls would fill the heap if a refusal left anything behind.
+    for (let count = 0; count < 150_000; count++) await kv.lease().catch(() => {});
     await first.revoke();
     await kv.lease();
     return result;

@@ -68,7 +68,7 @@ describe('a process with a small heap (large)', () => {
     },
   );
 
-  test('is refused further leases before their renewal fills the heap', async () => {
+  test('is refused further leases before their renewal fills the heap, however often it asks', async () => {
     const { refusal } = await run('renewedLeases', { memory: true });
     expect(refusal).toMatch(/renews \d+ leases, and its heap is limited/);
   });

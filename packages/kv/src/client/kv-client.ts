@@ -324,16 +324,16 @@ export class KvClient implements api.FullKv {
     check.lease(options);
     this.#refuseIfClosed();
     const lease = new RenewedLease(this.#context, options.ttl);
-    const freeRoom = takeRoomForLease();
     const revoke = (): void => void lease.revoke().catch(() => {});
-    const unfollow = follow({ abort: revoke }, this.#closing.signal);
-    // A lease that is given up must not leave its keys behind.
-    lease.signal.addEventListener('abort', () => {
-      unfollow();
-      freeRoom();
-      realTime.queueMicrotask(revoke);
-    });
     try {
+      const freeRoom = takeRoomForLease();
+      const unfollow = follow({ abort: revoke }, this.#closing.signal);
+      // A lease that is given up must not leave its keys behind.
+      lease.signal.addEventListener('abort', () => {
+        unfollow();
+        freeRoom();
+        realTime.queueMicrotask(revoke);
+      });
       await lease.start({ signal: options.signal, timeoutMs: options.timeoutMs });
       return lease;
     } catch (error) {
