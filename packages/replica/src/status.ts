@@ -8,7 +8,10 @@ export interface MemberStatus {
   readonly role: 'voter' | 'joining' | 'learner';
   /** Whether this replica has a link to the member. True for the replica itself. */
   readonly connected: boolean;
-  /** How many blocks the member is behind the leader. Undefined unless this replica is the leader. */
+  /**
+   * How many blocks the member is behind the leader. Undefined unless this replica is the leader and knows the member's
+   * height.
+   */
   readonly lag: number | undefined;
 }
 
@@ -49,7 +52,7 @@ export interface ReplicaStatus {
   readonly index: number;
   /** How many committed blocks this replica knows of and has not applied. */
   readonly lag: number;
-  /** The oldest block that is still stored. */
+  /** The height at which this replica's log begins. If the log holds no block, this is the height of the next one. */
   readonly firstHeight: number;
   /** The last snapshot. */
   readonly snapshot: { readonly height: number; readonly index: number; readonly bytes: number } | undefined;

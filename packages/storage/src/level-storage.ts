@@ -91,7 +91,7 @@ type Tuning = CheckpointLimits & Pick<LevelStorageOptions, 'sequential'>;
  * from the table.
  */
 export class LevelStorage implements Storage {
-  /** The store held nothing when it was opened. */
+  /** Whether this open created the store. False for an existing store, even one that holds no keys. */
   readonly fresh: boolean;
   readonly opening: DiskEpoch;
   /**
@@ -253,12 +253,18 @@ export class LevelStorage implements Storage {
   /**
    * Durably changes the `format` of the store's identity, after all that was written so far. Rejects as `checkpoint`
    * does, and with `config` if the name is empty.
+   *
+   * Await each call of `setFormat` or `setCluster` before the next, because overlapping calls can undo each other.
    */
   setFormat(format: string): Promise<void> {
     return this.#setIdentity({ format });
   }
 
-  /** Like `setFormat`, for the name of the cluster. A crash leaves either the old name or the new one. */
+  /**
+   * Like `setFormat`, for the name of the cluster. A crash leaves either the old name or the new one.
+   *
+   * Await each call of `setFormat` or `setCluster` before the next, because overlapping calls can undo each other.
+   */
   setCluster(cluster: string): Promise<void> {
     return this.#setIdentity({ cluster });
   }

@@ -7,7 +7,10 @@ import { differences, type Observation } from './contents.js';
 import { Instance, type Subject } from './instance.js';
 import { StateMachineError } from './state-machine-error.js';
 
-/** Identifies a snapshot by the server that took it, and the index of its last command. */
+/**
+ * Describes a snapshot. `index` is that of its last command. `by` names the servers that began a snapshot at that
+ * index, as in "S1 or S3", for error messages.
+ */
 export interface Taken {
   readonly by: string;
   readonly index: number;
@@ -25,8 +28,8 @@ interface Entry {
 }
 
 /**
- * How far the clocks of S2 and S3 are off. It exceeds a year and is no whole number of any unit, so that an `apply`
- * which reads only a part of the date is caught too.
+ * How far the clocks of S2 and S3 are off. The skew is 400 days plus an hour, a minute, a second and a millisecond, so
+ * that an `apply` which reads only a part of the date is caught too.
  */
 const skewMs = 400 * 86_400_000 + 3_661_001;
 const clockAheadMs: Readonly<Record<string, number>> = { S1: 0, S2: skewMs, S3: -skewMs };
@@ -87,7 +90,8 @@ export class Auditor {
 
   /**
    * Applies a command. If the outcome or state differs from that of the first instance to apply the command, returns a
-   * function that looks for the cause and rejects with a `StateMachineError`.
+   * function that looks for the cause and rejects with a `StateMachineError`. The state is compared here only if the
+   * option `state` is given.
    */
   apply(instance: Instance, command: unknown, position: FullPosition): (() => Promise<never>) | undefined {
     const entry = this.#log.get(position.index);

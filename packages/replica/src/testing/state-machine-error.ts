@@ -1,6 +1,6 @@
 /**
- * `simulateStateMachine` rejects with this error if it finds a fault in the state machine. The message says what
- * differed or failed, and where.
+ * `simulateStateMachine` rejects with this error if it finds that `apply` is not deterministic, or that a snapshot does
+ * not restore. The message says what differed or failed, and where.
  */
 export class StateMachineError extends Error {
   override readonly name = 'StateMachineError';

@@ -3,7 +3,7 @@ import { SynodError } from '@synod/kernel';
 import { checkStateMachine } from '../check-options.js';
 import type { ExactOptions, ReplicaOptions } from '../options.js';
 
-/** One instance of your state machine: the options of `startReplica` that touch its state. */
+/** One instance of your state machine: the options `apply`, `snapshot` and `restore` of `startReplica`. */
 export type StateMachine<Command = never, Result = unknown> = Pick<
   ExactOptions<Command, Result>,
   'apply' | 'snapshot' | 'restore'

@@ -49,7 +49,7 @@ export class Versions {
   /** The versions in the option `earlierVersions`, oldest first. */
   readonly #earlier: readonly VersionTag[];
   readonly #alarm: Alarm;
-  /** Since when this server has led, with no linked member that lacks its version. */
+  /** Since when `#poll` has found `#maySwitch` true. The wait of `absentMs` counts from this time. */
   #readySince: Time | undefined;
   #stopSwitch: (() => void) | undefined;
   #hasLoggedWait = false;
@@ -92,7 +92,10 @@ export class Versions {
     return this.#earlier.includes(inForce);
   }
 
-  /** The version that every running member is assumed to have. Snapshots and reports name it. */
+  /**
+   * The version that every running member is assumed to have. This server tags its snapshots with it, and its notices
+   * in the log other than a switch.
+   */
   get common(): VersionTag {
     if (!this.isWaiting) return this.own;
     const { inForce } = this.history;

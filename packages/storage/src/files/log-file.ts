@@ -2,7 +2,7 @@ import { storedCrc32c } from './crc32c.js';
 import { Damage } from './damage.js';
 
 /**
- * LevelDB's log format (doc/log_format.txt), of its logs and manifests alike: blocks of 32 KiB, each a sequence of
+ * LevelDB's log format (doc/log_format.md), of its logs and manifests alike: blocks of 32 KiB, each a sequence of
  * fragments that never span two blocks: checksum (4 bytes), length (2), type (1), content. A record is one FULL
  * fragment, or FIRST, MIDDLE…, LAST. Less than a header's room at the end of a block stays empty.
  */

@@ -62,7 +62,7 @@ function misplacementOf(versionsByRun: readonly Placed[][]): MisplacedKey | unde
   const isSplit = topmost.some(({ table }) => table !== served.table);
   if (newest === served && !isSplit) return undefined;
   const key = Buffer.from(newest.key, 'latin1').toString();
-  // A copy, because the value is a view of its whole table.
+  // A copy, because the value is a view that may keep its whole table in memory.
   const value = newest.value && Uint8Array.from(newest.value);
   return { key, value, isStale: !isSameValue(served.value, newest.value) };
 }

@@ -4,7 +4,7 @@ import { Damage } from './damage.js';
 import { unsnappy } from './snappy.js';
 
 /**
- * LevelDB's table format (doc/table_format.txt): data blocks, a filter, a metaindex that names the filter, an index
+ * LevelDB's table format (doc/table_format.md): data blocks, a filter, a metaindex that names the filter, an index
  * that names the data blocks, a footer that names those two. Every block is followed by its compression (1 byte) and
  * the checksum of both (4).
  */

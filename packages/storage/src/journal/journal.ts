@@ -134,7 +134,7 @@ export class Journal {
 
   /**
    * Writes `puts` as the next entry, and resolves when it is durable. `size` is their approximate size in bytes. Only
-   * one call may be in flight. Rejects with the errors of `node:fs`.
+   * one call may be in flight. Rejects as `SyncedFile.write` does.
    */
   async append(puts: readonly StorageWrite[], size: number): Promise<void> {
     const number = this.#last.number + 1;
