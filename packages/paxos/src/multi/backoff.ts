@@ -21,8 +21,9 @@ export class Backoff {
   readonly #context: Context;
   /** For each peer, the time at which this server sent the last probe whose answer was counted. */
   readonly #answered = new Map<NodeId, Time>();
-  /** When the timeout was last set, and the longest delay since then. */
+  /** When the timeout was last set. */
   #setAt: Time;
+  /** The longest delay that was measured since `#setAt`. */
   #peakMs = 0;
   /**
    * Delays that began before this time are ignored: they span a pause of this process, or a stall that has already

@@ -57,7 +57,7 @@ export type ElectionState =
 type Name = ElectionState['name'];
 
 /**
- * The states that may follow any state, because a peer or a timer can bring them about at any time:
+ * The states that may follow any state, with the main reasons for which a server enters each:
  *
  * - `awaitingWinner`: it promises a higher ballot to another server, its own candidacy is refused, or it hands over.
  * - `following`: it hears a leader whose ballot is not outdated.

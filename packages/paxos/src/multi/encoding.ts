@@ -5,7 +5,8 @@ import type { Batch, Block, Config, Head, Manifest, Member, Plan, Watermark } fr
 import type { Body, Change, Message, Sender, Vote } from './protocol.js';
 import type { Garbage, MultiRecord } from './records.js';
 
-// Fields and variants are stored and sent in the order in which they stand here. Append; never reorder.
+// Fields and variants are stored and sent in the order in which they stand here. Never reorder them, and add a new
+// variant only at the end of its list.
 
 type Fields<T> = { readonly [K in keyof T]-?: ValueCodec<T[K]> };
 
@@ -160,7 +161,7 @@ const record = union<MultiRecord>({
   pledge,
 });
 
-/** The types of the messages that travel between servers with a fixed configuration. */
+/** The types of the messages that travel between servers without the option `instance`. */
 export const multiMessageTypes: readonly Message['type'][] = body.types.slice(0, body.types.indexOf('echo'));
 
 export const multiMessageCodec = {

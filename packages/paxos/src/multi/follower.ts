@@ -13,7 +13,7 @@ import { divergedDelayMs, type Body } from './protocol.js';
 const delaySample = { weight: 0.3, mostMs: 200 };
 /**
  * A server times its writes with an `echo` message to itself, which arrives once they are durable. If the echo takes
- * longer than this while no tick is missed, the delay is blamed on the disk and not on the event loop.
+ * longer than this while no tick is missed, and the election timeout is above `electionMs`, the disk counts as slow.
  */
 const slowWriteMs = 125;
 

@@ -3,8 +3,9 @@
 // Paxos relies on an acceptor to remember its promises. A server that returns on an empty disk has forgotten them, so a
 // vote must be tied to a disk, and not only to an id. A *founder* is one of the cluster's initial members. Its disk is
 // admitted once a majority of the other founders has recorded it. If S1 later returns on an empty disk, any such
-// majority includes a server that knows the first disk, and S1 stops. Identical instances agree on their founders'
-// disks instead (`instances/founding.ts`). A later disk is admitted by a block that names it.
+// majority includes a server that knows the first disk, and S1 stops. *Instances*, which are servers with the option
+// `instance`, agree on their founders' disks instead (`instances/founding.ts`). A later disk is admitted by a block
+// that names it.
 import { invariant, quorumSize, SynodError, type ClusterView, type NodeId } from '@synod/kernel';
 import { checkTransition } from '@synod/kernel/internal/transitions';
 import { newIdentity } from '../membership/disk-registration.js';

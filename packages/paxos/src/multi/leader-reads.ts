@@ -11,8 +11,8 @@
 //    more. So a read waits until a majority has confirmed a heartbeat that was sent after its arrival. Any two majorities
 //    share a server, which rules such a block out.
 //
-// The last step holds only among the same members, so a leader answers no read once its membership has ended. The reader's
-// server then asks the next leader. No step depends on a clock.
+// The last step holds only among the same members, so a leader answers no read once the membership has changed. The
+// reader's server then asks the next leader. No step depends on a clock.
 import type { NodeId } from '@synod/kernel';
 import type { Log } from './log.js';
 import { isMajority, type Config } from './model.js';

@@ -16,9 +16,9 @@ import { Reconfiguration } from './reconfiguration.js';
 /** How long the leader may put off announcing a commit to the followers that have no batch in the block. */
 const announceMs = 5;
 /**
- * A leader is slow if its response delay (`Context.delayMs`) is more than `factor` times that of a follower, plus
- * `marginMs`. A counter rises with each slow tick and falls with each other one. When it reaches `ticks`, the leader
- * hands over.
+ * A leader is slow if its response delay (`Context.delayMs`) is more than `factor` times that of the voter that
+ * `#quickest` finds, plus `marginMs`. A counter rises with each slow tick and falls with each other one. When it
+ * reaches `ticks`, the leader hands over.
  */
 const slow = { factor: 3, marginMs: 10, ticks: 8 };
 
@@ -216,8 +216,8 @@ export class Leader {
 
   /**
    * Finds the live voter with the shortest reported delay, considering just `only` if that is given. Voters that are
-   * behind come last, as do those that report no delay because they are stopping, are poorly connected or have not
-   * answered yet.
+   * behind come last, as do those whose `delayMs` is undefined because they are stopping, are poorly connected or have
+   * not answered a heartbeat yet.
    */
   #quickest(only?: NodeId): { readonly id: NodeId; readonly delayMs: number } | undefined {
     const context = this.#context;

@@ -38,8 +38,8 @@ export function foundersOf({ founders, group }: Plan): Party[] {
 }
 
 /**
- * The last statement of a server that the plan names. Undefined if that server is out of reach, or runs on another
- * disk.
+ * The last statement of a server that the plan names. Undefined if there is none from that server, or if it comes from
+ * another disk than the one in the plan.
  */
 export function statementOf({ id, disk }: Party, statements: Statements): Statement | undefined {
   const statement = statements.get(id);
@@ -51,7 +51,7 @@ export function statementOf({ id, disk }: Party, statements: Statements): Statem
  * plan fails.
  */
 export function isFullyPledged(plan: Plan, statements: Statements): boolean {
-  // A founder that votes yes has seen all pledges, also those that do not reach this server.
+  // A yes vote proves that some founder has seen all pledges, including any that have not reached this server.
   if (countVotes(plan, statements).yes > 0) return true;
   return plan.group.every((party) => isSame(statementOf(party, statements)?.plan, plan));
 }

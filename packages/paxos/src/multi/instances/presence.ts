@@ -27,7 +27,7 @@ export class Presence {
 
   /**
    * Whether this instance has caught up since its start, and has become a voter if one was lacking. False while the
-   * option `mayServe` returns false. Always true with a fixed configuration.
+   * option `mayServe` returns false. Always true on a server without the option `instance`.
    */
   get isReady(): boolean {
     const { options, log } = this.#context;

@@ -44,8 +44,8 @@ export class Progress {
   }
 
   acknowledged(from: NodeId, { round, delayMs, sender }: Message<'ack'>): void {
-    // A member reports no delay while it is stopping or poorly connected. One without a vote also reports none while
-    // its application has diverged, or has yet to apply a snapshot or the last change of membership.
+    // A member leaves `delayMs` undefined while it is stopping or has no links to a majority. One without a vote also
+    // does so while its application has diverged, or has yet to apply a snapshot or the last change of membership.
     const isFit = delayMs !== undefined && sender.height >= this.#context.log.head.config.height;
     if (isFit) this.#due.set(from, this.#heightDueIn(round));
     else this.#due.delete(from);

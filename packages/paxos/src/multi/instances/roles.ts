@@ -42,7 +42,7 @@ export interface Situation {
 }
 
 /**
- * The members that the next block should make, or undefined if they are right as they are. One block may change several
+ * The membership that the next block should carry, or undefined for no change. One block may change several
  * members, because a leader runs phase 1 of Paxos again with each new membership.
  */
 export function nextMembers(situation: Situation): Member[] | undefined {

@@ -58,8 +58,8 @@ export class Roster {
   }
 
   /**
-   * Whether a leader must consult the roster at each tick. One with a fixed configuration assigns no roles here, but
-   * must still answer the reports of instances.
+   * Whether a leader must consult the roster at each tick. A leader without the option `instance` assigns no roles
+   * here, but must still answer the reports of instances.
    */
   get isNeeded(): boolean {
     return this.#context.options.instance !== undefined || this.#reports.size > 0;
