@@ -51,7 +51,7 @@ interface LeaseOwner {
 /**
  * The states of a lease, as its client sees them.
  *
- * - `starting`: the lease is not granted yet, or was granted ahead and waits for its first renewal.
+ * - `starting`: the lease is not granted yet, or its grant is so old that it must be renewed before its first use.
  * - `active`: it is renewed, and its holder may rely on it.
  * - `inDoubt`: its deadline has passed, so its signal has fired. It is still renewed, in case the store has kept it.
  * - `lost`: its signal has fired, and it is no longer renewed.

@@ -37,7 +37,10 @@ export class OwnValue {
     return this.#value;
   }
 
-  /** Resolves when the writes that the client has begun so far have ended. Their events can arrive before their answers. */
+  /**
+   * Resolves when the writes that were passed to `follow` so far have ended. The registration waits for this, because
+   * the watch event of a write can arrive before its response.
+   */
   get settled(): Promise<void> {
     return this.#settled;
   }
@@ -51,7 +54,7 @@ export class OwnValue {
     this.#changedAt = revision;
   }
 
-  /** Called when the registration goes back to this client's value, in place of one that another client wrote. */
+  /** Resets `isOverridden`. Called when the registration chooses this client's value to put a missing key back. */
   restored(): void {
     this.#changedAt = 0;
   }

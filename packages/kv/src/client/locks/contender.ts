@@ -212,7 +212,7 @@ export class Contender {
 
   /**
    * Releases the lock, or leaves its queue. Waits up to a second, and goes on in the background. Resolves to whether
-   * the first request has succeeded in that time.
+   * the first attempt has succeeded in that time.
    */
   release(): Promise<boolean> {
     this.#controller.abort(() => new SynodError('cancelled', `the lock ${this.#name} is released`));
@@ -321,8 +321,8 @@ export class Contender {
   }
 
   /**
-   * Notices that somebody has deleted or rewritten the key, or revoked the lease. The lease's deadline is enforced
-   * separately, even if this watch fails.
+   * Marks the lease as lost when the contender's key is deleted or detached from that lease. The lease's deadline
+   * is enforced separately, even if this watch fails.
    */
   async #watchOwnKey(): Promise<void> {
     const { backend, clock } = this.#context;

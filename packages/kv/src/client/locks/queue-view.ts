@@ -105,8 +105,8 @@ export class QueueView {
   }
 
   /**
-   * Applies watch events, which must be whole revisions. Returns `outdated` if a write has changed the lease or the
-   * permits of an existing key. The queue must then be read again.
+   * Applies watch events, which must be whole revisions. Returns `outdated` if a write may have changed the role of an
+   * existing key in the queue, for example by detaching a contender's lease. The queue must then be read again.
    */
   apply(events: readonly Event[]): 'current' | 'outdated' {
     const known = this.#revision;

@@ -21,7 +21,7 @@ export function keysBelow(name: string): Keys {
   return keysOf(prefixOf(name), true);
 }
 
-/** Asks for the newest keys below a name. */
+/** Builds a request for the most recently created key below a name. `fields` can override the limit and the order. */
 export function newestOf(name: string, fields: Partial<pb.RangeRequest>): pb.RangeRequest {
   const sortTarget = pb.RangeRequest_SortTarget.CREATE;
   return rangeOf(keysBelow(name), { sortTarget, sortOrder: DESCEND, limit: 1n, ...fields });

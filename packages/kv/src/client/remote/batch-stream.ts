@@ -88,8 +88,8 @@ export interface BatchListener {
   /** The server has not run this call, and takes it only by etcd's own method. */
   redirected(call: PendingCall): void;
   /**
-   * The server has run none of these calls. They must be queued again, and sent in the way that the updated
-   * `BatchOffer` allows.
+   * These calls must be queued again, and sent in the way that the updated `BatchOffer` allows. That is safe, because
+   * each is a read, a lease renewal, or a write that the server has not run.
    */
   returned(calls: readonly PendingCall[]): void;
   /** The stream has failed, and so have its calls. */

@@ -9,7 +9,10 @@ import type { Transport } from './transport.js';
 import { Watcher, type WatchCall } from './watcher.js';
 import { WatcherStream } from './watcher-stream.js';
 
-/** The calls and watchers at one endpoint. It repeats nothing that may have run, and rejects with `SynodError`. */
+/**
+ * Carries the calls and watchers at one endpoint. Apart from reads and lease renewals, it repeats no request that may
+ * have run. A call rejects with `SynodError`, or with `notOffered` if the caller must use etcd's methods instead.
+ */
 export class Channel {
   readonly #transport: Transport;
   readonly #context: StreamContext;

@@ -53,7 +53,7 @@ export class Endpoints {
   readonly #options: RemoteOptions;
   readonly #given: readonly string[];
   #addresses: readonly string[];
-  /** The latest link of each address. `#open` also has the replaced links that are still in use. */
+  /** The link to use for each address. `#open` also has the replaced links that are still in use. */
   readonly #links = new Map<string, Link>();
   readonly #open = new Set<Link>();
   /** `retryNow` aborts this to end the current pauses. */

@@ -187,8 +187,8 @@ export class RemoteCall<M extends Method> {
   }
 
   /**
-   * Fails the call with the store's refusal. The error is definite only if no other attempt may have had an effect,
-   * because the store may have refused only a second copy.
+   * Fails the call with an error that is not retried. An `EtcdError` stays definite only if no other attempt may have
+   * had an effect, because the store may have refused only a second copy of the request.
    */
   #refused(error: unknown): void {
     this.#fail(error instanceof EtcdError ? error.withOutcome(this.#hadNoEffect) : error);
