@@ -88,7 +88,8 @@ export interface LayoutReport extends VoteState {
   /** Whether the layout is sealed (see `Layout.previous`), and the node has copied all keys that move to it. */
   readonly hasCopied: boolean;
   /**
-   * Whether the node has copied all keys that the layout gives it. Release 0.3.0 omits this field and all those below.
+   * Whether the node has copied all keys that the layout gives it. Release 0.3.0 omits this field and those below,
+   * except `founding`.
    */
   readonly isComplete?: boolean | undefined;
   /** How many cells the node holds. */

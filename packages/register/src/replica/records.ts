@@ -45,7 +45,7 @@ export interface NodeRecord {
 /** A register's cell. */
 export interface CellRecord extends Cell {
   readonly kind: 'cell';
-  /** Number of its replica set. */
+  /** The number of the register's replica set when this cell was stored. A change of layout does not update it. */
   readonly set: number;
 }
 

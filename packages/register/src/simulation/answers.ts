@@ -8,7 +8,8 @@ import type { ReadResult, RegisterResult } from '../protocol.js';
  * - `agreed`: a client read from the replicas directly, and their replies matched.
  * - `failed`: the request certainly had no effect. `unknown`: it failed, but may have had an effect.
  * - `applied`: a change of layout succeeded. `outvoted`: another change was chosen in its place.
- * - `finished`: a server took the last step of a change of layout by itself, without the operator's command.
+ * - `finished`: a server got past an unfinished change of layout by polling the nodes itself (see
+ *   `LayoutOperator.finishAt`).
  */
 export const registerAnswers = [
   'read',
@@ -27,7 +28,7 @@ export const registerAnswers = [
  *
  * - `readded`: a node that was replaced and removed has come back on an empty disk.
  * - `abandoned`: a node has stopped permanently, and was replaced.
- * - `overlapping`: a disk was lost while another node was still recovering.
+ * - `overlapping`: a fault that can lose data hit a node's disk while another node was still recovering.
  */
 export type RareAnswer = 'readded' | 'abandoned' | 'overlapping';
 

@@ -155,8 +155,8 @@ export class DiskKeeper {
   }
 
   /**
-   * Whether the node lacks a usable disk: its disk is damaged, swapped, outdated, empty, still copying, or not yet
-   * confirmed by all peers.
+   * Whether the node lacks a usable disk, for example because its disk is damaged, swapped, outdated or still copying.
+   * A disk that is not a replacement also counts as unusable until all its peers have confirmed it.
    */
   isRecovering(node: NodeId): boolean {
     const place = this.#cluster.placeOf(node);

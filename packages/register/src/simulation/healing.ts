@@ -185,8 +185,8 @@ export class Healing {
    */
   settle(abandoned?: NodeId): void {
     this.#moves.hurry();
-    // Where possible, the node is abandoned before any healing, so that a node which is down at this point never
-    // restarts.
+    // If the layout never changes, try to abandon the node right after the faults, before the cluster has had time to
+    // settle.
     const isAbandonedAtOnce = abandoned !== undefined && !this.#layouts && this.#abandon(abandoned);
     // Exchange any disk that was rolled back or superseded. One that was superseded while it was linked would not stop
     // by itself, because its peers ignore it and do not refuse it.

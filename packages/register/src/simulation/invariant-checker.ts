@@ -5,7 +5,7 @@ import { isNewer, type Timestamp } from '../timestamp.js';
 
 /** The cases in which a disk may harmlessly hold less than its node has acknowledged. */
 interface Exceptions {
-  /** The node runs on a disk that all its peers refuse, so nobody counts what it acknowledges. */
+  /** The node's disk has lost writes or is superseded, so the checker does not record its acknowledgements. */
   readonly isRefused: () => boolean;
   /**
    * Another disk has replaced the one on which the node runs. The replaced disk answers only under an outdated

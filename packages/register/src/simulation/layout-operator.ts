@@ -38,8 +38,9 @@ export class LayoutOperator {
   /** The latest layout that a command has seen open, that is, with no keys still moving. At first it is layout 0. */
   #open: Layout;
   /**
-   * The targets that may still be chosen. `after` is the number of the layout that a target was proposed to follow, or
-   * infinity until it is proposed.
+   * The targets that are chosen, or may still be chosen, for a layout later than `#open`. `after` is the number of the
+   * layout that a target was proposed to follow, or infinity until it is proposed. A target that has lost its vote
+   * stays here until `#open` has passed `after`.
    */
   #proposed: { readonly target: Target; after: number }[] = [];
   readonly #stages = new Map<Place, number>();
@@ -128,7 +129,7 @@ export class LayoutOperator {
     return this.#chosen.at(-1)!;
   }
 
-  /** The placements that are active at some node, or may still become active. */
+  /** The latest layout that a command has seen open (at first layout 0), and the placements that may follow it. */
   get possible(): Placement[] {
     return [...this.#chosen.slice(numberOf(this.#open)), ...this.#proposed.map(({ target }) => target)];
   }

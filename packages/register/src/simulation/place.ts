@@ -79,7 +79,8 @@ export class Neighbourhood {
         const { admission } = machine;
         if (!admission) return undefined;
         // A real link to a new peer opens only once a layout lists that peer, so its handshake already reflects the
-        // layout. Simulated links exist from the start, so the disk names itself to all such nodes in advance.
+        // layout. Simulated links exist from the start, so the nodes that are not peers yet are added to
+        // `Admission.namedTo` in advance.
         const { members } = machine.clusterView!();
         const unknown = nodes.filter((node) => !members.includes(node));
         return towardsBothPlaces({ ...admission, namedTo: [...(admission.namedTo ?? []), ...unknown] });
@@ -164,7 +165,7 @@ function joined(outputs: readonly Output<RegisterProtocol>[]): Output<RegisterPr
   };
 }
 
-/** Extends a disk's handshake so that its statements about a peer also apply to that peer's spare place. */
+/** Extends a disk's handshake so that a peer's entries in `by` and `peerDisks` also apply to its spare place. */
 function towardsBothPlaces(admission: Admission): Admission {
   const by = admission.by.flatMap((node) => [node, sparePlace(node)]);
   const peerDisks = new Map(admission.peerDisks);

@@ -198,8 +198,8 @@ export class RegisterCluster {
   }
 
   /**
-   * The node to which a client of `node` sends a write. If the layout changes, that is the key's writer as far as the
-   * client knows.
+   * The node to which a client of `node` sends a write. That is `node` itself, unless the run changes its layout and
+   * the client believes that another node is the key's single writer.
    */
   writerOf(key: string, node: NodeId): NodeId {
     const { writer } = this.#layouts?.believed(key, this.#random) ?? { writer: node };
@@ -313,7 +313,7 @@ export class RegisterCluster {
     return this.#moves.placeOf(node);
   }
 
-  /** Whether the node has, or is about to get, a replacement disk. */
+  /** Whether the operator has ever begun to replace the node. A new disk that recovers by itself does not count. */
   wasReplaced(node: NodeId): boolean {
     return this.#moves.wasReplaced(node);
   }
@@ -340,7 +340,7 @@ export class RegisterCluster {
     return latest.nodes.every(isOpenAt) ? patternsIn(latest)(key) : undefined;
   }
 
-  /** The replicas of each set in the layouts that are active at some node, or may still become active. */
+  /** The replicas of each set. If the layout changes, these are the sets of `LayoutOperator.possible`. */
   get replicaSets(): (readonly NodeId[])[] {
     const sets = this.#layouts ? setsIn(...this.#layouts.possible) : [...this.#replication.values()];
     return sets.map(({ replicas }) => replicas);

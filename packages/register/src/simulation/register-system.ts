@@ -70,7 +70,7 @@ const togetherShare = 0.4;
  */
 const consultingShare = 0.4;
 const longestPauseMs = 100;
-/** The most replacements in a run of 30 virtual seconds. */
+/** The most `replace` operations in the schedule of a run of 30 virtual seconds. */
 const replacements = 3;
 /** How often the history is checked during the run, in virtual ms. */
 const judgeMs = 5000;

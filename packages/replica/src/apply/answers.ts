@@ -17,7 +17,10 @@ interface Answer {
 interface DelayedBlock {
   readonly height: number;
   readonly answers: readonly Answer[];
-  /** Whether the record of this block's throws is on disk. If so, its answers wait only for those of earlier blocks. */
+  /**
+   * False while a throw among these answers waits for its record to reach the disk. If true, the answers wait only for
+   * those of earlier blocks.
+   */
   isRecorded: boolean;
 }
 

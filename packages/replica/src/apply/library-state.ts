@@ -120,7 +120,7 @@ export class LibraryState implements Host {
   /**
    * Moves the library's state forward to the height of a snapshot.
    *
-   * @param saved - The library's state in the snapshot. Undefined if an earlier release took the snapshot.
+   * @param saved - The library's state in the snapshot. Undefined if the snapshot holds none.
    * @param isRestored - True if the snapshot has replaced the application's state, and false if that state already
    *   included it.
    */
