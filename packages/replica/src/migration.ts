@@ -52,7 +52,7 @@ const oldOutcomesKey = (height: number): string => `outcomes/${height.toString(1
  * agree. The exception is the addresses of the initial members: `replica-1` did not store them, so a block that changes
  * the members takes them from `founders`.
  *
- * @param founders - The servers in the options. Empty for a server that starts with `join`.
+ * @param founders - The servers in the options. Empty for a server that starts with `join` or `discover`.
  * @param onDone - Receives the height of the migrated log.
  */
 export function fromReplica1(self: NodeId, founders: Founders, onDone: (height: number) => void): StoreUpgrade {

@@ -35,7 +35,7 @@ export interface Call {
   readonly settle: Settle<never>;
   readonly openedAt: Time;
   readonly deadline: Time;
-  /** The caller's own time limit, if it gave one. */
+  /** The caller's own time limit. If it gave none, this is `Infinity` for a `snapshot`, and otherwise undefined. */
   readonly timeoutMs: number | undefined;
   readonly signal: AbortSignal | undefined;
   /**
@@ -55,7 +55,8 @@ export interface CallsOptions {
   /** The time limit of a call that has none of its own. */
   readonly quorumTimeoutMs: number;
   /**
-   * Explains why a call has timed out. Undefined if the cluster has simply not answered; `whyNoAnswer` is then used.
+   * Explains why a call has timed out. Undefined if the cluster has simply not answered. A call without a time limit of
+   * its own then fails with the reason from `whyNoAnswer`.
    */
   readonly whyWaiting: (call: Call) => string | undefined;
   readonly whyNoAnswer: () => string;

@@ -1,6 +1,6 @@
 // Passes calls to the Multi-Paxos state machine that runs the log.
 //
-// The commands of one turn of the event loop share a batch, as far as their size and versions allow. The machine sends
+// Commands that wait in the queue together share a batch, as far as their size and versions allow. The machine sends
 // a batch to the leader until it is committed, or all its calls have given up. When the applier finds the batch in a
 // block, it asks here for its calls. While there is no leader, new calls wait here and not in the machine, so that one
 // which ends meanwhile has certainly had no effect.

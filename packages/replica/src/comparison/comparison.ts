@@ -3,8 +3,8 @@
 //
 // - A server's *evidence* is the commands that threw, and its last digests. The server keeps the throws until a
 //   majority has settled them, within the bounds of `limits`.
-// - A *gap* is a range of blocks in which `apply` may have skipped commands. A throw counts there, but the absence of
-//   one does not.
+// - A *gap* is a range of blocks whose list of throws may be incomplete, for example because `apply` may have skipped
+//   commands. A throw counts there, but the absence of one does not.
 // - A *witness* is a server with its latest report in the log.
 // - A *difference* is the first place where a witness contradicts this server. While no majority has decided it, it is
 //   a *dispute*, which `DivergenceTracker` shows only once it has lasted.
@@ -83,7 +83,7 @@ export class Comparison {
 
   /**
    * Drops this server's digests and the differences that they have shown. This is for a server that starts without the
-   * option `digest`: it takes no later digest that could end such a difference, so that might stay open forever.
+   * option `digest`: it takes no later digest that could end such a difference, which might then stay open forever.
    */
   #withdrawDigests(): void {
     this.#evidence = { ...this.#evidence, digests: [] };
@@ -120,7 +120,7 @@ export class Comparison {
     this.#evidence = { ...this.#evidence, copiedUpTo };
   }
 
-  /** Records that `apply` may have skipped commands in these blocks, so that a missing throw there proves nothing. */
+  /** Records that the evidence may lack throws of these blocks, so that a missing throw there proves nothing. */
   addGap(gap: Range): void {
     this.#evidence = withGap(this.#evidence, gap);
   }

@@ -51,7 +51,7 @@ export function above(evidence: Evidence, height: number): Evidence {
 const maxGaps = 8;
 
 /**
- * Returns the evidence with `gap` added. A gap is a range of blocks in which `apply` may have skipped commands. If
+ * Returns the evidence with `gap` added. A gap is a range of blocks whose list of throws may be incomplete. If
  * `gap.from` is not beyond the end of the last gap, the two are merged into one that spans both.
  */
 export function withGap(evidence: Evidence, gap: Range): Evidence {

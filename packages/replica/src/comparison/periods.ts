@@ -19,7 +19,7 @@ export class Periods {
   /** The last block with commands. A digest of the present state is named by its height. */
   lastChange: LastChange;
   readonly #clock: Ports['clock'];
-  /** When this server applied the block `lastChange`, by its own clock. */
+  /** When `add` last received a block with commands, by this server's own clock. */
   #changedAt: Time = -Infinity;
   /** The first block of the present period that this process has applied, and when. */
   #beginning: { readonly height: number; readonly at: Time } | undefined;

@@ -101,8 +101,9 @@ function withinLimit<T>(data: T, bytes: number): T {
 }
 
 /**
- * Packs commands that are all JSON or all bytes: the number of ids, each with its place; whether they are JSON; and
- * then one JSON array, or the bytes of each command. The version comes last, where release 0.2.0 ignores it.
+ * Packs commands that are all JSON or all bytes. The data holds the number of command ids, each id after its position
+ * in the batch, a flag for JSON, and then one JSON array or the bytes of each command. The version comes last, where
+ * release 0.2.0 ignores it.
  */
 export function packBatch(
   commands: readonly Encoded[],

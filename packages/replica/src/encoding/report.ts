@@ -24,16 +24,16 @@ export interface Digest {
 
 /** The outcomes of a range of blocks, and the latest digests. */
 export interface Evidence extends Range {
-  /** The blocks in which commands threw. No throw was seen in any other block of the range. */
+  /** The blocks of the range in which commands threw, as far as known (see `gaps`). Empty in a report of a verdict. */
   readonly throws: readonly Throws[];
-  /** The ranges of blocks in which `apply` may have skipped commands, so that `throws` may be incomplete. */
+  /** The ranges in which `throws` may be incomplete, for example because `apply` may have skipped commands. */
   readonly gaps: readonly Range[];
   readonly digests: readonly Digest[];
   /** The state up to this height was copied from elsewhere, or its origin is unknown. */
   readonly copiedUpTo: number;
 }
 
-/** The blocks in which two servers began to differ. `kind` says whether their throws or their digests show it. */
+/** The blocks in which a difference between servers has shown. `kind` says whether throws or digests show it. */
 export interface Difference extends Range {
   readonly kind: 'outcomes' | 'digest';
 }

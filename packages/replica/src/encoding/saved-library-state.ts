@@ -33,7 +33,7 @@ export interface SavedComparison {
 }
 
 export interface SavedComparer extends SavedComparison {
-  /** The id of the disk whose server collected this evidence. It tells a server's own evidence from a copied one. */
+  /** The disk id of the server that saved this record. Another disk's record can arrive in a snapshot or a backup. */
   readonly disk: string;
   readonly lastChange: LastChange;
   /** Whether the server was in dispute: a difference had lasted, and no majority had decided it. */

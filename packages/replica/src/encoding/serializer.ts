@@ -80,7 +80,7 @@ function haltIfForeign(bytes: Uint8Array, cause: unknown): HaltError | undefined
   return new HaltError(`${problem}, so the server needs ${writer} that can`, { cause });
 }
 
-/** Reads the engine and the format version. Undefined if no known serializer has written these bytes. */
+/** Reads the engine and the format version. Undefined if the bytes do not begin like either engine's header. */
 function headerOf(bytes: Uint8Array): Header | undefined {
   // A program can pass anything to `structuredCodec.decode`.
   if (!isUint8Array(bytes)) return undefined;

@@ -56,7 +56,7 @@ export class ReplicaDriver<Command, Result> {
   #node: ReplicaNode<Command, Result> | undefined;
   /**
    * Whether this server is leaving, or has left, through `leave`. This is a flag and not a `Phase`, because the node
-   * keeps serving meanwhile, and usually enters `stopping` before it learns of the removal.
+   * keeps serving meanwhile, and because the flag is still needed once the node is stopping or has ended.
    */
   #isLeaving = false;
   /** For each running `#waitAtMost`, the function that ends the wait. All are called when the loop ends. */
