@@ -72,9 +72,10 @@ export interface Limits {
    */
   readonly pageEntries: number;
   /**
-   * The approximate limit in bytes for a Promise or a page of blocks, and the limit for one value of a replicated log.
-   * A block can be several times as large, because it combines the Promises of all servers. A message that takes longer
-   * to send than a round lasts may be resent again and again.
+   * The limit in bytes for the values in a Promise or a page of blocks, as `ValueCodec.size` counts them, and for one
+   * value of a replicated log. A block can be several times as large, because it combines the Promises of all servers,
+   * and a page's first block is included even then. A message that takes longer to send than a round lasts may be
+   * resent again and again.
    */
   readonly messageBytes: number;
   /**

@@ -21,7 +21,10 @@ export interface ClientContext {
   readonly ownValues: OwnValues;
   readonly tasks: RunningTasks;
   readonly attempts: RunningAttempts;
-  /** Sends a warning to the user's logger, or emits it as a process warning. Never throws. */
+  /**
+   * Sends a warning to the user's logger, or emits it as a process warning. A client without a `Reporter` drops the
+   * warning. Never throws.
+   */
   readonly warn: (kind: WarningKind, message: string, thrown?: Thrown) => void;
   /** `synod kv jobs` with these arguments for this store, in backticks. Undefined if that command cannot reach the store. */
   readonly jobsCommand: (...args: string[]) => string | undefined;

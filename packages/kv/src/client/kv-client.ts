@@ -480,7 +480,7 @@ export class KvClient implements api.FullKv {
   }
 
   /**
-   * The default time limit of a whole update. An update makes several requests, so it cannot leave its time limit to
+   * The default time limit of a whole update. An update may make several requests, so it cannot leave its time limit to
    * the backend.
    */
   get #updateTimeoutMs(): number {

@@ -6,7 +6,7 @@ export interface Batch {
   readonly origin: NodeId;
   /**
    * How often the server `origin` had started on its disk when it made the batch. A restore from a backup sets this to
-   * 0.
+   * 0, as does the migration of a log from the older format.
    */
   readonly session: number;
   /** Increases with each batch of a session. */
@@ -20,8 +20,8 @@ export interface Batch {
 
 /**
  * `joining`: has no vote yet, and gets one when it has caught up. `learner`: has no vote, and gets none merely by
- * catching up. Among servers with the option `instance` (see `MultiOptions`), the leader gives vacant votes to
- * learners.
+ * catching up. A leader with the option `instance` (see `MultiOptions`) treats both as learners, and gives them votes
+ * as the cluster needs voters.
  */
 export type Role = 'voter' | 'joining' | 'learner';
 
@@ -32,7 +32,10 @@ export interface Member {
   readonly role: Role;
   /** The identity of the member's disk. Empty while the log does not name it. */
   readonly disk: string;
-  /** The height of the block that admitted the member; 0 for an initial member. */
+  /**
+   * The height of the block that admitted the member's current disk, or that added the member if it has no disk yet.
+   * This is 0 for an initial member on its first disk.
+   */
   readonly since: number;
   /** Whether the member's disk was admitted by a `replace` change, in place of another disk under the same id. */
   readonly replaces: boolean;

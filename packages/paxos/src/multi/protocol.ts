@@ -233,7 +233,10 @@ export interface MultiOptions {
   readonly founders: readonly Pick<Member, 'id' | 'address'>[];
   /** Asks the leader to admit a new disk. */
   readonly join?: { readonly address: string; readonly learner: boolean } | undefined;
-  /** With `join`: this is one of several identical instances, which found the cluster and assign its votes themselves. */
+  /**
+   * With `join`: this is one of several identical instances, which bootstrap the cluster and choose its voters
+   * themselves.
+   */
   readonly instance?: { readonly voters: number; readonly removeAfterMs: number; readonly found: boolean } | undefined;
   /**
    * @internal While this is false, an instance neither wins a pre-vote nor becomes ready: another process may be

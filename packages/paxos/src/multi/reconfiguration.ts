@@ -96,8 +96,8 @@ export class Reconfiguration {
     const key = `${id} ${origin}`;
     let outcome = this.#refusals.get(key) ?? membersAfter(config, change, height + 1);
     if (change.type === 'replace' && Array.isArray(outcome)) {
-      // A `replace` may just move an initial member to a new address, on the same disk. No block may have
-      // named that disk yet, so fill it in first, or it would be taken for a new one.
+      // A `replace` may just move an initial member to a new address, on the same disk. The membership might not name
+      // that disk yet, so fill it in first, or it would be taken for a new one.
       const members = this.#withFounderDisks(config.members);
       outcome = membersAfter({ ...config, members }, change, height + 1) ?? members;
     }
@@ -120,8 +120,8 @@ export class Reconfiguration {
   }
 
   /**
-   * Fills in the disks of the initial members, as far as this leader knows them. Servers that join later can learn them
-   * only from the log.
+   * Fills in the disks of the initial members, as far as this leader knows them, so that servers which join later find
+   * them in the log.
    */
   #withFounderDisks(members: readonly Member[]): Member[] {
     const { self, identity, peers } = this.#context;

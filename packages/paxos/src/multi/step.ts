@@ -18,7 +18,7 @@ export interface Peer {
   height: number;
   /** The height of the snapshot that this server last offered to the peer; 0 if none. */
   offered: number;
-  /** The identity of the peer's disk, if the peer is an initial member. */
+  /** The identity of the peer's disk, if that disk was admitted at the cluster's bootstrap and not by a later block. */
   founderDisk: string | undefined;
 }
 

@@ -62,7 +62,7 @@ export class Gathering {
     const { gatherMs, noQuorumMs } = this.#timing;
     const timeoutMs = this.#responsiveness.timeoutMs(attempt.missing(this.responsive(now)));
     attempt.quorumAt = now;
-    // The extra time for slow peers is capped at half the no-quorum timeout, which must not end a round that has a
+    // Slow peers can extend the wait to at most half the no-quorum timeout, which must not end a round that has a
     // quorum.
     attempt.gatherUntil = now + Math.max(gatherMs, Math.min(timeoutMs, noQuorumMs / 2));
   }

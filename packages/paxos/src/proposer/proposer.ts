@@ -390,8 +390,8 @@ export class Proposer<T> {
   /** Stops waiting for a peer whose link is down. */
   unlinked(peer: NodeId, effects: PaxosEffects<T>, now: Time): void {
     this.proposeIfGathered(effects, now);
-    // A server that is itself cut off keeps waiting for its rival. If it returned with a ballot for an old height,
-    // every peer would send it the same blocks.
+    // A server that reaches no majority keeps waiting for its rival. An attempt that it began now could be for an old
+    // height by the time its links return, and every peer would then answer the Prepare with the same blocks.
     const isCutOff = this.#gathering.connected.length < quorumSize(this.#context.members.length);
     if (isCutOff) return this.#roundTimeout.forget();
     const wasAwaited = this.#backoff.unlinked(peer);

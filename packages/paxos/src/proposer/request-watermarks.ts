@@ -57,8 +57,8 @@ export class RequestWatermarks {
   }
 
   /**
-   * The highest local request number that another server's round has covered. Undefined if the round names no number
-   * that this process has issued.
+   * The number of the last local request that is known to precede another server's round. Undefined if the round names
+   * no number that this process has issued.
    */
   in({ asked }: RoundCoverage): number | undefined {
     const number = asked.find(([server]) => server === this.#self)?.[1] ?? 0;
