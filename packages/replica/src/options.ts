@@ -241,15 +241,18 @@ export interface InstanceOptions {
   readonly address: string;
   /**
    * Where the instances are: a DNS name with a port, a list of `host:port` as an array or separated by commas, or a
-   * function that returns such an array. A string without a comma is a DNS name. It is asked again while needed, and may
-   * be stale, partial or failing.
+   * function that returns such an array. A string without a comma is a DNS name. The lookup is repeated while the
+   * instance runs. A lookup may fail, and its result may be stale or partial.
    */
   readonly discover: string | readonly string[] | (() => readonly string[] | PromiseLike<readonly string[]>);
   /** The id of this instance. Default: the id in the data directory, and for an empty one a random id. */
   readonly id?: NodeId | undefined;
   /** How many instances vote, and how many it takes to bootstrap the cluster. The others are learners. Default 3. */
   readonly voters?: number | undefined;
-  /** An instance that has been unreachable for so many milliseconds is removed, unless it votes. Default 60,000. */
+  /**
+   * An instance that has been unreachable for so many milliseconds is removed. A voter must lose its vote first,
+   * normally to a learner. Default 60,000.
+   */
   readonly removeAfterMs?: number | undefined;
   /** Whether this instance may bootstrap a new cluster. If false, it only joins an existing one. Default true. */
   readonly found?: boolean | undefined;

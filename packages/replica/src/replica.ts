@@ -47,7 +47,10 @@ export interface ServerAdditions {
   readonly gauges: () => readonly Gauge[];
   /** @internal Why the state machine refuses writes although the server is ready. */
   readonly warning?: () => string | undefined;
-  /** The oldest version of the protocol between servers with which a peer understands the state machine's log. */
+  /**
+   * Returns the oldest version of the peer protocol to accept, or undefined for the default. This shuts out older
+   * releases that would misread the state machine's commands.
+   */
   readonly oldestLinkVersion: () => number | undefined;
 }
 
@@ -325,10 +328,10 @@ export class Replica<Command, Result> {
   }
 
   /**
-   * Stops this server, which remains a member of the cluster. It gives calls in flight a few seconds to finish, hands
-   * the leadership over, and closes the connections and the store. New calls, and those that do not finish in time,
-   * reject with `unavailable`. The stop may also wait up to 20 seconds for a server with `discover` to hand over its
-   * vote, and as long for a last snapshot that keeps results for retries.
+   * Stops this server, without removing it from the cluster (with `discover`, see `removeAfterMs`). The stop gives
+   * calls in flight a few seconds to finish, hands the leadership over, and closes the connections and the store. New
+   * calls, and those that do not finish in time, reject with `unavailable`. The stop may also wait up to 20 seconds for
+   * a server with `discover` to hand over its vote, and as long for a last snapshot that keeps results for retries.
    */
   stop(): Promise<void> {
     return this.#host.stop();

@@ -47,7 +47,8 @@ export interface ReplicaNodeOptions<Command> extends Pick<StatusOwner, 'clock' |
   /** Passes a command to the loop that runs the log's machine. It may throw once that has stopped. */
   readonly invoke: (command: MultiProtocol['command'], done: (result: MultiProtocol['result']) => void) => void;
   /**
-   * Returns the reasons for which peers refuse links to this server. They are added to the error of a timed-out call.
+   * Returns the reasons why links between this server and its peers were refused. The reasons are added to the error of
+   * a call that times out while this server is not ready or not admitted.
    */
   readonly refusals?: () => string[];
   /** Converts {@link ReplicaNode.mismatch} into the error that the node's constructor throws. */
@@ -242,7 +243,7 @@ export class ReplicaNode<Command, Result> {
 
   /**
    * The height of the last block that the state includes, counting those that the option `after` declares. Undefined
-   * during a restore or after a failure, when the state may be partial.
+   * when the state may be partial: during a restore, and after a restore or the applying of a block has broken off.
    */
   get included(): number | undefined {
     return this.#applier.included;
@@ -351,9 +352,7 @@ export class ReplicaNode<Command, Result> {
 
   // The discovery of instances.
 
-  /**
-   * Whether this instance must keep looking for peers: it is not ready, or members are too few or not all connected.
-   */
+  /** Whether discovery should poll often: this instance is not ready, or members are too few or not all connected. */
   get needsDiscovery(): boolean {
     const { ready, members } = this.status();
     const { voters } = this.#options.log.instance!;
@@ -532,7 +531,10 @@ export class ReplicaNode<Command, Result> {
     return this.#log.route !== undefined && this.#log.isReady;
   }
 
-  /** Updates the calls and the status after a change of the active version or of the divergence status. */
+  /**
+   * Updates the calls and the status after a change of the active version or of the divergence status, and when this
+   * server has caught up.
+   */
   #libraryChanged(): void {
     const { whyDiverged } = this;
     if (whyDiverged !== undefined) this.#calls.failAll('diverged', whyDiverged);

@@ -194,7 +194,7 @@ function link(config: Config, members: Instruments['members'], isInstance: boole
   }
 }
 
-/** The last refusal by each peer that has not accepted this server since. */
+/** The message of the last `link-refused` event for each peer whose link has not come up since. */
 function refusalsIn(events: readonly ServerEvent[]): string[] {
   const refusals = new Map<string | undefined, string>();
   for (const { kind, fields, message } of events) {

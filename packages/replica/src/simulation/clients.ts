@@ -92,7 +92,7 @@ export class Clients {
       wait(`every member takes ${kind}`, () => {
         const isWaiting = (node: NodeId): boolean => this.#openCalls.some((open) => open.node === node);
         // Skip the nodes that have diverged. That can still happen here, when a change of voters gives one of two
-        // differing states a majority. `SimulatedCluster` checks separately that no healthy node gets this verdict.
+        // differing states a majority. `Programs.mayFind` decides separately whether that verdict is justified.
         const serving = nodes.filter((node) => this.#cluster.replica(node)?.whyDiverged === undefined);
         const due = serving.filter((node) => !served.has(node) && !isWaiting(node) && this.#cluster.replica(node));
         for (const node of due) call(node, (isAnswered) => isAnswered && served.add(node));

@@ -153,7 +153,7 @@ export class Fleet<Command, Result> {
     if (cluster.replica(node)?.inFlight) this.#options.count('carried over');
   }
 
-  /** The address of a starting node. If another one has taken it meanwhile, the platform gives it a new one. */
+  /** Returns the address of a starting node. The node gets a new address if a running node has taken its old one. */
   #bind(node: NodeId): string {
     const isTaken = this.running.some(
       (other) => other !== node && this.addresses.get(other) === this.addresses.get(node),

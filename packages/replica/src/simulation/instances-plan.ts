@@ -74,8 +74,8 @@ function drawJointStops({ random, nodes, scaled, moment }: OperationDraw): Timed
 }
 
 /**
- * Draws the starts of the instances that run on copies of one disk. Most start within one round trip of each other, and
- * some much later. Each is killed once, often while they are deciding which of them may serve.
+ * Draws the starts of the instances that run on copies of one disk. Most start within 100 ms of each other, and the
+ * rest at unrelated moments. Each is killed once, often while they are deciding which of them may serve.
  */
 function drawCopies({ random, moment }: OperationDraw): Timed<Operation>[] {
   const begin = Math.min(moment(), moment(), moment());

@@ -94,8 +94,9 @@ class Run implements RunningSystem<Operation> {
   /** The nodes that have logged `link-other-history`, which means that they have met a server of another cluster. */
   readonly #reporters = new Set<NodeId>();
   /**
-   * The last node that lost its disk, and the height of the log's next block a little later, when no leader can still
-   * give that disk a vote. No other node may lose its disk until the log has passed this height.
+   * The last loss that `#takeLoss` has allowed. No other node may lose its disk until the log has passed `height`. That
+   * is Infinity at first, because a leader may still give the lost disk a vote. Two seconds after the node has an
+   * intact disk again, `height` becomes that of the log's next block.
    */
   #loss: { readonly node: NodeId; height: number } | undefined;
   /** How many scheduled operations have yet to run. `settle` waits for them, because some come after the last fault. */
@@ -258,7 +259,7 @@ class Run implements RunningSystem<Operation> {
     return this.#nodes.every(isInPlace) && voters.length === this.#voters;
   }
 
-  /** Restarts each diverged instance on an empty disk, as a platform does with one that fails its readiness probe. */
+  /** Restarts each diverged instance on an empty disk, and waits until it is a member again. */
   #replaceDiverged(): void {
     const submit = (node: NodeId, word: string): void => this.#clients.submit(node, word, undefined);
     const serving = this.#programs.settle(this.#nodes, this.#wait, submit);
@@ -344,8 +345,8 @@ class Run implements RunningSystem<Operation> {
   }
 
   /**
-   * Returns whether this node may lose its disk now, and if so records the loss. Only one disk is lost at a time, and
-   * that of another node only after the cluster has recovered from that. A `leave` or a `spoil` counts as a loss too.
+   * Returns whether this node may lose its disk now, and if so records the loss. The cluster must first have recovered
+   * from any loss at another node. The operations `leave` and `spoil` count as losses too.
    */
   #takeLoss(node: NodeId): boolean {
     const { cluster, voters, started } = this.#fleet;

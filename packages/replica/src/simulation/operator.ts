@@ -4,7 +4,7 @@ import { drawIndex, forgetfulFaults, type Fault, type SimulationControls } from 
 import { orReject } from './history.js';
 import type { SimulatedCluster, Start } from './simulated-cluster.js';
 
-/** How long the operator waits for an answer, and then before it asks another server. */
+/** How long the operator waits for an answer, and the interval at which it checks whether to ask again. */
 const [timeoutMs, retryMs] = [2_000, 300];
 
 /** The node on which the replacement of a server runs. */

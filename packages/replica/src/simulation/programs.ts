@@ -24,8 +24,9 @@ export const programOperations = ['halt', 'spoil', 'deploy'] satisfies ProgramOp
 type Release = 1 | 2;
 
 /**
- * Where the program keeps its state. With `after` and `skipping`, the state is on disk and survives a restart. The
- * first passes its height as the option `after`, and in the second `apply` skips the commands that the state includes.
+ * Where the program keeps its state. With `after` and `skipping`, the state is on disk and survives a restart. With
+ * `after`, the program passes the state's height in the option of that name. With `skipping`, `apply` skips the
+ * commands that the state includes.
  */
 const storages = ['memory', 'memory', 'after', 'skipping'] as const;
 
@@ -64,8 +65,9 @@ const probe = 'probe5';
  * The program around the word list of a {@link History}: its releases, its way to keep the state, and its failures.
  *
  * In all runs, only a server whose state was ever wrong is taken for diverged (unless such a server was once the only
- * voter), nothing is applied after a halt, and each command and snapshot is read by the release that it was written
- * for. After healing, every wrong state is reported, provided that a voter runs whose state was never wrong.
+ * voter), nothing is applied after a halt, all servers apply a command with the code of the same release, and release 1
+ * reads no command or snapshot that needs release 2. After healing, every wrong state is reported, provided that a
+ * voter runs whose state was never wrong.
  */
 export class Programs {
   readonly #history: History;
@@ -281,7 +283,8 @@ export class Programs {
   /** Injects the node's pending `halt` or `spoil`, if any. Returns whether the command gets the opposite outcome. */
   #fail(node: NodeId, process: Process): boolean {
     const failure = this.#failures.get(node);
-    // Spoil only a command that is applied for the first time. A changed outcome on replay could make the start fail.
+    // Spoil only on a live node, and only if no server has applied a later command. A changed outcome on replay could
+    // make the start fail.
     const isFirstApplication = this.#history.stateOf(node).length >= this.#history.words.length - 1;
     if (!failure || (failure.type === 'spoil' && !(isFirstApplication && this.#cluster().isLive(node)))) return false;
     this.#failures.delete(node);

@@ -141,8 +141,8 @@ export function decode(records: Records, key: string): MultiRecord | undefined {
 }
 
 /**
- * Simulates `synod restore`: copies the log and the snapshot, without changes of membership, sessions or disk identity.
- * Unlike a real restore, it drops a last block that was only accepted.
+ * Simulates `synod restore`: copies the log and the snapshot, resets their session numbers to 0, and leaves out the
+ * disk's identity and the changes of membership. Unlike a real restore, it drops a last block that was only accepted.
  */
 export function restore(records: Records, founders: readonly NodeId[]): Records | undefined {
   const log = stored(records, 'log');

@@ -10,7 +10,8 @@ import { drawProgramOperations, programOperations, Programs, type ProgramOperati
 import type { SimulatedCluster } from './simulated-cluster.js';
 
 /**
- * An action of a simulated client or of the operator. `pick`, from 0 to 1, selects one of the servers that are running.
+ * An action of a simulated client or of the operator, or a failure of the program. `pick`, from 0 to 1, selects one of
+ * the servers that are running.
  */
 export type ReplicaOperation =
   /**

@@ -55,7 +55,10 @@ export interface SimulatedClusterOptions<Command> extends Pick<
   readonly onMembership?: (node: NodeId, config: Config, disk: string) => void;
   /** Receives what the nodes log. */
   readonly onEvent?: (node: NodeId, kind: string, message: string) => void;
-  /** @internal Whether a node that has ended with this error is started again. Default: only after a `HaltError`. */
+  /**
+   * @internal Whether a node is restarted after applying or restoring has failed with this error. If not, the run
+   * fails. Default: only after a `HaltError`.
+   */
   readonly restarts?: ((node: NodeId, error: Error) => boolean) | undefined;
   /** @internal Whether a node may find that states differ. Default: never. */
   readonly mayFind?: ((node: NodeId, verdict: 'diverged' | 'disputed') => boolean) | undefined;
@@ -135,7 +138,10 @@ export class SimulatedCluster<Command, Result> {
     });
   }
 
-  /** When a node was last the only voter, by its own log. */
+  /**
+   * When a node was last the only voter, by its own log. -Infinity if it never was, and for a spare node that runs
+   * under another node's id.
+   */
   soleVoterAt(node: NodeId): number {
     return this.#soleVoterAt.get(node) ?? -Infinity;
   }
