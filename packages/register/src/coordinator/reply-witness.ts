@@ -15,7 +15,7 @@ export interface CountedReply {
   readonly phaseNumber?: number;
 }
 
-/** Observes coordinators, whose decisions do not show in the output of the step in which they are made. */
+/** Observes how coordinators count replies, which the output of a machine's step does not always show. */
 export interface ReplyWitness {
   /** `counted` is called only while this is true. */
   readonly isWatching: boolean;

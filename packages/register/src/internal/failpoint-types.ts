@@ -1,8 +1,8 @@
 import type { RegisterProtocol } from '../protocol.js';
 
 /**
- * Inputs that a failpoint can wait for: all messages except `configuration`, and the commands `read`, `write` and
- * `delete`.
+ * Inputs that a failpoint can wait for: the commands `read`, `write` and `delete`, and all messages except
+ * `configuration`.
  */
 export const failpointTypes = [
   'read',

@@ -41,10 +41,10 @@ export function* latestLayout(known: Layout, target: Placement): Polls<Layout> {
 }
 
 /**
- * Returns the layout with every address that the cluster still uses and that differs from the target's, so that the
- * change corrects it. One server's report may hide such an address, because it shows what that server dials, which can
- * come from its own file or an open link. So this also looks at the stored addresses, and at those where any node fails
- * to reach a peer.
+ * If the cluster still uses another address for a node than the target does, puts that address into the returned
+ * layout, so that the change corrects it. One server's report may hide such an address, because it shows what that
+ * server dials, which can come from its own file or an open link. So this also looks at the stored addresses, and at
+ * those where any node fails to reach a peer.
  */
 function withWrongAddresses(layout: Layout, target: Placement, reports: readonly LayoutReport[]): Layout {
   const current = reports.filter((report) => isSame(report.layout, layout));
@@ -159,8 +159,8 @@ function lackOfMajority(
 /**
  * Whether these promises or votes are a quorum. Unless all nodes agree, that takes a majority of all nodes and of every
  * replica set, not counting new disks that may have forgotten a vote. A majority of all nodes alone would not do,
- * because only a node's peers notice that it has lost its disk. Two quorums thus share a node that remembers, unless
- * every group of nodes (see `groups.ts`) has lost all its disks.
+ * because only a node's peers notice that it has lost its disk. If all nodes agree, new disks count too. Such a quorum
+ * finds an earlier choice only if some node that accepted it still has its disk.
  */
 function isQuorum(layout: Layout, votes: readonly LayoutReport[]): boolean {
   if (votes.length === layout.nodes.length) return true;

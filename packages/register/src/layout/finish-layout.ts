@@ -29,8 +29,9 @@ export function stepAfterSeal(sealed: Layout, reports: readonly LayoutReport[]):
   const later = laterThan(sealed, reports);
   if (later) return { next: later };
   const copied = undisputed(reports).filter(({ layout, hasCopied }) => hasCopied && isSame(layout, sealed));
-  // Collect the replacements from all reports, so that no replaced disk counts as having copied. A replacement from
-  // before the seal may be known only in the old replica sets, so the opened layout also carries it to the new ones.
+  // Collect the replacements from every node that reports this sealed layout, so that no replaced disk counts as having
+  // copied. A replacement from before the seal may be known only in the old replica sets, so the opened layout also
+  // carries it to the new ones.
   const replaced = replacedIn([sealed, ...reports.filter(({ layout }) => isSame(layout, sealed))]);
   const isCurrentDisk = ({ node, disk }: LayoutReport): boolean =>
     replaced.every((latest) => latest.id !== node || latest.disk === disk);

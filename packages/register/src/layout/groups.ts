@@ -40,9 +40,9 @@ export function groupsOf(layout: Arrangement): Map<NodeId, Group> {
 }
 
 /**
- * Whether the layout names a disk for some of these nodes, but matches none of the given disks. The layout was then
- * chosen with the disks of another bootstrap of their group, so the keys on the given disks were never sealed or
- * copied.
+ * Whether the layout names a disk for some of the nodes in `disks`, but matches none of the given disks. The layout may
+ * then have been chosen with the disks of another bootstrap of their group, in which case the keys on the given disks
+ * were never sealed or copied.
  */
 export function namesOtherDisks(layout: Layout, disks: readonly Peer[]): boolean {
   const named = [...layout.nodes, ...(layout.previous?.nodes ?? []), ...(layout.replaced ?? [])];

@@ -91,8 +91,9 @@ export class LayoutKeeper {
   }
 
   /**
-   * Sends the layout to a node that shares no replica set with this one. Such a node may run with an outdated cluster
-   * file, in which the two are still peers.
+   * Once the layout has changed, sends the configuration to a node that shares no replica set with this one. Such a
+   * node may run with an outdated cluster file, in which the two are still peers. The message includes the layout only
+   * if this disk has the cluster id.
    */
   tell(node: NodeId, effects: Effects<RegisterProtocol>): void {
     const { configuration } = this.#parts;
@@ -118,9 +119,10 @@ export class LayoutKeeper {
   }
 
   /**
-   * Handles the layout in another node's configuration message. Adopts a later layout, unless this node is
-   * bootstrapping and distrusts the sender (see `AdmissionState.isStranger`). Answers an earlier layout with its own,
-   * if this disk has the cluster id. Returns whether the message has given this node a later layout or the cluster id.
+   * Handles the layout in another node's configuration message. Adopts a later layout, although a node that is
+   * bootstrapping ignores some senders (see `AdmissionState.isStranger` and `#isRelievedBy`). Answers an earlier layout
+   * with its own, if this disk has the cluster id. Returns whether the message has given this node a later layout or
+   * the cluster id.
    */
   heard(from: NodeId, message: ConfigurationMessage, effects: Effects<RegisterProtocol>): boolean {
     const { configuration, membership, layouts } = this.#parts;

@@ -57,7 +57,7 @@ export interface Placement {
 
 /** One of a cluster's numbered placements. Number 0 is the configuration with which the cluster was bootstrapped. */
 export interface Layout extends Placement {
-  /** The fingerprints of the configurations of all layouts up to this one. The last index is its number. */
+  /** A hash of each layout's cluster file, from layout 0 up to this one. The last index is this layout's number. */
   readonly fingerprints: readonly string[];
   /**
    * The previous placement. It is present only while this layout is *sealed*, which means that the keys that move are
@@ -155,7 +155,7 @@ export function gainersOf(from: Placement, to: Placement): LayoutNode[] {
 
 /**
  * The sealed layout that follows an open one. Throws `SynodError` `invalid_argument` if keys would lose their replica
- * set, because nothing would hold their values, or if it is too large.
+ * set, because nothing would hold their values, or if the new layout fails `validateLayout`.
  */
 export function successorOf(current: Layout, target: Placement, fingerprint: string): Layout {
   const moves = movesBetween(current, target);

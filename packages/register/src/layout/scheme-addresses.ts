@@ -42,7 +42,7 @@ function* presentAddress(member: LayoutNode, layout: Layout, reports: readonly L
 
   const current = reports.filter((report) => stageOf(report.layout) === stageOf(layout));
   const stored = current.flatMap(({ storedNodes = [] }) => storedNodes).find((node) => node.id === id) ?? member;
-  // A layout that names the new disk is more recent than the replacement.
+  // A layout that names the new disk is taken to be more recent than the replacement.
   const lastKnown = stored.disk === replacement.disk ? stored.address : replacement.address;
   for (const address of new Set([id, lastKnown, replacement.address])) {
     const [answer] = yield { nodes: [{ id, address }], request: {} };

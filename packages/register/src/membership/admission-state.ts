@@ -7,6 +7,8 @@
 // - A *peer* is a node that shares a replica set with this one. A *group* is all nodes that such sharing connects.
 // - A peer *confirms* a disk by answering that it has stored the disk's identity, which is then *on record*.
 // - A *founder* is an initial member. A disk *has a history* once it is tied to a cluster id.
+// - A *layout* says which nodes hold and write which keys. A node *has* one, or is *under* one, only after the first
+//   change of layout. A replica set is *sealed* while a change moves keys to it (see `layout/layout-keeper.ts`).
 // - The *mark* is the configuration id, which changes with every replacement and every stage of a layout.
 // - The *hello* is the handshake of a link.
 import { compareNatural, quorumSize } from '@synod/kernel';

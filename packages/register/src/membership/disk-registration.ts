@@ -90,12 +90,15 @@ export class DiskRegistration {
     return true;
   }
 
-  /** The peers that know this disk. */
+  /** The peers that have confirmed this disk. */
   get knownTo(): NodeId[] {
     return [...this.#knownTo];
   }
 
-  /** Whether this node once had the given disk on record for the peer, and has admitted another in its place. */
+  /**
+   * Whether this node admitted a successor of the given disk while it ran a release up to 0.4.0, and has another disk
+   * on record for the peer now.
+   */
   hasSuperseded(peer: NodeId, identity: Incarnation): boolean {
     // Without a current record, nothing is refused: a node that has stopped being a peer may have been admitted with
     // that disk again, without this node hearing of it.

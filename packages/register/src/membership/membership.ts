@@ -59,7 +59,7 @@ const successors: Readonly<Record<MemberState, readonly MemberState[]>> = {
  * - Any state to `member`: a layout adds a once replaced node again with this disk (`#isAddedWith`).
  * - `copying` to `member`: the `Refill` is complete.
  * - `lost` to `member`: a layout leaves the node without peers, so there is nothing to copy.
- * - `waiting` to `member`: a layout arrives that names this disk. For a disk started as a new node, any layout will do.
+ * - `waiting` to `member`: a layout arrives that names this disk. Without the option `replacement`, any layout will do.
  */
 export class Membership {
   readonly registration: DiskRegistration;
