@@ -645,8 +645,8 @@ export const mutants = [
     name: 'a replaced disk that goes on from a snapshot',
     rule: 'a snapshot that names another disk for this server stops it',
     file: 'src/learner/learner.ts',
-    find: '    if (replaced) {\n      const error',
-    replace: '    if (replaced && Boolean(false)) {\n      const error',
+    find: '    if (replaced) {\n      // The error',
+    replace: '    if (replaced && Boolean(false)) {\n      // The error',
     killedBy: { file: scenarios, test: '22-snapshot-of-replaced' },
   },
   {
