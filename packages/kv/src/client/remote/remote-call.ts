@@ -187,11 +187,13 @@ export class RemoteCall<M extends Method> {
   }
 
   /**
-   * Fails the call with an error that is not retried. An `EtcdError` stays definite only if no other attempt may have
+   * Fails the call with an error that is not retried. The error stays definite only if no other attempt may have
    * had an effect, because the store may have refused only a second copy of the request.
    */
   #refused(error: unknown): void {
-    this.#fail(error instanceof EtcdError ? error.withOutcome(this.#hadNoEffect) : error);
+    if (error instanceof EtcdError) return this.#fail(error.withOutcome(this.#hadNoEffect));
+    const hidesEffect = error instanceof SynodError && error.definite && !this.#hadNoEffect;
+    this.#fail(hidesEffect ? callFailed(this.#call.method, error, false) : error);
   }
 
   get #hadNoEffect(): boolean {

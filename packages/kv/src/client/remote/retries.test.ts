@@ -56,6 +56,19 @@ test('an error names what a server has answered, although the last attempt has l
   });
 });
 
+test.each([true, false])(
+  'a repeat that reaches the wrong kind of server is only as definite as the first attempt, here %s',
+  async (definite) => {
+    const failures = [statusOf(new SynodError('no_quorum', 'no majority', { definite }))];
+    const backend = await clientOf(pb.KVService, {
+      put: (_: unknown, respond: sendUnaryData<pb.PutResponse>) =>
+        respond(failures.shift() ?? { code: status.UNIMPLEMENTED }),
+    });
+    const put = backend.call('put', putOf('k', '', undefined), { timeoutMs: Infinity, isIdempotent: true });
+    await expect(put).rejects.toMatchObject({ code: 'refused', definite });
+  },
+);
+
 /** Watches from revision 2. Each stream gets its list of responses, and then fails. The watch ends with the last list. */
 async function watchOver(...streams: object[][]) {
   const [starts, batches] = [[] as bigint[], [] as bigint[][]];
