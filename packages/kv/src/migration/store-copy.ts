@@ -20,8 +20,8 @@ export async function clientOfCopy(images: readonly Image[], isAbandoned: boolea
  * Replays a copy of a store's files, and returns a backend that reads keys and leases from the resulting state. The
  * backend refuses all other requests, and its leases never expire.
  *
- * @param isAbandoned - Whether to leave out the keys of locks. Callers set this when no process runs the store, and
- * the holders are therefore gone.
+ * @param isAbandoned - Whether to leave out the keys of locks. Set this only if no process runs the store, because
+ * the holders must be gone.
  */
 export async function backendOfCopy(images: readonly Image[], isAbandoned: boolean): Promise<Backend> {
   const machine = new KvMachine();

@@ -186,8 +186,8 @@ export class KvNode implements Omit<Backend, 'close'> {
   }
 
   /**
-   * Throws if this server's state has diverged. The replica has the same check, but stale reads and watches bypass the
-   * replica.
+   * Throws if this server's state has diverged, unless `onDivergence` is `warn`. The replica has the same check, but
+   * stale reads and watches bypass the replica.
    */
   #refuseIfDiverged(): void {
     if (this.whyDiverged !== undefined) throw nothingDone('diverged', this.whyDiverged);

@@ -27,8 +27,8 @@ export class LeaseClock {
   /** The extended deadlines that `reprieve` has given to leases after this process was blocked. */
   readonly #reprievedUntil = new WeakMap<Lease, number>();
   /**
-   * The total length of past pauses and stalls, which do not count against leases. `#pausedAt` is the start of the
-   * current pause, if there is one.
+   * The time that does not count against leases: past pauses, in which this server had no majority, and the time passed
+   * to `stalled`. `#pausedAt` is the start of the current pause, if there is one.
    */
   #pausedMs = 0;
   #pausedAt: number | undefined;

@@ -51,7 +51,10 @@ export class OffHeap {
     }
   }
 
-  /** Passes on the chunks of a snapshot that is being read into `store`, and moves the values that each has brought. */
+  /**
+   * Passes on the chunks of a snapshot that is being read into `store`. After each chunk, calls `moveWritten` for the
+   * values that were read from it.
+   */
   async *whileReading(chunks: AsyncIterable<Uint8Array>, store: Revisions): AsyncGenerator<Uint8Array> {
     for await (const chunk of chunks) {
       const logged = store.log.length;

@@ -67,8 +67,8 @@ function priorityOf(serial: number): number {
 }
 
 /**
- * Visits the items of a subtree whose spans include any of `sortedKeys`. `lowestKey` is the first of those keys that a
- * span of the subtree could include, or undefined if all its spans start after the last key.
+ * Visits the items of a subtree whose spans include any of `sortedKeys`. The keys before `lowestKey` are already known
+ * to lie before every span of the subtree. `lowestKey` is undefined if no key is left.
  */
 function search<T>(
   branch: Branch<T>,

@@ -7,8 +7,8 @@ const { NOPUT, NODELETE } = pb.WatchCreateRequest_FilterType;
 
 const limits = {
   /**
-   * Once a response has this size, it ends with the current revision. If the watcher allows fragments, it is split at
-   * this size.
+   * Once a response has this size, it takes no events of a later revision. If the watcher allows fragments, the
+   * remaining events of the same revision go into further fragments.
    */
   responseBytes: 512 << 10,
   /** A stream sends no further events while its client has at least this many bytes unread. */

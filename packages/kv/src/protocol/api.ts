@@ -50,8 +50,9 @@ export interface ListOptions extends ReadOptions {
 
 export interface PutOptions extends CallOptions {
   /**
-   * Deletes the key after this many seconds (at least 2), unless it is written again. The key gets a lease of its own,
-   * so this cannot be combined with `lease`. Default: the key does not expire.
+   * Deletes the key after this many seconds (at least 2), unless a later put replaces it. `update` and `increment` keep
+   * the expiry. The key gets a lease of its own, so this cannot be combined with `lease`. Default: the key does not
+   * expire.
    */
   readonly ttl?: number | undefined;
   /** Deletes the key when this lease ends. Default: no lease, even if the key had one before. */
@@ -159,7 +160,7 @@ export interface LockOptions {
   readonly ttl?: number | undefined;
   /** Says who the holder is; see {@link Kv.holder}. Default: the host name and the process id. */
   readonly value?: Value | undefined;
-  /** Ends the wait with `cancelled`, and later fires the holder's signal. */
+  /** Ends the wait with `cancelled`. If the task is already running, fires the task's signal instead. */
   readonly signal?: AbortSignal | undefined;
   /**
    * Ends the wait after this many milliseconds, with `deadline` or the error of an outage. With 0, the lock is only
@@ -167,11 +168,14 @@ export interface LockOptions {
    * reach. Default: no limit for a busy lock, but an outage can fail the call.
    */
   readonly timeoutMs?: number | undefined;
-  /** Any number of `shared` holders run together, but never beside an `exclusive` one. Default `exclusive`. */
+  /**
+   * `shared` holders can run together, but never beside an `exclusive` one. Default `exclusive`, unless `permits` is
+   * above 1.
+   */
   readonly mode?: 'exclusive' | 'shared' | undefined;
   /**
-   * Makes the lock a semaphore with at most this many holders at once. If contenders give different numbers, the
-   * smallest applies. Default 1, or no limit with `mode: 'shared'`.
+   * Makes the lock a semaphore with at most this many holders at once. If contenders give different numbers, each obeys
+   * its own and those of the contenders ahead of it. Default 1, or no limit with `mode: 'shared'`.
    */
   readonly permits?: number | undefined;
 }
@@ -535,8 +539,9 @@ interface FullKvMethods {
    * Puts a key that is deleted when this process ends, for service discovery. It is put again after an outage, and if
    * somebody deletes it. Resolves after the first put. The signal also ends the registration.
    *
-   * A `put` without a lease updates the registered value. After a delete, this client's own last value returns. A key
-   * under another lease is left alone until it is deleted.
+   * A `put` without a lease updates the registered value. After a delete, this client's own last value returns. The
+   * first put replaces any existing key. If somebody later puts the key under another lease, the registration leaves it
+   * alone until it is deleted.
    *
    * @throws The errors of {@link Kv.put}, if the first put fails.
    */
@@ -575,7 +580,7 @@ export interface EmbeddedKv extends FullKv {
 
 /**
  * The client that {@link openKv} returns for an instance (one of several identical servers that form their cluster
- * themselves), and for a single-node or in-memory store.
+ * themselves), and for a single-node or in-memory store. With `shared: true`, it returns a {@link FullKv} instead.
  */
 export interface KvInstance extends EmbeddedKv {
   /**

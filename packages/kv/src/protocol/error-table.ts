@@ -1,4 +1,4 @@
-// Every error of etcd's protocol, and what it means for the request that gets it.
+// The known `etcdserver:` errors of etcd and Synod, and what each means for the request that gets it.
 import { status } from '@grpc/grpc-js';
 import type { ErrorCode } from '@synod/kernel';
 
