@@ -9,7 +9,7 @@ export interface ObservedHome {
   readonly connected: readonly NodeId[];
   /** The size of the cluster. */
   readonly servers: number;
-  /** The spendable balances of the server's accounts. The list may be incomplete. */
+  /** The spendable balances that the server reports. Some of its accounts may be missing. */
   readonly balances: readonly { readonly account: AccountId; readonly spendable: bigint }[];
 }
 

@@ -40,7 +40,7 @@ export type LedgerCommand =
   | ({ readonly type: 'balance-map'; readonly home?: NodeId } & AccountSelection)
   /** Reads the balances of the accounts whose home is this server, for its `ServerReport`. */
   | { readonly type: 'own' }
-  /** Opens the accounts that do not exist, and is answered when blocks hold all of them. */
+  /** Opens the accounts that do not exist, and is answered once their openings are committed. */
   | { readonly type: 'open'; readonly accounts: readonly NewAccount[] }
   /** Looks up a transfer and its current outcome. Only the home of the sending account answers this. */
   | ({ readonly type: 'lookup'; readonly account: AccountId; readonly id: string } & MajorityOptions)
@@ -48,8 +48,9 @@ export type LedgerCommand =
   /** Reads the entries of the local log with a sequence number above `after` (default 0), and the pending transfers. */
   | { readonly type: 'log'; readonly after?: number }
   /**
-   * Reads committed blocks from the height `from` on: at most `limit` blocks and about 1 MiB, but at least one if any
-   * exists. Blocks that this server has yet to fetch (`LedgerStatus.missing`) are skipped.
+   * Reads committed blocks from the height `from` on: at most `limit`, and fewer if they would not fit into one
+   * message. The first block is included whatever its size. If `from` lies among the blocks that this server has yet to
+   * fetch (`LedgerStatus.missing`), the page starts after them. A page that starts before that gap does not cross it.
    */
   | { readonly type: 'blocks'; readonly from: number; readonly limit: number }
   | { readonly type: 'status' }
@@ -134,7 +135,7 @@ export interface StatementPage {
   readonly uncommitted?: UncommittedPayments | undefined;
 }
 
-/** The payments of an account that were executed, but in no block yet, when its statement was requested. */
+/** An account's payments that were executed, but in no block yet, when its home began to prepare the statement. */
 export interface UncommittedPayments {
   /** The oldest 1,000 of the payments, in the order of their execution. */
   readonly transfers: readonly Transfer[];
@@ -224,7 +225,7 @@ export type LedgerResult =
   | ReplaceResult;
 
 /**
- * - `local`: executed at once, without a round of consensus.
+ * - `local`: executed without waiting for money, because the spendable balance sufficed.
  * - `consensus`: executed after a round or a wait in the queue, or by a server that was replaced since.
  * - `pending`: waiting in the sender's queue.
  * - `rejected`: not executed. A repeat is rejected too, unless the sender's home was replaced since.

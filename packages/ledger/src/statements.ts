@@ -82,7 +82,10 @@ export class Statements {
     this.#dueAt = this.#requests.length > 0 || this.#index.canAdvance ? now + pauseMs : Number.POSITIVE_INFINITY;
   }
 
-  /** Schedules indexing if the index is behind the chain. Called after every step, since any step may store blocks. */
+  /**
+   * Schedules indexing if the index is in use and can advance, or must be discarded because an earlier release wrote
+   * it. Called at the end of every step, since any step may store blocks.
+   */
   update(now: Time): void {
     this.#uncommitted.update();
     if (this.#dueAt !== Number.POSITIVE_INFINITY) return;

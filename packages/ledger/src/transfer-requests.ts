@@ -32,7 +32,7 @@ interface TransferContext {
 
 /**
  * The commands that make, retry and withdraw transfers. A transfer is *undecided* while it waits for a round, *pending*
- * while it waits for money in its account's queue, and *decided* once it has an outcome.
+ * while it waits for money in its account's queue, and *decided* once it is executed or rejected.
  */
 export class TransferRequests {
   readonly #context: TransferContext;
@@ -106,7 +106,10 @@ export class TransferRequests {
     queueRounds.hurry(now);
   }
 
-  /** Handles a repeated id, which joins the transfer in flight or gets its outcome. Returns false if the id is new. */
+  /**
+   * Handles a repeated id: the call waits for the earlier transfer or gets its outcome. If the two transfers differ,
+   * the call fails with `id_conflict`. Returns false if the id is new.
+   */
   #repeat(id: OperationId, command: TransferCommand, effects: LedgerEffects, now: Time): boolean {
     const { consensus, state, shortage, replies } = this.#context;
     const { transfer, durability } = command;

@@ -6,8 +6,8 @@ import type { Transfer } from '../transfer.js';
 type LedgerEffects = Effects<LedgerProtocol>;
 
 /**
- * A read waits at most this long after its arrival or after the last new block, whichever is later. A round waits
- * equally long for a majority.
+ * A read waits at most this long after its arrival or after the last new block, whichever is later. A round usually
+ * waits equally long for a majority.
  */
 const quietMs = 2000;
 const defaultWaitMs = 5000;

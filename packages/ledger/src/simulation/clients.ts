@@ -30,7 +30,7 @@ interface Submission {
 export class Clients {
   readonly #bank: SimulatedBank;
   readonly #submissions: Submission[] = [];
-  /** The number of answers, by status. */
+  /** The number of answers, by status. `ledgerSystem` keeps the run's other counts in this object too. */
   readonly answers: Partial<Record<TransferStatus, number>> = {};
   #arrivals = 0;
 

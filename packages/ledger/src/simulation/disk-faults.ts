@@ -20,8 +20,8 @@ export function excuseFor(fault: Fault, bank: SimulatedBank): Excuse | undefined
   // later refuse the server's real disk.
   if (bank.runsBackup && !(swapped && cut)) return 'peers could not detect an outdated disk';
   const others = firm.filter((server) => server !== fault.node);
-  // Count the healthy servers (`firm`) that the fault leaves. For `swapped-disk`, the simulator mounts the other disk
-  // before it calls this function, so `firm` already excludes that server.
+  // Count the healthy servers (`firm`) that remain, assuming that the fault hits one of them. For `swapped-disk`, the
+  // simulator mounts the other disk before it calls this function, so `firm` already reflects the fault.
   const left = fault.kind === 'swapped-disk' ? others.length : firm.length - 1;
   if (left < quorumSize(servers.length)) return 'a fault would leave no majority of the disks';
   const isUndetected = fault.kind === 'lying-fsync' && !simulation.isRollbackDetected(fault.node, fault.kept, firm);

@@ -71,7 +71,7 @@ export const ledgerLifecycle: System = lifecycleSystem<LedgerProtocol>({
   },
 });
 
-/** Imitates `synod restore`: keeps the chain and the balances, and drops the records that identify disks. */
+/** Imitates `synod restore`: keeps the chain and the balances, and drops the rest, such as the disk identities. */
 export function restore(records: Records): Records | undefined {
   // Skip chains with gaps or replacements. A real restore rewrites the chain without replacements, which is not
   // modelled.

@@ -249,7 +249,7 @@ function drawOperations(
   }).flat();
 }
 
-/** In two runs of five, the large transfers that may be queued are withdrawn: some at once, some after seconds. */
+/** In two runs of five, clients try to withdraw the large transfers that may be queued, after 1 ms to about 4 s. */
 function withWithdrawals(operations: Timed<LedgerOperation>[], seed: number): Timed<LedgerOperation>[] {
   if (seed % 5 >= 2) return operations;
   const withdrawals = operations.flatMap((operation, i): Timed<LedgerOperation>[] => {

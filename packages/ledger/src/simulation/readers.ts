@@ -7,7 +7,8 @@ import type { AccountId } from '../transfer.js';
 import type { Payment, SimulatedBank } from './simulated-bank.js';
 
 /**
- * Movements per request. This is no multiple of the index's page size, so requests begin in the middle of stored pages.
+ * Movements per request in `readAll`. This is no multiple of the statement index's page size, so that requests also
+ * begin in the middle of stored pages.
  */
 const pageSize = 21;
 /** A page limit that exceeds the number of movements of any account in a run, so that one page holds them all. */

@@ -341,9 +341,9 @@ export class SimulatedBank {
   }
 
   /**
-   * Called when `node` hears from the node `from`, but believes that another node acts as that server. If the chain
-   * shows this belief about a peer to be outdated, redirects `node` to `from`. Otherwise returns the message, if any,
-   * that tells `from` that it was replaced.
+   * Called when `node` hears from the node `from`, but knows another node under the server name of `from`. If the chain
+   * says that `from` acts as that server, and `node` belongs to a different server, redirects `node` to `from`.
+   * Otherwise returns the message, if any, that tells `from` that it was replaced.
    */
   #meet(node: NodeId, from: NodeId): LedgerProtocol['message'] | undefined {
     const server = this.#nameOf(from);

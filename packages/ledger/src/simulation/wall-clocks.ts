@@ -19,7 +19,7 @@ export class WallClocks {
   readonly #random: () => number;
   readonly #wrongServer: NodeId;
   readonly #wrongByMs: number;
-  /** The span of true time in which all clocks are wrong. */
+  /** The span of true time in which a year is added to every clock. */
   readonly #allAhead: { readonly from: number; readonly to: number };
   /** The true time at which each ballot was first sent. */
   readonly #began = new Map<string, number>();
