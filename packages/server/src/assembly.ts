@@ -67,7 +67,10 @@ interface Security {
 export interface Ends {
   /** Stops the server gracefully. Called when the admin service is asked to shut it down. */
   readonly stop: () => void;
-  /** Fails the server. Called when a peer reports that another disk has taken this server's place in the cluster. */
+  /**
+   * Fails the server. Called when a peer reports that another disk has taken this server's place in the cluster, or
+   * that another process is already running under its id.
+   */
   readonly replaced: (reason: string) => void;
 }
 

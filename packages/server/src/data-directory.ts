@@ -35,7 +35,7 @@ export interface StoreConfiguration {
    * if it does not. `location` names the store in errors.
    */
   difference(before: string, location: string): string | undefined;
-  /** Advice for the operator if the store is damaged or truncated: one sentence, appended to the error message. */
+  /** Advice for the operator if the store is damaged or truncated. The text is appended to the error message. */
   readonly whenDamaged: string;
   /** The store holds a log and snapshots: see `LevelStorageOptions.sequential`. */
   readonly sequential?: boolean;

@@ -80,7 +80,7 @@ async function askForProfile(connection: NodeConnection, question: QueryLimits):
   const { cluster, server, disk, servers, instance } = await describe(connection, question);
   if (instance) return { type: 'answer', profile: { cluster, server, disk, servers, ...instance } };
   if (disk === '') return { type: 'silence', reason: `${server} of cluster '${cluster}' has not opened a log` };
-  // A server with a fixed configuration, or of release 0.3.0, sends no `instance` description, so build one from its
+  // A server without the option `discover`, or of release 0.3.0, sends no `instance` description, so build one from its
   // status. Such a server does not check for copies of its disk, and so counts as `serving`.
   const { founding, height = 0, hasMajority } = await connection.status(question);
   const fromStatus: InstanceDescription = {

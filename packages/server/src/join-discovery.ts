@@ -32,9 +32,9 @@ export interface DiscoveryOptions extends Pick<Instruments, 'server' | 'members'
 }
 
 /**
- * Finds the members of a cluster whose membership can change. Queries the `join` addresses while this server is not a
- * member yet, or has no link. While a member is unreachable, also asks the linked peers for its address, because two
- * servers that have both moved cannot dial each other.
+ * Finds the members of a cluster whose membership can change. Queries the `join` addresses until a change of
+ * membership has admitted this server, and whenever it has no link. While a member is unreachable, also asks the linked
+ * peers for its address, because two servers that have both moved cannot dial each other.
  */
 export class Discovery {
   readonly #options: DiscoveryOptions;

@@ -5,7 +5,10 @@ export type { BackupPage };
 export { TemporaryFile } from '@synod/storage/internal/temporary-file';
 export { BackupEncoder, backupFormat } from '../backup-encoder.js';
 
-/** The records of one server's store as of one moment, in a backup file or in a data directory. */
+/**
+ * The records of one server's store as of one moment, in a backup file or in a data directory. In a ledger's backup, an
+ * image may leave out the blocks that an earlier image has.
+ */
 export interface Image {
   readonly cluster: string;
   readonly server: NodeId;
@@ -76,8 +79,8 @@ export interface System<R = unknown> {
   readonly format: string;
   readonly codec: RecordCodec<R>;
   /**
-   * A warning for the operator that says what may be lost if a cluster is recovered from fewer than a majority of its
-   * disks.
+   * A phrase that names the data that may be lost if a cluster is recovered from fewer than a majority of its disks.
+   * `synod recover` lists it before the `Contents.omissions`.
    */
   readonly risk: string;
   /**

@@ -49,8 +49,8 @@ interface ShortPath {
 
 /**
  * The folder with a shared store's socket, and with the lock that decides which process serves it. The store's own lock
- * cannot decide that: it is taken only after the ports are bound, and is released for a moment when a server that was
- * removed from its cluster replaces its store to rejoin (instance-store.ts).
+ * cannot decide that: it is taken only after any peer port is bound, and is released for a moment when a server that
+ * was removed from its cluster replaces its store to rejoin (instance-store.ts).
  */
 export class SharedDirectory {
   /**

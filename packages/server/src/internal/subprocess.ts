@@ -122,8 +122,8 @@ export function findProgram(name: string, path: string = process.env['PATH'] ?? 
 }
 
 /**
- * Picks the line of stderr that best explains why a process ended: the first line of a stack trace, or else the last
- * line.
+ * Picks the line of stderr that best explains why a process ended: the first that begins with a name such as
+ * `TypeError`, or else the last one that is not blank.
  */
 export function reasonIn(stderr: string): string | undefined {
   const lines = stderr.split('\n').filter((line) => line.trim() !== '');

@@ -37,7 +37,7 @@ export interface Log {
 export function openLog({ level = 'info', console = false, ...options }: LogOptions): Log {
   const destination = openFile(options);
   const output = console ? standardOutput() : undefined;
-  // The file comes first, so that whoever has seen a line on the console finds it there.
+  // The file comes first, so that a line on the console is already in the file, unless `sync` is false.
   const write = (line: string): void => {
     destination.write(line);
     output?.write(line);

@@ -3,8 +3,8 @@ import type { Metrics } from '@synod/metrics';
 import type { ServedProtocol } from '../served-protocol.js';
 
 /**
- * Measures the time from the step that receives a peer's message to the release of its output, including the durable
- * write. Each message type is reported as if it were an RPC method.
+ * Measures the time from the step that receives a message, from a peer or from the server itself, to the release of its
+ * output, including the durable write. Each message type is reported as if it were an RPC method.
  */
 export class MessageTimes {
   readonly #metrics: Metrics;

@@ -111,8 +111,8 @@ export class Monitor {
     const wait = explainWait({
       self: this.#self,
       claims: this.#links.claims(this.#self),
-      // Leave out the peers that share no data with this server. Such a group of register servers bootstraps
-      // separately, so this server does not wait for it.
+      // Leave out the peers that share no data with this server. Groups of register servers with no data in common
+      // bootstrap separately, and do not wait for each other.
       missing: unlinked.filter((peer) => !this.#application.mayHaveOtherId?.(peer)),
       entry: this.#entry,
       address: this.#members.boundAddress,

@@ -113,7 +113,8 @@ export class Survey {
     const inTouch = new Set([...linked, ...sightings.filter(isInTouch)].map(({ address }) => address));
     const outOfTouch = [...watched].filter((address) => !inTouch.has(address));
     this.#askOldest(outOfTouch, repeatedAtOnce);
-    // Also query one server that is already linked, because it may know the new address of a server that has moved.
+    // Also query one of the remaining addresses, which are this server's and those of linked peers. A peer may know the
+    // new address of a server that has moved.
     this.#askOldest(
       [...watched].filter((address) => inTouch.has(address)),
       1,
