@@ -176,8 +176,8 @@ export class Consensus<T> {
   }
 
   /**
-   * Numbers a request for a round that begins after now, and so sees everything appended so far. A round whose
-   * `LocalCoverage.asked` is at least this number is such a round. Start the round with `requestRound`.
+   * Numbers a request for a round that begins after now. A round whose `LocalCoverage.asked` is at least this number is
+   * such a round. Start the round with `requestRound`.
    */
   nextRequestNumber(): number {
     return this.#proposer.shared.ask();
@@ -198,7 +198,7 @@ export class Consensus<T> {
     return this.#registration.ready;
   }
 
-  /** This server's disk: its identity, and whether it waits to be admitted or was replaced. */
+  /** This server's disk: its identity, and whether it waits to replace another disk, or was replaced itself. */
   get disk(): Pick<DiskRegistration<T>, 'identity' | 'waits' | 'replaced'> {
     return this.#registration;
   }
@@ -254,7 +254,7 @@ export class Consensus<T> {
    * Requests one round, which this server leads unless a peer's round or block ends the request first.
    * `Application.ended` reports how it ends. `gather` names the servers whose logs the caller needs. A round that also
    * serves other requests may go on without them, so check `LocalCoverage.gathered`. Without `gather`, the round waits
-   * for a quorum, and for a limited time for the other connected servers.
+   * for a quorum, and for a limited time for the other connected servers, except those that were recently late.
    */
   requestRound(gather: readonly NodeId[] | undefined, effects: PaxosEffects<T>, now: Time): void {
     this.#proposer.requestRound(gather, effects, now);

@@ -5,8 +5,8 @@ import type { Member } from './membership/member.js';
 
 /**
  * The messages between servers. Every message has a ballot and a height. A proposer counts a promise or a vote only if
- * both match its current attempt. (Phases 1 and 2 of *Paxos Made Simple*, section 2.2, one instance per height, with
- * two additions: a Promise carries the local log, and a Nack carries the blocks a proposer is missing.)
+ * both match its current attempt. (Phases 1 and 2 of *Paxos Made Simple*, section 2.2, one instance per height.
+ * `consensus.ts` lists the departures from the paper.)
  */
 export type PaxosMessage<T> =
   | Prepare
@@ -89,7 +89,7 @@ export interface Accepted {
   readonly height: number;
   /** The sender's highest request number (`Consensus.nextRequestNumber`) that still waits for a round; 0 if none. */
   readonly asked: number;
-  /** Whether the sender has had a new request for a round since it sent its promise. */
+  /** Whether the sender still waits for a round, and has requested one since its last promise. */
   readonly more: boolean;
 }
 

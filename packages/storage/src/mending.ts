@@ -23,7 +23,8 @@ export interface Mended {
   /** The keys that were found stale, at this open or any earlier one. Keys that were only at risk are not listed. */
   readonly keys: readonly string[];
   /**
-   * Whether the store's owner has opened the store since a stale key was last repaired, and so has received these keys.
+   * Whether an earlier call of `reportMended` has returned these keys since a stale key was last repaired. Also true if
+   * there are no keys.
    */
   readonly isReported: boolean;
 }

@@ -13,9 +13,9 @@ interface Sources<T> {
 }
 
 /**
- * Answers with a page of blocks, or with a snapshot if the sender is far behind or asks for blocks that this server
- * lacks. If the sender needs every block, or the application has no snapshot to give, the answer is a page even then.
- * It is empty if this server lacks the first block, and the sender's request then times out.
+ * Answers with a page of blocks, or with a snapshot if the sender is far behind or the first block that it asks for is
+ * in `Chain.missing`. If the sender needs every block, or the application has no snapshot to give, the answer is a page
+ * even then. The page is empty if this server lacks the first block, and the sender's request then times out.
  */
 export function answerToFetch<T>(
   fetch: Fetch,

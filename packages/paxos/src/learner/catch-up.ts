@@ -17,7 +17,7 @@ export class CatchUp<T> {
    * be lost.
    */
   readonly #unreachable = new Set<NodeId>();
-  /** The highest committed height that any peer has reported. */
+  /** The highest committed height of a peer that was passed to `fetch`. */
   #known = 0;
 
   /**

@@ -76,8 +76,8 @@ export class DiskRegistration<T> {
   }
 
   /**
-   * Whether this disk is a replacement that no block has named yet. Meanwhile it fetches the chain, in which the
-   * entries under its server's name are those of a former disk.
+   * Whether this disk is a replacement that has not yet appended the block which names it. Meanwhile it fetches the
+   * chain, in which the entries under its server's name are those of a former disk.
    */
   get waits(): boolean {
     return this.#state === 'replacement' || (this.#isReplacement && this.#state !== 'established');
@@ -101,7 +101,10 @@ export class DiskRegistration<T> {
     return { identity, since: waits ? 0 : this.since, waits };
   }
 
-  /** The height of the block that admitted this disk: 0 for the server's first disk, and infinity while it waits. */
+  /**
+   * The height of the last block that named this disk. The result is 0 if no block did or the disk has been replaced,
+   * and infinity while `waits` is true.
+   */
   get since(): number {
     if (this.waits) return Number.POSITIVE_INFINITY;
     const own = this.#membership.get(this.#self);
@@ -121,7 +124,7 @@ export class DiskRegistration<T> {
 
   /**
    * Checks the members of a snapshot. Throws `SynodError` `replaced` if a skipped block admitted this disk a second
-   * time: another disk held the name in between, and its entries cannot be distinguished from those in this log.
+   * time: another disk may have held the name in between, and its entries could not be told from those in this log.
    */
   skip(members: Snapshot['members']): void {
     const own = members.find(([server]) => server === this.#self)?.[1];
@@ -139,8 +142,8 @@ export class DiskRegistration<T> {
    */
   hears(from: NodeId, { type }: PaxosMessage<T>): boolean {
     if (this.replaced) {
-      // A server's message to itself arrives only after its earlier writes are durable. So the replacement is on disk
-      // by now: the server can stop, and will refuse to restart.
+      // `Learner.ended` sends this server a status, which arrives only once the replacement is durable. The server then
+      // stops, and will refuse to restart. A message that it had sent to itself earlier can stop it before that write.
       if (from === this.#self) throw this.replaced;
       return false;
     }

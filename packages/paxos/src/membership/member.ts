@@ -9,6 +9,9 @@ export interface Member {
   readonly disk: string;
   /** The server's new address, as `host:port`. */
   readonly address: string;
-  /** Sequence number of the former disk's last entry that is in a block; 0 if none. Its later entries are lost. */
+  /**
+   * The sequence number of the server's last entry in the blocks up to `height`; 0 if there is none. Later entries of
+   * the former disk are lost.
+   */
   readonly sequence: number;
 }
