@@ -4,8 +4,8 @@ import type { Accounts } from './state/accounts.js';
 import type { AccountId } from './transfer.js';
 
 /**
- * Gives a command's account names the spelling that the ledger stores, if the caller wrote another Unicode form. For
- * any account but the receiver of a transfer, the restriction of `exactSubject` applies.
+ * Gives a command's `account`, or a transfer's `from` and `to`, the spelling that the ledger stores, if the caller
+ * wrote another Unicode form. `account` and `from` are respelled only if they were written in NFC (see `exactSubject`).
  */
 export function withExactNames(command: LedgerCommand, accounts: Accounts): LedgerCommand {
   if (command.type === 'transfer') {

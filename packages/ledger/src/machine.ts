@@ -283,8 +283,8 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer>, L
 
   #link(peer: NodeId, up: boolean, now: Time): void {
     this.#consensus.link(peer, up, this.#effects, now);
-    // Every link counts, not only the one that completes a majority: the peer's log may hold the money that a queue
-    // needs.
+    // Retry the pending transfers when a link completes a majority, and at each further link, because the new peer's
+    // log may hold the money that they need.
     const hasMajority = this.#consensus.linked.size + 1 >= quorumSize(this.#members.length);
     if (up && hasMajority && !this.#state.queues.isEmpty) this.#queueRounds.hurry(now);
   }

@@ -12,7 +12,10 @@ export interface LedgerOptions {
   readonly members: readonly NodeId[];
   /** The accounts that exist from the start. Their initial balances must add up to at most 2^64-1. */
   readonly accounts: readonly Account[];
-  /** Hash of what all members must agree on: members, accounts, homes, initial balances. Hexadecimal SHA-256. */
+  /**
+   * The predecessor hash of block 1, as hexadecimal SHA-256. All members must use the same one. `@synod/cluster`
+   * computes it from the cluster's id and the configured accounts, with their homes and initial balances.
+   */
   readonly genesis: string;
   readonly random: Random;
   /**

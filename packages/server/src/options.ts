@@ -17,8 +17,9 @@ export interface RunOptions {
   /** `host:port` to bind for health and metrics. Default: the server's admin address in `cluster`, if it has one. */
   readonly admin?: string;
   /**
-   * The access rules, by certificate name; everything else is denied. Needs `tls`. Default: the cluster's `access`
-   * section, and without one every caller may do everything.
+   * The access rules, by certificate name. The cluster's servers need no rule to act as peers. Anything else that no
+   * rule allows is denied. Needs TLS. Default: the cluster's `access` section, and without one every caller may do
+   * everything.
    */
   readonly access?: AccessConfig | undefined;
   /**
@@ -102,8 +103,8 @@ export function usableOptions(given: GivenRunOptions<ServerOptions>): ServerOpti
 }
 
 /**
- * Whether a value seems to be meant as access rules. An empty object counts, because it is the rule that denies
- * everything.
+ * Whether a value seems to be meant as access rules. An empty object counts, because it denies access to all clients
+ * and admins.
  */
 function looksLikeAccess(access: unknown): boolean {
   if (typeof access !== 'object' || access === null || Array.isArray(access)) return false;

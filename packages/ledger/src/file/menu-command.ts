@@ -6,7 +6,7 @@ import { Names } from './names.js';
 import { quote, type Problems } from './problems.js';
 import { readLive, withoutZeroFraction, type SetRow } from './row.js';
 
-/** A command of the menu that may stand in a transaction file. Each takes one argument. */
+/** A command of the menu that may stand in a transaction file. Each takes one argument, or two with `opens`. */
 export interface MenuCommand {
   readonly name: string;
   readonly argument: 'server' | 'account' | 'server or account';

@@ -1,6 +1,6 @@
-// Why a transfer of the ledger is pending, rejected or not committed. A server stores the reason as text, and the client
-// derives a code from it, so that old outcomes and old servers have codes too. Both take the phrases from this file,
-// which is a separate module so that the client need not load the whole ledger.
+// The reasons why a transfer of the ledger is pending, rejected or not committed. A server gives the reason as text.
+// If no known code comes with it, as with a stored outcome or an old server, the client derives one from the text. Both
+// take the phrases from this file, which is a separate module so that the client need not load the whole ledger.
 
 export const reasonCodes = [
   'insufficient_funds',
@@ -12,7 +12,7 @@ export const reasonCodes = [
 
 export type ReasonCode = (typeof reasonCodes)[number];
 
-/** Stored outcomes contain these phrases, so they must never change. */
+/** These phrases must never change, because clients match them in stored outcomes and in the answers of old servers. */
 export const reasonPhrases = {
   insufficientFunds: 'insufficient funds',
   notHeardFrom: '; the round did not hear from',

@@ -2,9 +2,9 @@ import type { AccountId, Transfer } from '../../transfer.js';
 import { waitLimitMs, type PlayedLedger } from './played-cluster.js';
 
 /**
- * Predicts which transfers need no consensus round, so that the next one can be sent without waiting. Between two
- * blocks an account only loses money, through transfers that this run sends. So its last known balance minus what was
- * sent since is a lower bound. A new block invalidates it.
+ * Predicts which transfers need no consensus round, so that the next one can be sent without waiting. The
+ * prediction assumes that no other client spends from these accounts. Only a block can credit an account, so until the
+ * next block, an account can spend its last known balance minus the amounts passed to `spend` since.
  */
 export class Funds {
   readonly #ledger: PlayedLedger;
@@ -31,7 +31,7 @@ export class Funds {
     return funds !== undefined && funds.pending === 0 && funds.spendable >= amount;
   }
 
-  /** Whether the account has pending transfers, so that a further one is certain to be queued. */
+  /** Whether the account has pending transfers, which a further transfer must not overtake. */
   hasPending(account: AccountId): boolean {
     return (this.#known.get(account)?.pending ?? 0) > 0;
   }

@@ -35,8 +35,8 @@ export interface PlayedCluster {
   isRunning(server: NodeId): boolean;
   /** Gives every server the links that `allowed` names. If that changes any link, waits as `settle` does. */
   setLinks(allowed: (server: NodeId) => readonly NodeId[]): Promise<void>;
-  /** Waits until these servers have their links, and the blocks of their linked peers. */
+  /** Waits until the running servers among these have their links, and the blocks of their linked peers. */
   settle(servers: readonly NodeId[]): Promise<void>;
-  /** Waits until these servers have committed the block of this height. */
+  /** Waits until the running servers among these have committed the block of this height. */
   reached(height: number, servers: readonly NodeId[]): Promise<void>;
 }

@@ -136,8 +136,8 @@ export class SetPlay {
     const { short } = this.#options;
     let isStopped = false;
     const inItsOrder = async (transfers: readonly FileTransfer[]) => {
-      // Even with `reject`, a transfer queues behind any pending transfers that an earlier run has left. Once the queue
-      // is empty it stays empty, and need not be checked again.
+      // Even with `short: 'reject'`, send a transfer with `queue` while its account has pending transfers, such as
+      // those of an earlier run. Once the queue is empty, this run adds nothing to it, and need not check it again.
       let mayJoin = short === 'reject';
       for (const transfer of transfers) {
         if (isStopped) return;
