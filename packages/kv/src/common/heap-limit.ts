@@ -22,7 +22,7 @@ export function largestStoreBytes(heapBytes: number): number {
   return inWholeMiB((heapBytes - reservedBytes) / heapPerCountedByte);
 }
 
-/** A store of this size leaves half of its room free, for the garbage that rewriting it makes. */
+/** Half of `largestStoreBytes`, which leaves room in the heap for the garbage that rewriting the store makes. */
 export function comfortableStoreBytes(heapBytes: number): number {
   return inWholeMiB((heapBytes - reservedBytes) / heapPerCountedByte / 2);
 }

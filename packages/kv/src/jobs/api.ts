@@ -52,9 +52,9 @@ export interface JobAttempt {
    */
   readonly endedAt?: number | undefined;
   /**
-   * The state of the attempt. `stuck`: the task is still running, long after its signal or its expected time.
-   * `interrupted`: its worker was stopping, or its task was never called. `lost`: its process has died, or has lost the
-   * lock.
+   * The state of the attempt. `stuck`: the task still runs seconds after its signal, or has run for an hour in a job
+   * without `limitMs`. `interrupted`: its worker was stopping, or its task was never called. `lost`: its process has
+   * died, or has lost the lock.
    */
   readonly outcome: 'running' | 'stuck' | 'done' | 'failed' | 'interrupted' | 'lost';
   /** The first line of the task's error, with its code and its first cause, or the reason why the task was stopped. */
@@ -87,9 +87,10 @@ export interface Job<T> {
    * Queues the run with this id unless the store knows it, and waits for its end. `ran` says whether this process has
    * completed it for this caller. The options end only the wait: a run that has reached the store goes on.
    *
-   * @throws The task's last error if that was thrown in this process, and this was the oldest call here that waited for
-   * the run. Otherwise a `SynodError`: `refused` with the last failure, `unknown_key` if the run was deleted,
-   * `cancelled` by the signal or by `close`, and `deadline` or the error of an outage after `timeoutMs`.
+   * @throws The error of the run's last attempt if that has ended as `failed` in this process, and this was the oldest
+   * call here that waited for the run. Otherwise a `SynodError`: `refused` with the last failure, `unknown_key` if the
+   * run was deleted, `cancelled` by the signal or by `close`, and `deadline` or the error of an outage after
+   * `timeoutMs`.
    */
   run(id: string, options?: CallOptions): Promise<RunOnceResult<T>>;
   /**

@@ -96,7 +96,10 @@ export interface TaskEnd<T> {
    * already given any warning about that, with the task's error.
    */
   readonly wasLockLost: boolean;
-  /** Why the task was told to stop, or had a call refused by the closing client. Undefined if neither has happened. */
+  /**
+   * The reason of the task's signal if that has fired, or else the error of the first call that the closing client has
+   * refused while the task ran. Undefined if neither has happened.
+   */
   readonly stop: { readonly reason: unknown } | undefined;
 }
 
@@ -243,8 +246,8 @@ export class Attempt<T> {
     cancelLimit();
     unfollow();
     const end = this.#judge(hold, result);
-    // Unregister only after judging. On a closing client this may cancel the waits for locks, and those refusals must
-    // not count against this attempt.
+    // Unregister from the client's `RunningAttempts` only after the outcome is decided. On a closing client this may
+    // cancel the waits for locks, and those refusals must not count against this attempt.
     endCount();
     return end;
   }
@@ -253,7 +256,7 @@ export class Attempt<T> {
     const { contender, held } = hold;
     const start = (): T | PromiseLike<T> => this.#run.callTask(hold, this.#observed(held));
     const observer = {
-      // Do not report a task as stuck if it has never read its signal, and only a late renewal has fired that signal.
+      // Do not report a task as stuck if it has used no member of `held`, and only a late renewal has fired its signal.
       isExcused: (): boolean => this.#isBlind && contender.isOnlyInDoubt,
       stuck: (): void => this.#becomeOverdue(hold, true),
     };

@@ -36,7 +36,7 @@ export class JobWarnings {
 
   /**
    * Warns that the last attempt in the record has ended without success. While the run has attempts left, an
-   * interruption is reported only if it recurs. `thrown` is the task's error, if it ran in this process.
+   * interruption is reported only if it recurs. `thrown`, if given, has the task's error for the log.
    */
   attemptEnded(id: string, record: RunRecord, thrown?: Thrown): void {
     const last = record.attempts.at(-1);

@@ -1,5 +1,5 @@
 // The commands of `synod kv jobs` that change a job. Each writes with one conditional transaction, and needs no
-// definition of the job.
+// definition of the job. A *tick* is a time that matches the cron pattern of the job's schedule.
 import { randomUUID } from 'node:crypto';
 import { SynodError } from '@synod/kernel';
 import type { Kv, Operation } from '../../protocol/api.js';

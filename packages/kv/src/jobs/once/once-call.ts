@@ -288,8 +288,8 @@ export class OnceCall<T> implements Run<T> {
     // Clear `completedBy`, so that the task runs again if somebody deletes the record of completion.
     const ended = { ...withoutRunner(withOwn, this.#store.now), completedBy: undefined };
     const write: Try<(KeyValue | undefined)[]> = (limits) => {
-      // Once the task's signal has fired, a close or a cancellation ends the tries. The exception is a lease that was
-      // renewed after its missed deadline, because the write can then still succeed.
+      // Once the task's signal has fired, a closing client gives up the write, unless the lease was renewed after a
+      // missed deadline. The caller's signal ends the tries in either case, because it is also in `limits`.
       const hasOutlastedDoubt = contender.isLost && contender.isKept;
       if (held.signal.aborted && !hasOutlastedDoubt) this.#throwIfCancelled();
       return this.#store.commit(

@@ -26,7 +26,7 @@ interface CallParts<T> {
   readonly job: Definition<T>;
   readonly order: TickOrder;
   readonly runs: RunQueue;
-  /** Whether this process is making an attempt for the run. */
+  /** Whether this process has started the run's task, and has not yet finished that attempt. */
   readonly isAttemptedHere: () => boolean;
 }
 

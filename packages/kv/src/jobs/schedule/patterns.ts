@@ -1,5 +1,6 @@
-// Patterns as people bring them from crontab, node-cron, Spring, Quartz and AWS. Each becomes the spelling that is stored, which
-// means the same to every release, because it is plain syntax of `croner`.
+// Reads cron patterns, which users may have copied from crontab, node-cron, Spring, Quartz or AWS. An accepted pattern
+// is stored in the plain syntax of `croner`, so that it means the same to every release. A pattern that ends with a
+// year, as on AWS, is refused.
 import { invalid } from '../../protocol/requests.js';
 import { Ticks } from './ticks.js';
 
@@ -147,7 +148,10 @@ function doubtsAboutWeekday(fields: readonly string[]): string[] {
   ];
 }
 
-/** A field of weekdays with names for its numbers, if Sunday has the number `sunday`. A step or a count keeps its number. */
+/**
+ * Replaces the numbers of days in a weekday field with their names, given that Sunday has the number `sunday`. A number
+ * after `/` or `#` is not a day, and stays.
+ */
 function namedFrom(sunday: number, weekday: string): string {
   const named = weekday.replace(/(?<![#/\d])\d+/g, (number) => weekdays[(Number(number) - sunday) % 7] ?? number);
   return named.replace(/([A-Z]{3})L\b/g, '$1#L');

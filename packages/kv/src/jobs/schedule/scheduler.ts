@@ -64,7 +64,10 @@ export class Scheduler {
   #phase: Phase = 'recording';
   /** This scheduler has dealt with its own ticks up to this time. At first, that is the time of its start. */
   #position: number;
-  /** The oldest unreported drop that this worker has seen in the store. The worker wakes when its warning is due. */
+  /**
+   * The oldest range of dropped ticks that awaits its warning (`drops.ts`), in the schedule as this worker has last
+   * seen it. The worker wakes when that warning is due.
+   */
   #unreported: Drop | undefined;
   /**
    * The warning about dropped ticks that this worker has tried to reserve for itself (`#claimWarning`). The worker

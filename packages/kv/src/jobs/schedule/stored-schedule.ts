@@ -127,7 +127,7 @@ export class StoredSchedule {
     return this.record !== undefined && this.record.lastTick > now + liveMs;
   }
 
-  /** Whether a tick that has no record may have run all the same, because a record would have expired by now. */
+  /** Whether a tick without a stored run may have run all the same, and that run has expired after `keepMs`. */
   mayHaveRun(tick: number, keepMs: number, now: number): boolean {
     if (now - tick < keepMs) return false;
     const known = this.#knownUntil(now);
@@ -146,7 +146,7 @@ export class StoredSchedule {
 
   /**
    * Whether the schedule has moved past a tick, and does not list it as dropped. Usually the tick was then queued, or
-   * fell into a pause.
+   * fell into a pause. Returns false if `lastTick` is in the future.
    */
   hasPassed(tick: number, now: number): boolean {
     const { lastTick = -Infinity, dropped, unreported = [] } = this.record ?? {};
