@@ -72,8 +72,8 @@ export function untilChanged(backend: Backend, key: Keys, revision: number, sign
 }
 
 /**
- * Passes the events from `revision` on to `isAwaited`, until it returns true or the signal fires. Also resolves if
- * events may have been missed, after a compaction or a restore.
+ * Watches the keys, starting at `revision`, until `isAwaited` returns true for a batch of events or the signal fires.
+ * Also resolves if events may have been missed, after a compaction or a restore.
  */
 export async function untilEvents(
   backend: Backend,

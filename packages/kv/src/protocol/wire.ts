@@ -5,7 +5,10 @@ import { joinWire, leaveWire } from './lock-calls.js';
 import { pb, type Method, type Request, type Response } from './protocol.js';
 import { incrementWire } from './increment.js';
 
-/** A method's place here is its number in a batch. Only methods that every client may call belong here. */
+/**
+ * A method's index here is its number in a batch. Methods for admins, such as `compact`, must not be added, because the
+ * server checks the caller's role only for the batch stream as a whole.
+ */
 export const batchedMethods: readonly Method[] = [
   'range',
   'put',

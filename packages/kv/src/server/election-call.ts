@@ -100,7 +100,7 @@ export class ElectionCall {
 
   /**
    * Releases the message that was held before, and counts `message` against the port's memory for unread responses if
-   * it is larger than `callBytes`. Pass undefined only to release.
+   * it is larger than `callBytes`. With undefined, the earlier message is released and nothing is counted.
    */
   hold(message: unknown): void {
     const bytes = weightOf(message);

@@ -52,8 +52,8 @@ export function logRefusals(node: KvNode): void {
 }
 
 /**
- * Builds the log message for a write that exceeded the quota. It includes the advice about the heap, which the error
- * for a remote client lacks, because that must have etcd's exact text.
+ * Builds the log message for a write that exceeded the quota. The message includes `heapAdvice`, which the server
+ * cannot send to a remote client, because the error must have etcd's exact text.
  */
 function describe({ bytes, cost, quotaBytes }: QuotaRefusal, heapAdvice: string | undefined): string {
   const finding = `the store holds ${bytes} bytes, and has refused a write of ${cost} more for its quota of ${quotaBytes}`;

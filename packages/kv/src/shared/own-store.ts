@@ -12,9 +12,9 @@ const problems: Record<Displacement, string> = {
  * to another store. That store knows nothing of this one's locks, and on it the client would repeat finished jobs and
  * give out old fencing tokens again.
  *
- * The directory is polled only while the process has a lease, or waits for its store to come back. It is also
- * checked before each new stream, and before a unary call unless the last check is very recent. An open stream needs no
- * check, because it stays with the server that it was opened to.
+ * This class polls the directory only while the store is gone, or `onGone` has a listener. Each lease that renews
+ * itself adds such a listener. The directory is also checked before each new stream, and before a unary call unless the
+ * last check is very recent. An open stream needs no check, because it stays with the server that it was opened to.
  */
 export class OwnStore {
   readonly #listeners = new Set<() => void>();

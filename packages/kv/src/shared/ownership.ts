@@ -20,8 +20,8 @@ const warnAfterMs = 10_000;
  * How an attempt to own the store has ended.
  *
  * - `owned`: this process runs the store now.
- * - `served`: another process answers on the socket.
- * - `locked`: another process has the lock, but does not answer. It may be starting, stopping or busy.
+ * - `served`: another process listens on the socket. That process may still be too busy to answer requests.
+ * - `locked`: another process has the lock, but connecting to the socket fails, as while that process starts or stops.
  */
 type Attempt = 'owned' | 'served' | 'locked';
 
@@ -90,7 +90,7 @@ export class Ownership {
   }
 
   /**
-   * Tries to lock the directory and start the server. If a process answers on the socket, the lock is not even tried.
+   * Tries to lock the directory and start the server. If a process listens on the socket, the lock is not even tried.
    * That is cheaper, and it protects an owner that has lost its lock by accident: without the native addon for locks, a
    * process loses the lock when it copies the directory.
    */

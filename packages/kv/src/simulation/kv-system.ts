@@ -158,8 +158,8 @@ class Run implements RunningSystem<Operation> {
     this.#mayHalt = this.#haltRandom() < 1 / 3;
     this.#jobs = new JobWorkers(simulation, this.#workload, (index) => this.#connect(index));
     this.#schedules = new ScheduleWorkers(simulation, this.#workload, (index) => this.#connect(index));
-    // Record disk swaps here, and not in `allows`. A swap crashes its server without asking, even if it then finds no
-    // disk to mount.
+    // Record disk swaps here, and not in `allows`. A swap crashes its server first, and does not call `allows` if it
+    // then finds no disk to mount.
     for (const fault of schedule.faults.filter(({ kind }) => kind === 'swapped-disk')) {
       simulation.after(fault.at, () => this.#workload.disturbances.ofServers(fault));
     }
@@ -294,7 +294,7 @@ class Run implements RunningSystem<Operation> {
     await this.#untilNone('each kind of call succeeds', open, janitor);
   }
 
-  /** Ends the embedded clients of the servers that are not in `intact`. */
+  /** Ends the embedded clients of the servers that are not in `intact`, the members whose disks are intact. */
   #endClientsOutside(intact: readonly NodeId[]): void {
     for (const [id, { client }] of this.#servers) {
       if (intact.includes(id)) continue;
