@@ -42,8 +42,8 @@ export interface Application<P extends ServedProtocol> {
   /** The oldest version of the peer protocol that this server accepts. The result may rise while the server runs. */
   oldestLinkVersion?(): number | undefined;
   /**
-   * Set if new servers can ask to join the cluster. The links then accept unknown servers as guests. `join` holds the
-   * addresses (`host:port`) at which a new server asks for the members; it is empty for an initial member.
+   * Set if new servers can ask to join the cluster. A server that is not a member may then open a link. `join` holds
+   * the addresses (`host:port`) at which a new server asks for the members; it is empty for an initial member.
    */
   readonly dynamic?: { readonly join: readonly string[]; readonly instances?: Instances | undefined };
   readonly store: StoreConfiguration;
@@ -111,7 +111,10 @@ export interface Application<P extends ServedProtocol> {
    * and not as fatal.
    */
   isRoutineEnd?(cause: Error): boolean;
-  /** Whether the server is ready, for `GET /health`. A rejection counts as not ready. */
+  /**
+   * Whether the server takes part in the protocol. While this is false, `/health` and `/readyz` fail, and backups are
+   * refused. A rejection counts as not ready.
+   */
   ready(): Promise<boolean>;
   /**
    * Reports the server's replication state for `/readyz`, `/metrics` and `synod status`. Called only while the request
@@ -182,7 +185,10 @@ export interface Progress {
    * place of the default explanation, that the server waits for its peers or their data.
    */
   readonly whyNotAdmitted?: string | undefined;
-  /** @internal The reasons that linked peers have given for refusing to record this server's disk. */
+  /**
+   * @internal The reasons that linked peers have given for refusing to record this server's disk, followed by advice
+   * for the operator.
+   */
   readonly refusals?: readonly string[];
   /** A problem that needs an operator's attention, but does not make the server unready. */
   readonly warning?: string | undefined;

@@ -69,7 +69,10 @@ type Action =
       /** Whether the task ignores the lock's signal, guard and token. */
       readonly isBlind?: boolean;
     })
-  /** Somebody else writes or deletes a contender's key, or revokes its lease. */
+  /**
+   * Rewrites a contender's key without its lease, deletes the key, or revokes the lease. `which`, from 0 to 1, picks
+   * one of the keys below `name`.
+   */
   | { readonly type: (typeof intrusions)[number]; readonly name: string; readonly which: number }
   /** A fault of the client's process or network, which heals after `forMs`. A crashed client is replaced at once. */
   | { readonly type: (typeof troubles)[number]; readonly ms: number; readonly forMs: number };
@@ -196,8 +199,8 @@ export function drawCopies(
 }
 
 /**
- * Draws clients that raise one counter at about the same time. A count records each call in two bits of a safe integer
- * (see counters.ts), so a counter has room for 26 calls.
+ * Draws, for each counter, six operations that raise it at about the same time. A count records each call in two bits
+ * of a safe integer (see counters.ts), so a counter has room for 26 calls.
  */
 export function drawCounts(
   random: Random,

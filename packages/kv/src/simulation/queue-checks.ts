@@ -4,8 +4,8 @@ import type { Change } from '../store/revisions.js';
 import type { Truth } from './truth.js';
 
 /**
- * Checks the holders of locks against the committed queue. Unlike the check of their signals, this holds even with
- * wrong clocks, or if another client tampers with the keys.
+ * Checks the holders of locks against the committed queue. These checks hold even if clocks are wrong or a client
+ * tampers with the keys, unlike those in workload.ts, which rely on the holders' abort signals.
  */
 export class QueueChecks {
   readonly #truth: Truth;

@@ -34,7 +34,7 @@ export interface Client {
 
 /**
  * The share of a TTL by which the servers' clocks may be wrong without harm. A holder stops trusting its lease 10% of
- * the TTL before it expires. A remote client's slow clock may use up about 4% of the TTL, which leaves this much.
+ * the TTL before it expires. A remote client's slow clock may use up about 4% of the TTL, which leaves at least 5%.
  */
 const spareShareOfTtl = 0.05;
 /** The error of a job's task that is planned to fail. */
@@ -79,7 +79,7 @@ export class Workload {
   /** The calls that have not ended, and for each watch and registration whether it is up to date. */
   readonly open = new Set<OpenCall>();
   readonly disturbances: Disturbances;
-  /** The clients that were still alive at the end of the run. Each is added just before it is closed. */
+  /** The clients that are closed at the end of the run. Each is added just before its `close` is called. */
   readonly closed = new Set<Client>();
   /** Set once all faults are over. After that, an outage does not excuse a failed call. */
   isHealed = false;

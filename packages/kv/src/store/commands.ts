@@ -53,8 +53,8 @@ const noQuestion = Number.MAX_SAFE_INTEGER;
 export type LoggedMethod = 'put' | 'import' | 'lockJoin' | 'lockLeave' | (typeof requests)[number][0];
 
 /**
- * A client's request. It carries the quota of the server that received it, so that all servers accept or refuse it
- * alike.
+ * A client's request. The server that received the request has set `quotaBytes`: its own quota, plus any room from
+ * `backlogRoomFor`. All servers apply that limit, so that they accept or refuse the request alike.
  */
 type RequestCommand = {
   [M in LoggedMethod]: { readonly type: M; readonly request: Request<M>; readonly quotaBytes: number };

@@ -26,8 +26,8 @@ const maxResultBytes = 160 << 20;
 export const maxScannedKeys = 10_000_000;
 
 /**
- * For a range request that sorts by value, the rank of each change in that order (see `rankValues`). Equal values share
- * a rank.
+ * If several ranges of a transaction sort by value, this maps each of them to the ranks of the changes in that order
+ * (see `rankValues`). Equal values share a rank.
  */
 const valueRanks = new WeakMap<pb.RangeRequest, ReadonlyMap<Change, number>>();
 
@@ -49,8 +49,9 @@ export function range(store: Revisions, request: pb.RangeRequest): pb.RangeRespo
 }
 
 /**
- * Like `range`, but yields after about `keys` small keys, so that other requests can run. The result shows the store as
- * of the generator's first step, whatever is written later.
+ * Like `range`, but yields between slices of the work, so that other requests can run. A slice copies at most twice
+ * `keys` keys, and fewer if they are large. The result shows the store as of the generator's first step, whatever is
+ * written later.
  */
 export function* rangeInSlices(
   store: Revisions,
@@ -59,7 +60,7 @@ export function* rangeInSlices(
 ): Generator<void, pb.RangeResponse> {
   const header = headerAt(store.revision);
   const selection = new Selection(store, request);
-  // Finding a key is much faster than copying it, so up to eight slices' worth of keys are selected without yielding.
+  // Finding a key is much faster than copying it, so up to eight times `keys` keys are selected without yielding.
   const { changes, more, count } = selection.isWithin(8 * keys) ? selection.atOnce() : yield* selection.inSlices(keys);
   const kvs: KeyValue[] = [];
   let bytes = 0;

@@ -78,8 +78,8 @@ export class Revisions {
 
   /** Deletes the keys of a span, and passes each to `visit`, which must not use the store. Returns their number. */
   static delete(store: Revisions, span: Span, revision: number, visit: (previous: Change) => void): number {
-    // Skip the walk for a single missing key, because it would recompute the summary of each node on its path. This
-    // case is common: the release of a lock deletes a key that has nearly always ended with its lease already.
+    // Skip the walk for a single missing key, because it would recompute the summary of each node on its path. This is
+    // common when a client releases a lock with etcd's requests: it revokes the lease, and then deletes the key.
     if (isOneKey(span) && !store.get(span.from)) return 0;
     const { length } = store.log;
     store.#index.appendToEach(span, (previous) => {

@@ -27,7 +27,7 @@ export interface State {
   readonly clientUrls: Map<string, string>;
   /** The active feature level, which says which commands may be logged. Default: 1. */
   level?: number;
-  /** The log index of the last `age` command or, until there is one, of the first `enable` command. */
+  /** The log index of the last `age` command that took effect or, until there is one, of the first `enable`. */
   agedAt?: number;
   /** @internal The time that the `age` commands have reported. Use `agesOf`. */
   ages?: LeaseAges;
@@ -162,8 +162,8 @@ function writeLatin1(writer: ByteWriter, bytes: string): void {
 }
 
 /**
- * Decodes a snapshot into `state`, which must be empty. Throws `SynodError` `config` if the data is not a whole
- * snapshot in this format.
+ * Decodes a snapshot into `state`, which must be empty. Throws `SynodError` `config` if the snapshot is incomplete, or
+ * has another format or an unknown feature level, and `corrupt` if the bytes of a record cannot be decoded.
  */
 export async function readSnapshot(data: AsyncIterable<Uint8Array>, state: State = emptyState()): Promise<State> {
   let last: number | undefined;

@@ -1,5 +1,5 @@
-// The checks of requests that do not depend on the store's state. They run before a request is logged, in the same
-// order as in etcd.
+// The checks of requests that do not depend on the store's state. A server runs them before it logs or answers a
+// request. Apart from `validateSize`, they are in the same order as in etcd.
 import { EtcdError } from '../protocol/errors.js';
 import { isLockCall } from '../protocol/lock-calls.js';
 import { isRead, maxOperations, pb, type Method } from '../protocol/protocol.js';
@@ -15,8 +15,8 @@ export const maxWriteBytes: number = 1.5 * 2 ** 20;
 export const maxDepth = 49;
 
 /**
- * Refuses a request that is too large or too deeply nested for the log. Run this before the other checks, to limit
- * their work.
+ * Refuses a transaction that is nested too deeply, and a put, delete, writing transaction or lock call that is too
+ * large for the log. Run this before the other checks, to limit their work.
  */
 export function validateSize(type: Method, request: object, quotaBytes: number): void {
   if (type === 'txn') validateDepth(request as pb.TxnRequest, 1);

@@ -6,7 +6,7 @@ export interface ClientFaults {
   cut(): void;
   /** Delays each message by `ms` milliseconds, or by a random time between `ms` and `mostMs`. */
   delay(ms: number, mostMs?: number): void;
-  /** Each request that may be repeated arrives a second time, `afterMs` milliseconds later. */
+  /** Delivers each read and each idempotent write a second time, `afterMs` milliseconds later. */
   repeat(afterMs: number): void;
   /** The client runs no timer and reads no response, as in a long garbage collection. */
   stall(): void;

@@ -33,8 +33,8 @@ export class MemoryPort {
   readonly #methods = new Map<string, { wire: MethodDefinition<object, object>; handle: Handler }>();
 
   /**
-   * With `takesBatches` false, the port imitates etcd or an earlier release. With `omitsLeases`, it leaves the leases
-   * out of `keysOnly` reads, as etcd 3.7 does.
+   * With `takesBatches` false, the port lacks Synod's batch service, as etcd and release 0.2.0 do. With `omitsLeases`,
+   * it leaves the leases out of `keysOnly` reads, as etcd 3.7 does.
    */
   constructor(node: KvNode, takesBatches = true, omitsLeases = false) {
     const etcd = new EtcdServices(node, 'http');

@@ -31,7 +31,7 @@ export interface UpdatedStore {
    */
   read(key: Buffer, limits: CallOptions): Promise<KeyValue | undefined>;
   transact(key: Buffer, request: pb.TxnRequest, limits: CallOptions): Promise<WriteResult>;
-  /** The server to which increments can be forwarded. Undefined when this code runs in the server itself. */
+  /** The server to which a client can forward increments. Undefined for a server's own queues (node/increments.ts). */
   readonly server?: {
     takesIncrements(key: Buffer): boolean;
     increment(request: IncrementRequest, limits: CallOptions): Promise<IncrementResponse>;

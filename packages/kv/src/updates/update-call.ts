@@ -12,7 +12,7 @@ export interface Update<T = unknown> {
    * conflict.
    */
   readonly change: (current: KeyValue | undefined) => { readonly value: Buffer | undefined; readonly result: T };
-  /** The amount to add, if the change is an increment. Such a change can be forwarded to a server. */
+  /** The amount to add. Set only for a client's `increment`, so that the call can be forwarded to a server. */
   readonly by?: number;
   /** The time to live, in seconds. It applies only if this change creates the key. */
   readonly ttl: number | undefined;
