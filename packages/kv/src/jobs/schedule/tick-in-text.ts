@@ -116,7 +116,9 @@ function ticksOfDay(midnight: number, ticks: Ticks): number[] {
   // Midnight itself may be left out when the clocks change.
   const [start = midnight - offsetOf(timeZone, midnight - dayMs) * minuteMs] = timesOfWall(midnight, timeZone);
   const first = ticks.after(start - 1);
-  return [first, ticks.after(first)].filter((tick) => wallOf(tick, timeZone) < midnight + dayMs);
+  if (first === Infinity) return [];
+  const firstTwo = [first, ticks.after(first)].filter(Number.isFinite);
+  return firstTwo.filter((tick) => wallOf(tick, timeZone) < midnight + dayMs);
 }
 
 function wallOf(time: number, timeZone: string): number {

@@ -1,7 +1,7 @@
 import { expect, jest, test } from '@jest/globals';
 import { seededRandom } from '@synod/simulator';
 import { readPattern } from './patterns.js';
-import { timesIn } from './tick-in-text.js';
+import { ticksNear, timesIn } from './tick-in-text.js';
 import { idOfTick, Ticks } from './ticks.js';
 
 const hourMs = 3_600_000;
@@ -147,4 +147,12 @@ test.each([
 ])('for a schedule in Berlin, %s stands for %j UTC', (text, times) => {
   const found = timesIn(text, new Ticks('0 6 * * *', 'Europe/Berlin'));
   expect(found?.map((time) => idOfTick(time).slice(0, 16))).toEqual(times);
+});
+
+test('a date is read although no later tick can be computed', () => {
+  const ticks = new Ticks('0 6 * * *', 'Europe/Berlin');
+  expect(timesIn('9999-12-31', ticks)).toEqual([Date.parse('9999-12-31T05:00Z')]);
+  const monthly = new Ticks('0 6 1 * *', 'Europe/Berlin');
+  expect(timesIn('9999-12-31', monthly)).toEqual([]);
+  expect(ticksNear('9999-12-31', monthly, start)).toEqual([Date.parse('9999-12-01T05:00Z')]);
 });
