@@ -135,9 +135,7 @@ export type RoundEnd =
   | { readonly kind: 'no-quorum' }
   /** Servers that the round must gather from stayed silent. */
   | { readonly kind: 'silent'; readonly missing: readonly NodeId[] }
-  /**
-   * A block has replaced this server's disk. The server takes no further part, and stops once that block is durable.
-   */
+  /** A block has replaced this server's disk. The server takes no further part, and is about to stop. */
   | { readonly kind: 'replaced'; readonly error: SynodError };
 
 /**
