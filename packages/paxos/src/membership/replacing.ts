@@ -50,7 +50,7 @@ export class Replacing {
    */
   settled<T>(end: RoundEnd, { membership }: Consensus<T>): Answer[] {
     if (end.kind === 'no-quorum') return this.#fail(noMajority());
-    if (end.kind === 'replaced') return this.#fail(end.error);
+    if (end.kind === 'replaced') return this.#fail(replacedMeanwhile(end.error));
     const answers: Answer[] = [];
     this.#askers = this.#askers.filter(({ id, change, before }) => {
       const member = membership.get(change.server);
@@ -75,6 +75,11 @@ export class Replacing {
 function noMajority(): SynodError {
   const message = 'no majority answered in time; the replacement may still happen: retry to find out';
   return new SynodError('no_quorum', message, { definite: false });
+}
+
+/** This error is not definite, because the change may be in a block just before the one that has replaced this disk. */
+function replacedMeanwhile({ code, message }: SynodError): SynodError {
+  return new SynodError(code, message, { definite: false });
 }
 
 function replaced({ height, sequence }: Member): ReplaceResult {
