@@ -2,6 +2,7 @@ import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globa
 import { join } from 'node:path';
 import { setImmediate as endOfTurn } from 'node:timers/promises';
 import { openDatabase } from './database.js';
+import { SyncedFile } from './journal/synced-file.js';
 import { LevelStorage } from './level-storage.js';
 import { FailingDisk, IO_ERROR, type Left } from '../test/failing-disk.js';
 import { MountedDisk } from '../test/mounted-disk.js';
@@ -118,6 +119,19 @@ test.each([1, 2, 3])('a new store whose synced write %i fails closes its files, 
   expect(closes).toHaveLength(3);
   for (const close of closes) expect(close).toHaveBeenCalledTimes(1);
   expect(await content(await store.open())).toEqual({});
+  await store.remove();
+});
+
+test.each([1, 2])('a store that can open only %i of its journal files closes them again', async (most) => {
+  const closes: unknown[] = [];
+  const store = new TemporaryStore({}, (path, options) => {
+    if (closes.length === most) throw new Error('EMFILE: too many open files');
+    const file = new SyncedFile(path, options);
+    closes.push(jest.spyOn(file, 'close'));
+    return file;
+  });
+  await expect(store.open()).rejects.toThrow('too many open files');
+  for (const close of closes) expect(close).toHaveBeenCalledTimes(1);
   await store.remove();
 });
 

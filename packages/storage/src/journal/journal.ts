@@ -91,8 +91,15 @@ export class Journal {
   }
 
   static #over(directory: string, open: (path: string) => SyncedFile): Journal {
-    const [one, two] = journalNames.map((name) => new JournalFile(open(join(directory, name))));
-    return new Journal([one!, two!], new ReachedSizes(open(join(directory, SIZES_FILE))));
+    const files: SyncedFile[] = [];
+    try {
+      for (const name of [...journalNames, SIZES_FILE]) files.push(open(join(directory, name)));
+      const [one, two, sizes] = files;
+      return new Journal([new JournalFile(one!), new JournalFile(two!)], new ReachedSizes(sizes!));
+    } catch (error) {
+      for (const file of files) file.close();
+      throw error;
+    }
   }
 
   /** The last durable entry. */
