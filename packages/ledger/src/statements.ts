@@ -107,7 +107,7 @@ export class Statements {
   }
 
   #work(effects: Effects<LedgerProtocol>): void {
-    // A discarded index can be read only in a later step.
+    // Stop if the index was just discarded. Reads do not see this step's writes, so it is rebuilt from the next step.
     if (this.#check(effects) === 'discarded') return;
     this.#requests = this.#requests.filter((request) => !this.#tryToAnswer(request, effects));
     if (!this.#index.canAdvance) return;

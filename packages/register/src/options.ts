@@ -36,11 +36,11 @@ export interface Limits {
   /** The largest value, in bytes. */
   readonly valueBytes: number;
   /**
-   * `pageCells` and `pageBytes` limit a page of cells, and a message about several registers: the number of cells
-   * examined, and the bytes of their values. The first value may exceed `pageBytes`. A page is empty if none of the
-   * examined cells is wanted.
+   * The most registers in one message, and the most stored cells that are scanned for one page. A page is empty if its
+   * filter rejects all of those cells.
    */
   readonly pageCells: number;
+  /** The most bytes of values in one page or message. The first value is included whatever its size. */
   readonly pageBytes: number;
 }
 

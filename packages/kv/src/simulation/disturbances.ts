@@ -74,7 +74,10 @@ export class Disturbances {
     return (own ?? general)?.cause;
   }
 
-  /** The most by which the servers' clocks together have run ahead since this time, and have fallen behind. */
+  /**
+   * Adds up the servers' clock faults that had not ended before `time`. The sums are upper bounds on how much the
+   * clocks have gained and lost since then.
+   */
   clockErrorsSince(time: number): { gainedMs: number; lostMs: number } {
     const sum = { gainedMs: 0, lostMs: 0 };
     for (const { to, gainedMs } of this.#clockErrors) {

@@ -365,8 +365,8 @@ class Run implements RunningSystem<Operation> {
     const calls: Promise<unknown>[] = [janitor.kv.delete(key)];
     // Do not revoke the lease of a key with a `ttl`: the simulation checks that deleting the key is enough to end it.
     if (!key.startsWith('ttl/')) {
-      // An intruder may have rewritten a contender's key without its lease, but the key's name ends with that lease's
-      // id.
+      // The workload's operation `rewrite` may have detached a lock's key from its lease, so take the lease's id from
+      // the end of the key's name.
       const id = lockKey.test(key) ? BigInt(`0x${key.split('/').at(-1)}`) : lease;
       calls.push(janitor.kv.revoke(id));
     }

@@ -8,7 +8,8 @@
 // 2. A peer answers with the disk that it has on record for S2 (`introduced`). That is another one, so S2 becomes
 //    `lost` (`acquainted`).
 // 3. S2 asks each peer for a page of its data, only to learn whether the peer can supply a copy (`Refill.mayClaim`).
-//    The cluster has not changed yet, so the former disk could still return.
+//    It waits for every peer that is known to have a disk. The cluster has not changed yet, so the former disk could
+//    still return.
 // 4. S2 sends its peers a *claim*: a replacement record that names the new disk under the next version of S2
 //    (`#advance`). A peer stores the claim and sends it back (`configured`). That changes the peer's configuration id,
 //    called the *mark*. Requests are answered only under the same mark, so this peer forms no further quorum with the
@@ -16,11 +17,11 @@
 // 5. When the claim comes back, S2 stores it and becomes `copying` (`#take`). It copies the registers of each of its
 //    replica sets from enough peers to make a majority of the whole set, or from the only peer in a set of two
 //    (`copiesNeeded`), all under the new mark. These peers overlap every quorum that the former disk was part of, so
-//    the copy has every completed write.
+//    the copy has every completed write. A key whose only replica was the lost disk has no copy, and is lost.
 // 6. S2 becomes a `member` again, tells its peers that the replacement is done, and serves (`#advance`).
 //
-// A disk that the operator starts as a replacement skips steps 1 to 4. It is `waiting` until a `replace` command, sent
-// to another node, creates the replacement record.
+// A disk that the operator starts as a replacement sends no claim. It is `waiting` until a `replace` command, sent to
+// another node, creates the replacement record. That record changes the mark as in step 4, and steps 5 and 6 follow.
 import { SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
 import { checkTransition } from '@synod/kernel/internal/transitions';
 import { replaced } from '../checks.js';
@@ -394,8 +395,8 @@ export class Membership {
   #endCopying(effects: Effects<RegisterProtocol>): void {
     const { layout, layoutNumber } = this.#configuration;
     if (!this.#refill.rulesOutFormerVote) this.#options.vote.forget(layoutNumber);
-    // Under an open layout, the copy has brought all of this node's keys. Under a sealed one, the peers may not have
-    // had the moving keys yet, so the layout does not count as copied.
+    // While a change of layout is in progress (`previous` is set), the peers may still lack the keys that are moving.
+    // This copy may then lack them too, so the layout does not count as copied.
     if (!layout?.previous) this.#configuration.copiedLayout = layoutNumber;
     this.#enter('member', effects);
   }

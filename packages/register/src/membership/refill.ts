@@ -9,8 +9,8 @@ import type { AdmissionState } from './admission-state.js';
 
 /**
  * The rules for copying data onto a disk that takes the place of a lost or replaced one: which nodes may supply pages,
- * which pages count, and when there are enough. The new disk must hold every completed write before it serves.
- * `Recovery` sends the requests and tracks their progress.
+ * which pages count, and when there are enough. Before the new disk serves, it must hold every completed write of the
+ * keys that it shares with peers. `Recovery` sends the requests and tracks their progress.
  */
 export class Refill {
   readonly #options: MembershipOptions;

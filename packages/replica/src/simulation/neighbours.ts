@@ -8,7 +8,7 @@ import type { Fleet } from './fleet.js';
 /** Runs the simulation until the goal holds, or reports a violation. */
 export type Wait = (goal: string, holds: () => boolean) => void;
 
-/** The nodes of {@link OtherDeployment}. All have the id of the first, and each has its own name as its address. */
+/** The names and addresses of the simulated hosts of {@link OtherDeployment}. All run under the server id N1. */
 export const copies: readonly NodeId[] = ['N1', 'N2', 'N3'];
 /** The node of {@link OtherVersion}. */
 export const newVersion: NodeId = 'V1';

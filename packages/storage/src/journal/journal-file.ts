@@ -17,7 +17,7 @@ import type { SyncedFile } from './synced-file.js';
  */
 export const growth = 1 << 18;
 
-/** The largest buffer that is kept for encoding the next entry. A larger entry gets a buffer of its own. */
+/** Entries and frames up to about this size are encoded in reused buffers. A larger one gets a temporary buffer. */
 export const mostReusedBytes = 4 << 20;
 
 /** The valid frames of a journal file, and the position of the entry that precedes them. */

@@ -7,16 +7,17 @@
 // 1. Each entry is a checksummed frame on blocks of its own (`blocks.ts`), and is written only after the previous one
 //    is durable (`CommitQueue`). So only the last entry can be torn, and that entry was never acknowledged.
 // 2. `read` takes the frames of each file up to the first invalid one, which drops a torn entry as a whole. Leftovers
-//    from the file's earlier use are invalid too, because each use puts a new random salt into the checksums.
+//    from the file's earlier use are invalid too, because each use puts a new random salt into the checksums. A file
+//    whose header is from before the checkpoint is skipped.
 // 3. Signs that a crash cannot explain are reported as `Damage`, and the store does not open: a valid frame after an
-//    invalid one (`readFrames`), a gap in the entries since the checkpoint (`chainAfter`), or a file that has shrunk
-//    (`ReachedSizes`).
+//    invalid one (`readFrames`), a gap in the entries since the checkpoint (`chainAfter`), a damaged header, or a file
+//    that is missing or has shrunk (`ReachedSizes`).
 // 4. `replay` in `../recovery.ts` writes the surviving entries to LevelDB as a new checkpoint, and calls `turn`.
 //    Writing thus resumes at the start of a file, under a new salt. The torn bytes are never repaired or truncated,
 //    only overwritten later.
 //
 // Later damage to the last entry, or to several entries with no valid one after them, looks like a torn write. The
-// journal alone cannot detect it.
+// journal alone cannot detect it. The kernel's `RollbackDetector` can, if a peer remembers the lost writes.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { ByteWriter, type StorageWrite } from '@synod/kernel';

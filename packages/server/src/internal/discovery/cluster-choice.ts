@@ -34,7 +34,7 @@ export class ClusterChoice {
   #caller: { readonly id: NodeId; readonly at: Time } | undefined;
   /**
    * The addresses that have refused to describe themselves, with the reasons. Such a server may be a member, so its
-   * entry stays until it answers, even if `discover` stops listing it.
+   * entry stays until it answers while `discover` lists it. Dropping out of that list does not remove the entry.
    */
   readonly #refusals = new Map<string, string>();
 
