@@ -6,7 +6,7 @@ import type { ClassicLevel } from 'classic-level';
 import { firstLineOf } from './errors.js';
 import { GlibcBinary, hasAlpineMarker, isMusl, withoutGlibcBinaries } from './musl.js';
 
-/** An addon is not in the deployment, or has no binary for this platform. */
+/** A native addon is not in the deployment, or cannot run on this platform or runtime. */
 export class MissingAddon extends SynodError {
   /** Why the addon cannot be loaded, in one line. */
   readonly reason: string;
@@ -50,8 +50,8 @@ export async function loadLevel(): Promise<typeof ClassicLevel> {
 
 async function importLevel(): Promise<typeof ClassicLevel> {
   const load = async (): Promise<typeof ClassicLevel> => (await import('classic-level')).ClassicLevel;
-  // The loader of classic-level finds its musl binary only on Alpine for x64. On other musl systems it falls back to
-  // the glibc binary.
+  // classic-level ships a musl binary only for x64, and its loader detects musl only on Alpine. On other musl systems
+  // the loader may choose a glibc binary.
   const mayChooseWrongly = isMusl() && !(process.arch === 'x64' && hasAlpineMarker());
   return mayChooseWrongly ? withoutGlibcBinaries('classic-level', load) : load();
 }
@@ -62,8 +62,8 @@ export interface FileLocks {
 }
 
 /**
- * Loads the addon for file locks. Rejects with `MissingAddon`, which can happen even where LevelDB works, because this
- * addon has binaries for fewer platforms. Beware when upgrading: its version 1.6.0 crashes Node 20.
+ * Loads the addon for file locks. Rejects with `MissingAddon`, which can happen even where LevelDB works, as on musl,
+ * 32-bit Linux and Deno. Beware when upgrading: its version 1.6.0 crashes Node 20.
  */
 export async function loadFileLocks(): Promise<FileLocks> {
   const name = 'fs-native-extensions';

@@ -13,8 +13,8 @@ export type { Database };
 const DATABASE_ENCODING = { keyEncoding: 'utf8', valueEncoding: 'view' } as const;
 
 /**
- * The lowest `maxOpenFiles` that LevelDB accepts. It maps every open table into memory, so fewer open tables mean less
- * resident memory.
+ * The lowest `maxOpenFiles` that LevelDB accepts. LevelDB may map open table files into memory, so fewer open files
+ * mean less resident memory.
  */
 const FEW_OPEN_FILES = 74;
 

@@ -20,7 +20,7 @@ const TABLES_AT_ONCE = 4;
 
 /**
  * Checks the manifest of a LevelDB, and the logs and tables in use, before LevelDB opens it. LevelDB silently drops the
- * rest of a damaged log block, the keys of a damaged table block, and a missing log. A last write that looks torn
+ * rest of a damaged log block, ignores a missing log, and does not verify table blocks. A last write that looks torn
  * passes the check, because a crash may tear a write, and such a write was never acknowledged.
  *
  * Changes nothing, and may read a database that a running process writes. Returns whether a database exists. Throws

@@ -89,8 +89,8 @@ function isType(type: number | undefined): boolean {
  * LevelDB has put a header: at the start of a block and at the end of a fragment. Any other place may be inside a
  * stored value, which can hold any bytes.
  *
- * Records behind a destroyed header in the same block are not found. LevelDB drops those too, so the store is left at an
- * earlier checkpoint, which the journal either continues or exposes as damage (journal/chain.ts).
+ * Records behind a destroyed header in the same block are not found. In a log, LevelDB drops those too, so the store is
+ * left at an earlier checkpoint, which the journal either continues or exposes as damage (journal/chain.ts).
  */
 function recordFrom(bytes: Uint8Array, from: number): number | undefined {
   for (let at = from; (at = headerFrom(at)) + HEADER <= bytes.length;) {
@@ -111,8 +111,8 @@ function endOfBrokenFragment(bytes: Uint8Array, at: number): number | undefined 
   const stated = statedEnd(bytes, at);
   if (type === FULL || type === LAST) {
     // If only the length is damaged, the checksum matches at the fragment's true end, so search for that. A crafted
-    // value cannot fake such a match, because a checkpoint's record ends with a salted checksum of the journal, which
-    // is unpredictable.
+    // value in a checkpoint cannot fake such a match, because that record ends with a salted checksum of the journal,
+    // which is unpredictable.
     for (let end = at + HEADER; end + HEADER <= endOfBlock(bytes, at); end++) {
       if (endOfFragment(bytes, end) !== undefined && storedCrc32c(bytes, at + 6, end) === checksum) return end;
     }
