@@ -21,8 +21,8 @@ type Job =
 
 /**
  * Serializes the journal's writes, so that at most one is in flight. Recovery relies on this to know that only the last
- * entry can be torn. Writes that wait meanwhile are merged into entries of up to about `GROUP_BYTES` (group commit:
- * DeWitt et al., *Implementation Techniques for Main Memory Database Systems*, SIGMOD 1984).
+ * entry can be torn. Writes that wait meanwhile are merged into one entry until it reaches `GROUP_BYTES` (group
+ * commit: DeWitt et al., *Implementation Techniques for Main Memory Database Systems*, SIGMOD 1984).
  *
  * After the first failure, every later write fails too. The contents of a file are unknown after a failed sync (*Can
  * Applications Recover from fsync Failures?*, USENIX ATC 2020), and a LevelDB that has met a full disk acknowledges
