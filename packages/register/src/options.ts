@@ -57,14 +57,15 @@ export interface RegisterOptions {
   readonly replicaSetOf: (key: string) => Replication | undefined;
   /**
    * All replica sets that `replicaSetOf` can return. If they are given, a replacement disk needs copies from only a
-   * majority of each of its sets. Otherwise it needs them from all other members.
+   * majority of each of its sets, or from the other node in a set of two. Otherwise it needs them from all other
+   * members.
    */
   readonly replicaSets?: readonly Replication[];
   /** Makes an empty disk wait until the operator admits it as this node's replacement. Default false. */
   readonly replacement?: boolean;
   /**
-   * Lets the layout change, which says which nodes hold and write which keys. A stored layout then takes the place of
-   * `members`, `replicaSetOf` and `replicaSets`.
+   * Enables changes of layout. A layout says which nodes hold and write which keys. After the first change, the stored
+   * layout takes the place of `members`, `replicaSetOf` and `replicaSets`.
    */
   readonly layouts?: {
     /** Layout 0, which must describe the same placement as `members`, `replicaSetOf` and `replicaSets`. */
@@ -95,7 +96,7 @@ export interface RegisterOptions {
   readonly onReplacements?: (replacements: readonly Replacement[]) => void;
   /** Called with this node's disk: at the start, and whenever the disk enters a `MemberState`. */
   readonly onDisk?: (disk: OwnDisk) => void;
-  /** @internal An observer that receives each peer's reply that counts towards a quorum. */
+  /** @internal An observer. While its `isWatching` is true, it receives the peers' replies that count for a quorum. */
   readonly witness?: ReplyWitness;
 }
 

@@ -95,8 +95,9 @@ export interface LayoutReport extends VoteState {
   /** How many cells the node holds. */
   readonly cells?: number | undefined;
   /**
-   * The sum of the node's positions in the key lists of the peers from which it is still copying for the layout. The
-   * sum falls when the copy from one peer ends, so progress shows as a change, and not always as a rise.
+   * The sum of the node's positions in the peers' key lists that it has partly copied for the layout. A list leaves the
+   * sum with its last page, so progress shows as a change, and not always as a rise. The sum may stay above 0 when
+   * `hasCopied` is true, because the node stops once it has copied from a majority of each former replica set.
    */
   readonly copyPosition?: number | undefined;
   /** The peers that share registers with the node, but currently have no link to it. */

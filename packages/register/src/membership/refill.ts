@@ -55,7 +55,7 @@ export class Refill {
     const standing = this.#standing;
     const shared = standing.others.filter((node) => copy.members.includes(node));
     // Before the first change of layout, the requester's own confirmation is not required. A disk that is still copying
-    // records no introductions, so it learns of this disk only from this page.
+    // records no introductions, so it may be unable to confirm this disk until it has received a page.
     const common = this.#options.configuration.layout ? shared : shared.filter((node) => node !== to);
     const hasLostNothing = standing.isAdmitted && standing.isKnownTo(common);
     if (hasLostNothing) effects.to(to, pageFor(to, copy, this.#options, this.#registration.peers));
@@ -104,9 +104,9 @@ export class Refill {
   }
 
   /**
-   * Whether it is certain that this node's former disk has not helped to choose the next layout. A choice needs
-   * promises from a majority of each replica set, so one of the peers that supplied pages would have reported that a
-   * vote has begun.
+   * Whether no peer has reported in its pages that the vote on the next layout may have begun. If this node has peers
+   * and the copy is complete, this shows that its former disk has not helped to choose that layout. A choice needs
+   * promises from a majority of each replica set, so one of the peers that supplied pages would have known of the vote.
    */
   get rulesOutFormerVote(): boolean {
     return !this.#recovery.isVoting;
@@ -117,7 +117,10 @@ export class Refill {
     return state === 'lost' || state === 'copying';
   }
 
-  /** Whether the pages of these peers are sure to hold every completed write that a former disk took part in. */
+  /**
+   * Whether the peers that pass `supplies` are enough to copy from, for each of this node's replica sets (see
+   * `copiesNeeded`).
+   */
   #areEnough(supplies: (peer: NodeId) => boolean): boolean {
     const { others, ownSets } = this.#standing;
     // If the sets are unknown, any peer may be needed for one of them.
