@@ -5,7 +5,8 @@ export interface Replication {
   /** The only node that may write, or `any` if every replica may. */
   readonly writer: NodeId;
   /**
-   * The nodes that hold the register, without duplicates. A single writer holds it too, even if it is not listed here.
+   * The nodes that hold the register. A node that is listed twice counts once. A single writer holds the register too,
+   * even if it is not listed here.
    */
   readonly replicas: readonly NodeId[];
 }

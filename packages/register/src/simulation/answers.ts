@@ -26,7 +26,8 @@ export const registerAnswers = [
 /**
  * Events that occur only in some runs.
  *
- * - `readded`: a node that was replaced and removed has come back on an empty disk.
+ * - `readded`: a layout has given a role to a node that was replaced, left without keys, and added again on another
+ *   disk (see `LayoutNode.version` and `LayoutNode.gainsRole`).
  * - `abandoned`: a node has stopped permanently, and was replaced.
  * - `overlapping`: a fault that can lose data hit a node's disk while another node was still recovering.
  */

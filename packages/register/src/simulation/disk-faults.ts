@@ -32,8 +32,8 @@ export function allowFault(fault: Fault, cluster: RegisterCluster): boolean {
  */
 function excuseFor(fault: DiskFault, cluster: RegisterCluster): Excuse | undefined {
   const node = nodeAt(fault.node);
-  // Some nodes cannot be expected to recover by themselves: one whose only peer was replaced, one that a layout may
-  // leave without keys, and one that the operator has replaced before.
+  // Some nodes cannot be expected to recover by themselves: one in a group of two whose other node was replaced, one
+  // that a layout may leave without keys, and one that the operator has replaced before.
   const needsOperator = cluster.mustLast(node) || !cluster.isSettled(node) || cluster.wasReplaced(node);
   if (needsOperator) return 'a fault would take a disk that only the operator can renew';
   if (takesLastDisk(node, cluster)) return 'a fault would take the last disk of a replica set';

@@ -7,7 +7,7 @@ import { registerKeys, registerRecordCodec, type RegisterRecord } from '../repli
 import type { Replication } from '../replica-set.js';
 import { nodeAt, type Place } from './place.js';
 
-/** The delay, in virtual ms, until the operator exchanges a disk that the node's peers refuse. */
+/** The delay, in virtual ms, between a call of `giveUp` and the exchange of the disk. */
 const replacedAfterMs = 50;
 
 interface Cluster {
@@ -18,7 +18,7 @@ interface Cluster {
   isSettled(node: NodeId): boolean;
 }
 
-/** The operator who looks at the disks of a simulated cluster, and exchanges those that their peers refuse. */
+/** The operator who looks at the disks of a simulated cluster, and exchanges rolled-back or superseded ones. */
 export class DiskKeeper {
   /** How often the disk of each node was exchanged. */
   readonly exchanges = new Map<NodeId, number>();
@@ -27,10 +27,7 @@ export class DiskKeeper {
   /** The latest replacement of each node, among all that any node has stored. */
   readonly #replacements = new Configuration();
 
-  /**
-   * The nodes whose disk a fault or the operator has taken, and that have not yet acknowledged a write after
-   * recovering.
-   */
+  /** The nodes whose disk loss `strike` has noted, and that have not yet acknowledged a write after recovering. */
   readonly #struck = new Set<NodeId>();
 
   constructor(cluster: Cluster, firstSets: readonly Replication[]) {
@@ -45,7 +42,7 @@ export class DiskKeeper {
     return this.#replacements.of(replacement.node)!.disk !== before?.disk;
   }
 
-  /** Notes that a fault or the operator has destroyed the node's disk, or some of its contents. */
+  /** Notes that a fault or the operator takes away the node's disk, or some of its contents. */
   strike(node: NodeId): void {
     this.#struck.add(node);
   }
@@ -60,7 +57,7 @@ export class DiskKeeper {
   }
 
   /**
-   * Whether the node is still recovering from a disk loss that the simulation caused. A node that is unready without
+   * Whether the node is still recovering from a disk loss that `strike` has noted. A node that is unready without
    * such a cause does not count, so that a bug is not mistaken for a fault.
    */
   isStruck(node: NodeId): boolean {
@@ -75,7 +72,7 @@ export class DiskKeeper {
     const latest = this.#replacements.of(nodeAt(place));
     if (!latest?.isClaim || !this.#isMember(place) || latest.disk === this.#identityAt(place)) return false;
     // If this disk has stored that claim and is still a member, it is newer than the claim: it is the empty disk of a
-    // node without keys. No peer refuses such a disk, and the manual says to leave it running.
+    // node without keys. No peer refuses such a disk, and it needs no replacement (docs/operating/membership.md).
     return this.#replacingDiskAt(place) !== latest.disk;
   }
 

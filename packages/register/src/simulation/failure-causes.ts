@@ -30,7 +30,7 @@ interface Cluster {
 
 /**
  * Checks that every call is answered unless its node stops, and that every failed call is explained by an injected
- * fault or an action of the operator.
+ * fault, by an action of the operator, or by the client having asked the wrong node.
  */
 export class FailureCauses {
   readonly #cluster: Cluster;
