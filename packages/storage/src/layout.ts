@@ -4,7 +4,7 @@
  * ```
  * m:identity             whose store this is            sealed (number layout, text cluster, text node, text format,
  *                                                               text disk)
- * m:checkpoint           what the table covers          sealed (number last journal entry, number its checksum)
+ * m:checkpoint           how current the data is        sealed (number last journal entry, number its checksum)
  * m:mended               keys that were stale, if any   sealed (boolean reported, text for each key)
  * t:<key>                a value as of the checkpoint   sealed (the value's bytes)
  * ```

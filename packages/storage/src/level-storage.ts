@@ -36,9 +36,9 @@ const SHARE_PER_TURN = 1 / 4;
  */
 const RECLAIM_MS = 1_000;
 /**
- * Backpressure for a sequential store. When a checkpoint is running and the next is already due, each large write is
- * delayed according to `bytesPerMs`. Once the pending changes would fill `mostCheckpoints` checkpoints, all writes wait
- * for the running one.
+ * Backpressure for a sequential store. Once `checkpointBytes` have been written since the running checkpoint began, a
+ * write of at least `bytesPerMs` bytes is delayed by up to a millisecond for each `bytesPerMs` of its size. Once
+ * `mostCheckpoints` times `checkpointBytes` have been written, further writes wait for that checkpoint to end.
  */
 const BEHIND = { bytesPerMs: 10_000, mostCheckpoints: 4 };
 
@@ -109,7 +109,10 @@ export class LevelStorage implements Storage {
   readonly #reclaimer: Reclaimer | undefined;
 
   #identity: StoreIdentity;
-  /** The changes since the last checkpoint began, including those that are not durable yet. */
+  /**
+   * The changes since the last checkpoint began, including those that are not durable yet. A checkpoint that fails puts
+   * its changes back here.
+   */
   #changes: Changes = new Map();
   /** The bytes written since the last checkpoint began. Only a sequential store counts them. */
   #changedBytes = 0;

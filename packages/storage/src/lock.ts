@@ -22,7 +22,7 @@ let hasWarnedOfProcessLock = false;
  * process or in another. Child processes do not inherit the lock.
  *
  * Rejects with `LocksUnavailable` if the file system has no locks, with `MissingAddon` if the platform needs an addon
- * that cannot be loaded, or with what `node:fs` throws.
+ * that cannot be loaded, or with an error of `node:fs` or LevelDB.
  */
 export async function lockDirectory(directory: string): Promise<Unlock | undefined> {
   const addon = await addonOrItsError();

@@ -18,7 +18,7 @@ import type { Operation, Table } from './table.js';
  */
 const CHECKED_FILE = 'CHECKED.synod';
 
-/** The keys that LevelDB served with an old value, or although they were removed, until they were mended. */
+/** The repaired *stale* keys, for which LevelDB served an old version instead of the last write or removal. */
 export interface Mended {
   /** The keys that were found stale, at this open or any earlier one. Keys that were only at risk are not listed. */
   readonly keys: readonly string[];

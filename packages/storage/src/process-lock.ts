@@ -73,8 +73,8 @@ async function attempt(directory: string, options: AttemptOptions): Promise<Unlo
       endTurn();
     }
   } finally {
-    // A failed removal is ignored, because the caller must still get the function that unlocks. A later holder removes
-    // the folder.
+    // A failed removal is ignored, because the caller must still get the function that unlocks. The folder is left to
+    // `removeAbandonedAttempts`.
     await rm(folder, { recursive: true, force: true }).catch(() => {});
   }
 }

@@ -29,7 +29,7 @@ export class ReachedSizes {
     if (isWhole) this.#sizes = [0, SIZE_BYTES].map((at) => Number(record.readBigUInt64BE(at)));
   }
 
-  /** Throws `Damage` if the file is shorter than it has been. */
+  /** Throws `Damage` if `size` is below the recorded size of the journal file with the index `place`. */
   check(place: number, size: number): void {
     const reached = this.#sizes[place]!;
     if (size < reached) throw new Damage(`was cut short: it has ${size} bytes, but had at least ${reached}`);

@@ -26,7 +26,7 @@ import { diskTime } from '../disk-time.js';
 /**
  * A disk whose syncs average less than this many milliseconds is synced on the event loop, because the round trip to
  * another thread would take as long as the sync. A slower disk would block the loop for too long, and is synced in the
- * thread pool. `busyLoop` and `lastWritten` describe the exceptions.
+ * thread pool. `stallFactor`, `probationWrites`, `busyLoop` and `lastWritten` describe the exceptions.
  */
 const defaultQuickMs = 2;
 /** The weight of the latest write in the exponential moving average of sync times. */
@@ -47,7 +47,8 @@ const turnMs = 5;
  *
  * - `syncShare`: a sync may block if it is expected to take less than this share of a turn.
  * - `turnShare`: consecutive syncs may block for this share of a turn before the writer yields.
- * - `restFactor`: a long sync sets the expected duration for this many times as long as it took.
+ * - `restFactor`: after a long sync, later ones are expected to take as long. That estimate expires after this many
+ *   times the sync's duration, counted from its start: after 200 ms for a sync of 20 ms.
  */
 const busyLoop = { syncShare: 1 / 2, turnShare: 1 / 4, restFactor: 10 };
 
@@ -93,7 +94,7 @@ export class SyncedFile {
    */
   #watchedAt = -Infinity;
   #turnEnded = true;
-  /** How long writes have blocked the event loop since `#watchedAt`. */
+  /** The total duration of this file's writes that have synced on the event loop since `#watchedAt`. */
   #blockedMs = 0;
   #lookedAt = -Infinity;
 
