@@ -64,9 +64,9 @@ export class Writer extends Coordinator<WriteOperation> {
   }
 
   /**
-   * A single writer can skip the read phase if its own cell is from this incarnation, because no replica holds a newer
-   * one. That does not hold if this node had another disk, or the key another writer. Their writes may still be on a
-   * minority or in flight, and can surface at any time.
+   * A single writer can skip the read phase if its own cell is from this incarnation (process run), because no replica
+   * holds a newer one. That does not hold if this node had another disk, or the key another writer. Their writes may
+   * still be on a minority or in flight, and can surface at any time.
    */
   #mustConsult({ set }: Round<WriteOperation>, own: Timestamp | undefined): boolean {
     if (set.writer === 'any' || set.isHandedOver || this.parts.membership.standing.hadAnother) return true;
@@ -82,8 +82,8 @@ export class Writer extends Coordinator<WriteOperation> {
     if (!isHandedOver) return 0;
     const followsAnother = writer !== 'any' && highest?.writer !== writer;
     const leapsSoFar = Math.floor(counterOf(highest) / leapSize);
-    // The former writer's own jump may be hidden among its failed writes. It was made under an earlier layout, so the
-    // current layout's number serves as a lower bound.
+    // The former writer's own jump may be hidden among its failed writes. That jump was made under an earlier layout,
+    // so this one goes at least to `layoutNumber * leapSize`.
     const { layoutNumber } = this.parts.membership.standing;
     return Math.max(followsAnother ? leapsSoFar + 1 : 0, layoutNumber) * leapSize;
   }

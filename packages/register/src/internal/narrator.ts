@@ -20,7 +20,7 @@ export class RegisterNarrator implements Narrator<RegisterProtocol>, ReplyWitnes
   isWatching = false;
   readonly #self: NodeId;
   readonly #showValue: ShowValue;
-  /** The replies that have counted in steps which `follow` has not seen yet. */
+  /** How replies have counted towards a quorum. `follow` takes out the entry of a message's first item. */
   readonly #counted = new WeakMap<Item, CountedReply>();
   /**
    * The read that caused each write-back, by the write-back's request number. A write message does not show whether it

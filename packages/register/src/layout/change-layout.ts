@@ -185,7 +185,10 @@ function replacedDiskAmong(newcomers: readonly LayoutReport[], reports: readonly
   return undefined;
 }
 
-/** Describes the nodes that gain a role, and are not ready for it at their addresses in the target. */
+/**
+ * Describes the nodes that block the change, because they gain a role and are not ready for it at their addresses in
+ * the target. Undefined if the change may go ahead (see `Target.allowsMissing`).
+ */
 function absenceIn(
   current: Layout,
   target: Target,
@@ -236,8 +239,8 @@ function admissionOf(
   }
   if (holdsKeys(current, id)) return {};
   const replacement = lastReplacementOf(id, reports);
-  // A version is needed only to override a replacement that names another disk. A node whose disk is unknown gets none,
-  // and must ask its peers for a replacement when it starts (see `membership/membership.ts`).
+  // A version is needed only to override a replacement that names another disk. A node whose disk is unknown gets none.
+  // If that node later starts on a new disk, it needs a further replacement (see `membership/membership.ts`).
   if (!replacement || disk === undefined || disk === replacement.disk) return {};
   const { isClaim } = replacement;
   return { version: replacement.version! + 1, ...(isClaim && { isClaim }) };

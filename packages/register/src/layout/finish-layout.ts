@@ -45,7 +45,7 @@ export function stepAfterSeal(sealed: Layout, reports: readonly LayoutReport[]):
   return { problem: `${lack}; ${silenceOf(silent)}`, copies };
 }
 
-/** Teaches an open layout to all nodes that answer, and to at least a majority of each set. */
+/** Sends an open layout to `nodes`, until a majority of each of its replica sets reports that layout or a later one. */
 export function* spreadLayout(learn: Layout, nodes: readonly LayoutNode[]): Polls<Layout> {
   for (let problem: string | undefined; ;) {
     const reports = yield { nodes, request: { learn }, problem };
@@ -95,7 +95,7 @@ function obstacleToRoles(
     const serves = isReady && isSame(report.layout, layout);
     if (unreached.length > 0) problems.push(`${node} has no link to ${unreached.join(', ')}`);
     else if (gains(node) && !serves) problems.push(`${node} does not take part yet`);
-    // Release 0.3.0 omits `isComplete`, and never finishes a copy after the layout has opened, so its nodes are not
+    // Release 0.3.0 omits `isComplete`, and never finishes a copy after the layout has opened, so its copies are not
     // waited for.
     else if (serves && isComplete === false) problems.push(`${node} has not copied all its keys`);
   }

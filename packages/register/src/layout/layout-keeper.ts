@@ -286,7 +286,10 @@ export class LayoutKeeper {
     this.#noteCopy(effects);
   }
 
-  /** Stores that the copy is complete, so that it is not made again after the layout has opened or the node has restarted. */
+  /**
+   * If the copy is complete, stores that fact, so that the copy is not repeated once the layout is open. A node that
+   * restarts while the layout is still sealed starts its copy again.
+   */
   #noteCopy(effects: Effects<RegisterProtocol>): void {
     const { configuration, membership } = this.#parts;
     const { layout, layoutNumber, copiedLayout } = configuration;
