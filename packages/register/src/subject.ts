@@ -4,8 +4,8 @@ import type { Item, RegisterMessage } from './messages.js';
 const named = 3;
 
 /**
- * A short description of a message's subject. A request and its reply name the same request number, so a reader can
- * match them.
+ * A short description of a message's subject. For `read`, `write`, `copy` and their replies, it includes request
+ * numbers, by which a reader can match a reply to its request.
  */
 export function subjectOf(message: RegisterMessage): string {
   switch (message.type) {

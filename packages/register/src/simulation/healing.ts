@@ -180,8 +180,9 @@ export class Healing {
   }
 
   /**
-   * Checks that after healing every node is ready, and that each kind of call succeeds where a majority of disks is left.
-   * With `abandoned`, that node is also stopped permanently and replaced, if the cluster can spare it.
+   * Repairs the cluster, and checks that every node is ready and that each kind of call succeeds. If some nodes cannot
+   * recover their disks, only the reads and writes of `#demandService` are checked. With `abandoned`, that node is also
+   * stopped permanently and replaced, if the cluster can spare it.
    */
   settle(abandoned?: NodeId): void {
     this.#moves.hurry();

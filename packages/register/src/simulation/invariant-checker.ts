@@ -8,8 +8,8 @@ interface Exceptions {
   /** The node's disk has lost writes or is superseded, so the checker does not record its acknowledgements. */
   readonly isRefused: () => boolean;
   /**
-   * Another disk has replaced the one on which the node runs. The replaced disk answers only under an outdated
-   * configuration id.
+   * Another disk has replaced the one on which the node runs, without the operator (see `DiskKeeper.isSuperseded`). The
+   * replaced disk answers only under an outdated configuration id, so its read replies are not checked.
    */
   readonly isSuperseded: () => boolean;
 }

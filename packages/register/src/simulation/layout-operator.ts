@@ -14,7 +14,7 @@ import { drawSets, membersAround, type Sets, type Shape } from './shapes.js';
 const [pollMs, pauseMs] = [400, 200];
 /** The average interval at which a server checks whether it can open its sealed layout, in virtual ms. */
 const finishMs = 1_000;
-/** The share of commands that go on without nodes that do not answer. */
+/** The chance that `apply`, if it is called without `done`, sets `Target.allowsMissing`. */
 const impatientShare = 0.5;
 
 export interface LayoutSurroundings {
@@ -35,7 +35,10 @@ export class LayoutOperator {
   readonly #around: LayoutSurroundings;
   /** The chosen layouts, indexed by their numbers. */
   readonly #chosen: Layout[];
-  /** The latest layout that a command has seen open, that is, with no keys still moving. At first it is layout 0. */
+  /**
+   * The latest layout with which a command has reached its last step, `awaitNewRoles`, or layout 0 until then. This
+   * layout is open (see `Layout.previous`), but the nodes may have opened a later one since.
+   */
   #open: Layout;
   /**
    * The targets that are chosen, or may still be chosen, for a layout later than `#open`. `after` is the number of the
@@ -129,7 +132,7 @@ export class LayoutOperator {
     return this.#chosen.at(-1)!;
   }
 
-  /** The latest layout that a command has seen open (at first layout 0), and the placements that may follow it. */
+  /** The placements that may be in use now or later: `#open`, the layouts chosen since, and the pending targets. */
   get possible(): Placement[] {
     return [...this.#chosen.slice(numberOf(this.#open)), ...this.#proposed.map(({ target }) => target)];
   }
@@ -139,9 +142,7 @@ export class LayoutOperator {
     return this.#chosen.some((layout) => !patternsIn(layout)(key)!.replicas.includes(node));
   }
 
-  /**
-   * Whether the node has keys in all, some or none of these layouts: the latest open one, and those that may follow it.
-   */
+  /** Whether the node has keys in all, some or none of these layouts: `#open`, and those that may follow it. */
   belongs(node: NodeId): 'all' | 'some' | 'none' {
     const layouts = [this.#open, ...this.#proposed.map(({ target }) => target)];
     const count = layouts.filter((layout) => holdsKeys(layout, node)).length;

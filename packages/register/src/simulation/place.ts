@@ -91,8 +91,8 @@ export class Neighbourhood {
       },
       clusterView: () => {
         const view = machine.clusterView!();
-        // Spare places are listed as members, because the loop remembers the disks of only a few non-members. A real
-        // loop sees both places of a node under one name.
+        // Spare places are added to `members` and `listed`, because the kernel's loop may forget the disk of a peer
+        // that is in neither. A real loop sees both places of a node under one name.
         const members = [...view.members, ...this.#spares.filter((spare) => view.members.includes(nodeAt(spare)))];
         const listed = [...nodes, ...this.#spares];
         return { ...view, members, listed, admittedBy: view.admittedBy.map((node) => this.#placeOf(node)) };

@@ -238,7 +238,7 @@ export class RegisterCluster {
     this.#disks.strike(node);
   }
 
-  /** Whether the node has keys in the current layout, and in each one that a pending change may lead to. */
+  /** Whether the node has keys in each layout that `LayoutOperator.belongs` considers. True if the layout is fixed. */
   isSettled(node: NodeId): boolean {
     return (this.#layouts?.belongs(node) ?? 'all') === 'all';
   }
@@ -319,8 +319,8 @@ export class RegisterCluster {
   }
 
   /**
-   * Whether this node must keep its disk because the only other node of its group was replaced. An empty disk could copy from that
-   * node's former disk, and no third node could correct it.
+   * Whether this node must keep its disk because the only other node of its group (see `layout/groups.ts`) was
+   * replaced. An empty disk could copy from that node's former disk, and no third node could correct it.
    */
   mustLast(node: NodeId): boolean {
     const possible = this.#layouts?.possible.map((layout) => setsIn(layout)) ?? [[...this.#replication.values()]];
@@ -346,7 +346,7 @@ export class RegisterCluster {
     return sets.map(({ replicas }) => replicas);
   }
 
-  /** Counts that a fault or a check is left out. */
+  /** Records that the simulation skips a fault or a check. `registerCeilings` lists the reasons and their limits. */
   excuse(reason: Excuse): void {
     countExcuse(this.answers, reason);
   }
