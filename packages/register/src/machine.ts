@@ -33,8 +33,8 @@ type Delivery = Extract<Input<RegisterProtocol>, { kind: 'deliver' }>;
 
 /**
  * Defines the state machine of one register node, for the kernel's loop to run. Throws `SynodError` `config` if the
- * options are invalid. Recovery throws the same error, naming the key, if the disk was written with other replica sets
- * and the layout has never changed.
+ * option `self` or `members` is invalid. Recovery throws the same error, naming the key, if a key was stored with
+ * another replica set and the layout has never changed.
  */
 export function registerMachine(options: RegisterOptions): MachineDefinition<RegisterProtocol> {
   checkOptions(options);
@@ -203,7 +203,8 @@ class RegisterMachine implements Machine<RegisterProtocol> {
   }
 
   /**
-   * Starts the rounds for the operations that arrived in this turn of the loop, and sends their requests in batches.
+   * Ends a turn of the loop. Starts the scheduled read and write rounds, and sends this turn's read and write requests
+   * in batches.
    */
   #endTurn(effects: Effects<RegisterProtocol>, now: Time): void {
     // If this node is a register's only replica, a round ends as it begins, and the next one may begin too.
@@ -241,8 +242,8 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     if (message.type === 'configuration') {
       const hasNewLayout = this.#keeper.heard(from, message, effects);
       if (hasNewLayout) this.#relocate(effects, now);
-      // A disk without a cluster id or a layout takes replacements only from peers. Storing them would tie it to the
-      // sender's cluster id, and a node that is not a peer may belong to a group with another id.
+      // If this disk still has neither a cluster id nor a layout, it takes replacements only from peers. Storing them
+      // would tie it to the sender's cluster id, and a node that is not a peer may belong to a group with another id.
       if (!standing.isPeer(from) && !standing.hasHistory && !this.#keeper.hasLayout) return;
     }
     if (standing.isPeer(from) || isOfLayoutChange(message)) this.#dispatch(delivery, effects, now);

@@ -39,8 +39,8 @@ export type ClusterIdSource = Parameters<NonNullable<Machine<Protocol>['useIdSou
  *   copies, and so knows of it.
  * - A layout is chosen and opened only by a majority of each set. Some node in it therefore knows of each finished
  *   replacement and of each earlier choice, and the layout is passed on together with those replacements.
- * - A node without keys is in no set, so nothing may depend on it. It is always ready and takes no cluster id. Its vote
- *   on a layout counts for no set, and a replacement of it does not end while it has no keys.
+ * - A node without keys is in no set, so no read or write depends on it. It is always ready and takes no cluster id.
+ *   Its vote on a layout counts for no set, and a replacement of it does not end while it has no keys.
  *
  * The disk that counts for a node is the one that its latest replacement names. Without one, it is the one that the layout
  * names, or that all peers have confirmed at the bootstrap. Every other disk must become a replacement before it serves.
@@ -54,6 +54,9 @@ export type ClusterIdSource = Parameters<NonNullable<Machine<Protocol>['useIdSou
  * | lost | `lost` | nothing | no | nothing |
  * | waiting | `waiting` | nothing | no | nothing |
  * | copying | `copying` | nothing | no | nothing |
+ *
+ * A *page* is a batch of registers for a node that is copying them. The *shared peers* are those peers of this node
+ * that the request for the page lists (see `Refill.supply`).
  *
  * No disk serves a set that is sealed. A disk that serves counts a peer's reply only under its own mark, and only if
  * `counts` accepts the peer's disk. A confirmation counts in every state but `waiting`, unless it names another sender
@@ -218,9 +221,9 @@ export class AdmissionState {
   }
 
   /**
-   * Whether this disk must meet more nodes of its group before it can get a cluster id. Until then it ignores all
-   * messages of peers except introductions, because any other message could tie it to a cluster. The rule is in the
-   * kernel's `group-bootstrap.ts`.
+   * Whether this disk must meet more nodes of its group before it can get a cluster id. The rule is in the kernel's
+   * `group-bootstrap.ts`. While this is true, the node ignores all messages except introductions, because any other
+   * could tie it to a cluster. It is false while the node handles a message from a sender that has a cluster id.
    */
   get awaitsGroup(): boolean {
     return this.idSource?.isIdAvailable() === false;

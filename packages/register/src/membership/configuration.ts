@@ -20,7 +20,7 @@ export interface Replacement {
   /**
    * Whether the new disk asked for the replacement itself, after it found that the node's disk was lost. The node has
    * not moved, so `address` is ignored, except by releases up to 0.4.0, which treat a claim as the operator's
-   * replacement.
+   * replacement. A replacement that a layout implies (`admissionsIn`) inherits this flag from the node's previous one.
    */
   readonly isClaim?: boolean | undefined;
 }
@@ -53,8 +53,8 @@ export interface StoredLayouts {
 }
 
 /**
- * The replacements that a layout implies, for once replaced nodes that it adds again with a new disk. See
- * `LayoutNode.version`.
+ * The replacements that a layout implies. Each is for a node that was replaced earlier, was then left without keys, and
+ * has been added again with another disk. See `LayoutNode.version`.
  */
 export function admissionsIn({ nodes }: Layout): Replacement[] {
   return nodes.flatMap(({ id, version, disk, address, isClaim }) =>

@@ -231,7 +231,7 @@ export class Membership {
     if (identity === this.#identity) {
       registration.confirmed(from, sender, effects);
     } else if (standing.isReplacement) {
-      // The peer has not heard of the replacement yet.
+      // The peer may not have heard of the replacement yet.
       this.#replacements.sendTo(from, effects);
     } else if (standing.state === 'member' && !registration.isKnownTo([from])) {
       this.#enter('lost', effects);
@@ -263,12 +263,13 @@ export class Membership {
   ): boolean {
     const concernsThisNode = replacements.some(({ node }) => node === this.#self);
     // During its bootstrap, a node normally accepts replacements only from a peer that has confirmed its disk. But say
-    // that S2 is the only peer of S1, and is replaced before its first start. The new S2 confirms nobody until it has
-    // copied from S1, so S1 must accept that replacement without a confirmation.
+    // that S2 is the only peer of S1, and is replaced before its first start. While the new S2 is copying, it confirms
+    // only disks that it has on record, and it may need a page from S1 to record the disk of S1. So S1 must accept that
+    // replacement without a confirmation.
     const isFromCopyingSuccessor = replacements.some(({ disk, done, isClaim }) => disk === sender && !done && !isClaim);
     const mustFollow = concernsThisNode || (isFromCopyingSuccessor && this.standing.idSource?.isSenderOfGroup);
     if (this.standing.isStranger(from, sender) && !mustFollow) return false;
-    // A node that is bootstrapping ignores `replacements` which show that their sender is not on its recorded disk,
+    // A node that is bootstrapping ignores `replacements` that give the sender another disk than the one it runs on,
     // unless they also concern this node. Say that all servers start on empty disks, and S3 confirms S2. S1 then returns
     // on its old disk, and S3 learns the old cluster id and replacements from it, but none of the data. If S2 accepted
     // those from S3, the empty disks would serve under the old id.
