@@ -12,8 +12,9 @@ const LEAST_BYTES = 16 << 20;
 let queue: Promise<void> = Promise.resolve();
 
 /**
- * Frees the disk space of removed keys, in a store that removes the lowest keys of a family first. A family is all keys that begin
- * alike up to the first slash. LevelDB by itself frees that space only when later writes happen to reach the same files.
+ * Frees the disk space of removed keys, in a store that removes the lowest keys of a family first. A family is all keys
+ * that begin alike up to the first slash. LevelDB by itself frees that space only when its own compactions happen to
+ * reach the files that hold those keys.
  */
 export class Reclaimer {
   readonly #table: Table;
@@ -26,7 +27,10 @@ export class Reclaimer {
   #running: Promise<void> | undefined;
   #hasNews = false;
 
-  /** `fail` is called with the error if a compaction fails. */
+  /**
+   * `fail` is called if `Table.sizeOf` or `Table.compact` rejects. An IO error in the compaction itself is not reported
+   * that way, but makes the next write to LevelDB fail.
+   */
   constructor(table: Table, fail: (error: unknown) => void) {
     this.#table = table;
     this.#fail = fail;

@@ -36,7 +36,7 @@ export class Spool {
     const length = (await this.#file.read(LENGTH_BYTES)).readUInt32BE();
     const reader = new ByteReader(await this.#file.read(length));
     const page: SealedPage = [];
-    // A value gets memory of its own, so that a reader who keeps it does not keep the page.
+    // Each value is copied, so that a reader who keeps it does not keep a large page in memory.
     while (reader.hasMore) page.push([reader.text(), Buffer.from(reader.bytes())]);
     return page;
   }

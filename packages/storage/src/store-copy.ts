@@ -20,7 +20,7 @@ const controlFile = /^(CURRENT|MANIFEST-\d+|\d+\.log)$/;
 type Stamps = Map<string, string>;
 
 /**
- * Copies the store repeatedly, until LevelDB's files have not changed during a whole pass. The journal may grow
+ * Copies the store repeatedly, until no file that matches `controlFile` has changed during a pass. The journal may grow
  * meanwhile, because the entries after a checkpoint are overwritten only once LevelDB has stored the next checkpoint.
  * So the copy holds every write that was durable at the call.
  *

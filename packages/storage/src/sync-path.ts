@@ -8,9 +8,9 @@ import { dirname } from 'node:path';
 const foreign = new Set<string | undefined>(['EACCES', 'EPERM', 'EINVAL', 'EROFS']);
 
 /**
- * Makes the names in a directory durable, and the path to it: syncs it and all its ancestors on the same file system.
- * Any of them may be new, created by the caller or by a process that died before it could sync. Windows has no such
- * call. Rejects with what `node:fs` throws.
+ * Makes the names in a directory durable, and the path to it: syncs it and its ancestors on the same file system. Any
+ * of them may be new, created by the caller or by a process that died before it could sync. An ancestor that this
+ * process may not read or sync is skipped. Does nothing on Windows. Rejects with what `node:fs` throws.
  */
 export async function syncPath(directory: string): Promise<void> {
   if (process.platform === 'win32') return;

@@ -73,7 +73,10 @@ export class TableScan implements AsyncIterable<Page> {
     });
   }
 
-  /** Frees the snapshot or the spool. A reader that goes on gets `reason`, or else no more pages. */
+  /**
+   * Frees the snapshot or the spool. The iterator fetches one page ahead, and may still deliver the page that it has
+   * already requested. Its next request fails with `reason`, or ends the iteration if no reason is given.
+   */
   close(reason?: SynodError): Promise<void> {
     this.#isClosing = true;
     return this.#inTurn(async () => {

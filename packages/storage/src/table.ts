@@ -92,7 +92,10 @@ export class Table {
     return this.#inTurn(() => this.#database.compactRange(start, end));
   }
 
-  /** Waits for the queued writes and compactions, and closes LevelDB. Unfinished scans then fail with `unavailable`. */
+  /**
+   * Waits for the queued writes and compactions, and closes LevelDB. If an unfinished scan then requests another page,
+   * that request fails with `unavailable`.
+   */
   async close(): Promise<void> {
     await this.#changed;
     const reason = readError('the table', closedDatabase());

@@ -3,7 +3,10 @@ import { open, rm, statfs, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SynodError } from '@synod/kernel';
 
-/** A temporary file leaves this much of the disk to the store, or half of what was free if that is less. */
+/**
+ * A temporary file leaves this much of the disk to the store, or half of the space that was free when the file was
+ * created, if that is less.
+ */
 const RESERVED_BYTES = 128 << 20;
 
 /**

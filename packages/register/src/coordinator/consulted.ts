@@ -20,8 +20,8 @@ export class Consulted {
   }
 
   /**
-   * The replicas to ask. The array is reused while the responsive peers stay the same, so that requests to them can be
-   * batched.
+   * The replicas to ask. The array is reused until `Reach.responsive` returns a new one, so that requests to these
+   * replicas can be batched.
    */
   of({ replicas }: ReplicaSet): readonly NodeId[] {
     const { responsive } = this.#reach;

@@ -52,7 +52,10 @@ export abstract class Coordinator<O extends Operation> {
     this.#retransmit = { read: new RetransmitTimeout(parts.timing), write: new RetransmitTimeout(parts.timing) };
   }
 
-  /** The keys that have a running or waiting operation. */
+  /**
+   * The keys that have a running or waiting operation. A key whose waiting operations were rejected by `relocate` may
+   * stay listed until the next tick.
+   */
   get active(): Iterable<string> {
     return this.#lanes.keys();
   }
@@ -82,7 +85,7 @@ export abstract class Coordinator<O extends Operation> {
     for (const lane of ready) if (lane.canStart) this.#startNext(lane, effects, now);
   }
 
-  /** Handles read replies, which must answer requests of this incarnation. */
+  /** Handles read replies. The caller must drop replies to requests from before this node's last start. */
   values(from: NodeId, items: readonly ValueItem[], effects: Effects<RegisterProtocol>, now: Time): void {
     for (const item of items) {
       const round = this.#rounds.get(item.number);
@@ -90,7 +93,7 @@ export abstract class Coordinator<O extends Operation> {
     }
   }
 
-  /** Handles write acknowledgements, which must answer requests of this incarnation. */
+  /** Handles write acknowledgements. The caller must drop replies to requests from before this node's last start. */
   acks(from: NodeId, items: readonly Item[], effects: Effects<RegisterProtocol>, now: Time): void {
     for (const item of items) {
       const round = this.#rounds.get(item.number);
@@ -162,7 +165,10 @@ export abstract class Coordinator<O extends Operation> {
   protected abstract consulted(round: Round<O>, effects: Effects<RegisterProtocol>, now: Time): void;
   /** Called when a quorum holds the imposed cell or a newer one. */
   protected abstract imposed(round: Round<O>, effects: Effects<RegisterProtocol>): void;
-  /** The error for an operation that ran, or waited, too long without a quorum. */
+  /**
+   * The error for an operation that ends without a quorum, because it is overdue or `relocate` ends its round. `round`
+   * is undefined if the operation was still waiting.
+   */
   protected abstract noQuorum(round: Round<O> | undefined, key: string): SynodError;
   protected abstract runsAlone(operation: O): boolean;
 
@@ -171,8 +177,8 @@ export abstract class Coordinator<O extends Operation> {
   }
 
   /**
-   * Starts the write phase. This node stores the cell before it is sent, unless it holds a newer one. So this disk is
-   * not behind any cell that it has sent.
+   * Starts the write phase. This node stores the cell before it is sent, unless it already holds that cell or a newer
+   * one. So this disk is not behind any cell that it has sent.
    */
   protected impose(round: Round<O>, cell: Cell, effects: Effects<RegisterProtocol>, now: Time): void {
     this.parts.registers.adopt(round.key, round.set, cell, effects);
@@ -225,8 +231,8 @@ export abstract class Coordinator<O extends Operation> {
   }
 
   /**
-   * Counts this node's own reply at once. That is safe because a step's writes, and all earlier ones, are durable
-   * before its outputs are released.
+   * Counts this node's own reply at once, if this node was asked and may serve the key. That is safe because a step's
+   * writes, and all earlier ones, are durable before its outputs are released.
    */
   #hearSelf(round: Round<O>, effects: Effects<RegisterProtocol>, now: Time): void {
     const { self, registers, membership } = this.parts;
@@ -272,7 +278,10 @@ export abstract class Coordinator<O extends Operation> {
     else this.consulted(round, effects, now);
   }
 
-  /** A phase that was sent to only a quorum gets one tick, after which the other replicas are asked too. */
+  /**
+   * Whether the phase has waited too long for replies. If only some of the replicas were asked, the limit is `tickMs`,
+   * and `#resend` then asks the others. Otherwise the limit is the retransmit timeout.
+   */
   #isSlow(phase: Phase, { key, set }: Round<O>, now: Time): boolean {
     const { asked, sentAt } = phase;
     const waitedMs = now - sentAt;

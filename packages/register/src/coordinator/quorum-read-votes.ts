@@ -33,7 +33,10 @@ export class QuorumReadVotes {
   }
 }
 
-/** Whether two replies have the same replica set, the same disks and the same timestamp. */
+/**
+ * Whether two replies have the same timestamp and belong to the same quorum. `basis` is a hash of the replica set, its
+ * disks and the configuration id (see `QuorumId`).
+ */
 function agree(one: ReplicaReply, other: ReplicaReply): boolean {
   if (one.basis !== other.basis || one.replicas !== other.replicas) return false;
   if (!one.timestamp || !other.timestamp) return one.timestamp === other.timestamp;
