@@ -309,7 +309,10 @@ export class LevelStorage implements Storage {
       .unref();
   }
 
-  /** Loads the whole table into memory, for `diskIo: 'async'`. Closes the store if the table cannot be read. */
+  /**
+   * Loads the table into memory, for `diskIo: 'async'`. Keys that begin with the noncharacter U+10FFFF are left out.
+   * Closes the store if the table cannot be read.
+   */
   async #copyTable(): Promise<void> {
     const copy = new Map<string, Uint8Array>();
     try {

@@ -235,7 +235,7 @@ class Run implements RunningSystem<Operation> {
     });
     this.#endClientsOutside(intact);
 
-    // The living clients finish their work, which frees every lock.
+    // Wait until the living clients have finished. The locks of dead clients expire, or `janitor` removes them.
     const open = (): unknown[] => this.#openOperations();
     await this.#untilNone('every call ends, and every watch and registration is up to date', open, janitor);
     await this.#untilNone('every run of a job ends', () => this.#jobs.unfinished, janitor);

@@ -363,7 +363,10 @@ export class Proposer<T> {
     this.#enter({ name: 'backingOff', until });
   }
 
-  /** Another server's round ended without a block. It may still cover this server's requests. */
+  /**
+   * Handles another server's round that ended without a block. If that round began after this server's requests and
+   * found nothing to commit, it may answer them too (see `shared-rounds.ts`).
+   */
   withdrawn({ ballot, height, survey: reported }: Withdraw, effects: PaxosEffects<T>, now: Time): void {
     const wasAwaited = this.#backoff.withdrawn(ballot);
     if (this.#attempt || !this.#requests.exists) return;

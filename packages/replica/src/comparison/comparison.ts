@@ -206,7 +206,7 @@ export class Comparison {
 
   /**
    * An undecided difference, if any member differs from this server or reports that it differs from a third. Undefined
-   * once there is a verdict against this server.
+   * once there is a verdict against this server. Members with a verdict against themselves are left out.
    */
   get dispute(): Dispute | undefined {
     const members = this.#otherMembers.filter(({ report }) => !report.verdict);

@@ -13,7 +13,7 @@ import type { StoreConfiguration } from '../data-directory.js';
 import { RequestGate } from '../handlers/request-gate.js';
 import type { Instruments } from '../observation/instruments.js';
 
-/** Each server keeps a total, and sends it to the others when it changes. */
+/** Each server keeps a total, and sends it to the others when it grows. */
 export interface CounterProtocol {
   command: { readonly type: 'add'; readonly amount: number };
   result: { readonly type: 'total'; readonly total: number };

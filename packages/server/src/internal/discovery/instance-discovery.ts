@@ -173,8 +173,8 @@ export class InstanceDiscovery {
  * later entry wins.
  */
 function serversToLink(sightings: readonly Sighting[], own: OwnState): ServerAddress[] {
-  // Skip the servers that have not passed the check for copies of their disk. After linking to the copy that loses,
-  // this instance would refuse the one that wins.
+  // Skip the servers that are not `serving`. Two processes may run on copies of one data directory, and `CopyCheck`
+  // decides which serves. If this instance linked to the other one first, it would refuse the one that serves.
   const others = sightings.filter(({ server, phase }) => server !== own.server && phase === 'serving');
   const named = others.flatMap(({ servers }) => servers);
   const answering = others.map(({ server: id, address }) => ({ id, address }));
