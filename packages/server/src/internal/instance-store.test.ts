@@ -1,6 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { openStore } from '../data-directory.js';
 import { setStoreAside } from './instance-store.js';
@@ -24,4 +24,11 @@ test('a store that cannot be read before it is set aside stays in place, and is 
   const after = await openStore(directory, owner, configuration);
   await after.close();
   expect(after.opening.disk).toBe(before.opening.disk);
+});
+
+test('the store that was just set aside is kept, also if the clock is behind the earlier ones', async () => {
+  const earlier = ['store.removed-9998-01-01T000000.000Z', 'store.removed-9999-01-01T000000.000Z'];
+  for (const name of earlier) mkdirSync(join(directory, name));
+  const aside = await setStoreAside(directory, owner, configuration, { records: [], isEmpty: () => false });
+  expect(readdirSync(directory).sort()).toEqual(['store', basename(aside!), earlier[1]]);
 });

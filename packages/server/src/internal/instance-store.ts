@@ -93,6 +93,9 @@ export async function setStoreAside(
   await rename(storeIn(directory), aside);
   await finishSettingAside(directory);
   const all = (await readdir(directory)).filter((name) => name.startsWith(asidePrefix)).sort();
-  for (const name of all.slice(0, -keptStores)) await rm(join(directory, name), { recursive: true });
+  // The names hold the time of day. The store that was just moved is the newest, even if the clock has gone back.
+  const oldestFirst = all.map((name) => join(directory, name)).filter((path) => path !== aside);
+  if (isKept) oldestFirst.push(aside);
+  for (const path of oldestFirst.slice(0, -keptStores)) await rm(path, { recursive: true });
   return isKept ? aside : undefined;
 }
