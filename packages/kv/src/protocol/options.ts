@@ -15,8 +15,8 @@ export interface RemoteOptions {
   /** The client ports, as `host:port` or URLs. The client uses the first one that responds. */
   readonly endpoints: string | readonly string[];
   /**
-   * Connects with TLS, using these certificates. A function is called for every new connection. Default: no TLS, as
-   * with `false`.
+   * Connects with TLS, using these certificates. A function is called for every new connection. Default: no TLS.
+   * `openKv` also accepts `false` for that.
    */
   readonly tls?: ClientCertificates | (() => ClientCertificates) | undefined;
   /** How long a request may take, in milliseconds. Default 10,000. */

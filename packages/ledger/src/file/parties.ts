@@ -54,7 +54,8 @@ export function headingsReverseParties(headings: readonly string[], isCertain: b
  * Whether the heading of a column of whole transfers names the receiver before the sender, as
  * `Transfer (to, from, amount)` and `Payee / Giver / Total` do.
  *
- * @param mayBeOneParty - The row has room for a heading for each party, so `Deposit Source` may just name the sender.
+ * @param mayBeOneParty - The row has enough cells for separate sender and receiver columns. `Deposit Source` may then be
+ *   the sender's heading, so it is not read as a receiver (`Deposit`) followed by a sender (`Source`).
  */
 export function reversesTransaction(heading: string, mayBeOneParty = false): boolean {
   if (groupsIn(heading).some(reversesParts)) return true;

@@ -36,7 +36,7 @@ export class Readers {
   readonly #bank: SimulatedBank;
   readonly #count: (answer: string) => void;
   readonly #random: Random;
-  /** How many of the next blocks are read as soon as one server has committed them. */
+  /** The number of coming blocks whose receiving accounts are read as soon as one server has committed the block. */
   #blocksToRead = 0;
   readonly #issued: Issued[] = [];
 

@@ -231,7 +231,10 @@ export interface MultiOptions {
   readonly self: NodeId;
   /** The servers that start the cluster. Empty on a server that joins it. */
   readonly founders: readonly Pick<Member, 'id' | 'address'>[];
-  /** Asks the leader to admit a new disk. */
+  /**
+   * Makes this server ask to join an existing cluster, unless it is already admitted. `address` is where peers reach
+   * it, and `learner` asks to join without a vote.
+   */
   readonly join?: { readonly address: string; readonly learner: boolean } | undefined;
   /**
    * With `join`: this is one of several identical instances, which bootstrap the cluster and choose its voters

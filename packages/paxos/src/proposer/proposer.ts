@@ -252,8 +252,8 @@ export class Proposer<T> {
     this.#requests.ended({ kind: 'other' }, now);
     this.#backoff.advanced(height, now, message);
     if (attempt && attempt.height > height) {
-      // The attempt for the next height was started before this block was appended. Add a request to keep it running,
-      // because it may serve only the requests of other servers.
+      // The attempt for the next height is already running, but the requests were just cleared. If it was started for
+      // other servers, no local caller will ask again. So add a request to keep it running.
       this.#requests.add(undefined, now);
       return this.#enter({ name: 'preparing', attempt });
     }

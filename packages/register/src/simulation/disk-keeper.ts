@@ -93,8 +93,8 @@ export class DiskKeeper {
   }
 
   /**
-   * If the node's disk is rolled back or superseded, returns true and schedules a restart on another disk, as an
-   * operator would. A swapped disk is left in place.
+   * If `isToBeGivenUp` holds for the node's disk, returns true and schedules a restart on another disk, as an operator
+   * would. A swapped disk is left in place.
    */
   giveUp(node: NodeId): boolean {
     const { simulation } = this.#cluster;
@@ -125,7 +125,10 @@ export class DiskKeeper {
     });
   }
 
-  /** Whether the disk at this place must be exchanged, because it has lost writes or is superseded. */
+  /**
+   * Whether the disk at this place must be exchanged: it has lost writes, or it is superseded and the operator has
+   * never begun to replace its node.
+   */
   isToBeGivenUp(place: Place): boolean {
     if (this.#cluster.simulation.disk(place).cut) return true;
     return !this.#cluster.wasReplaced(nodeAt(place)) && this.isSuperseded(place);

@@ -84,8 +84,8 @@ export class LayoutOperator {
   }
 
   /**
-   * Makes the server at this place try regularly to open its sealed layout, as a real server does, even while a command
-   * runs.
+   * Makes the server at `place` try regularly to finish a pending change of layout. Like a real server, it does so even
+   * while an operator's command is still running.
    */
   finishAt(place: Place, random: Random): void {
     const simulation = this.#around.simulation();

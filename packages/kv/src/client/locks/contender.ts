@@ -176,8 +176,8 @@ export class Contender {
   }
 
   /**
-   * Runs a task of the program under this lock, and warns if it goes on long after its signal. The lock is not taken
-   * from such a task.
+   * Runs a task of the program under this lock, and warns if it goes on long after its signal. This method neither
+   * stops the task nor releases the lock.
    *
    * @param subject - Names the task in the warning.
    */
