@@ -13,9 +13,9 @@ const timing = {
 };
 
 /**
- * How many probes in a row must fail before a warning. One is too few, because a stall of this process can fail it. If
- * the previous check succeeded, the outage may only just have begun, so four probes give it ten seconds: the takeover
- * of a shared store on a busy host takes several seconds.
+ * How many probes in a row must fail before a warning. One is too few, because a stall of this process can fail it.
+ * After a successful check, four must fail, which takes ten seconds. A short outage then gives no warning, as when
+ * the process that serves a store with `shared: true` exits, and another one takes over.
  */
 const probesToFail = { usually: 2, afterAnswer: 4 };
 

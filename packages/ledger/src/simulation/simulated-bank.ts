@@ -191,8 +191,8 @@ export class SimulatedBank {
   }
 
   /**
-   * Whether the server's disk is gone, damaged, abandoned or has lost writes. It no longer serves, and data held only
-   * there is lost.
+   * Whether the server's disk is gone, damaged or abandoned, or has lost writes. The server may still run and answer,
+   * so callers must ignore it. Data held only on that disk counts as lost.
    */
   isLost(server: NodeId): boolean {
     return this.#hasLostDisk(this.nodeOf(server));

@@ -206,8 +206,8 @@ export class Leader {
   }
 
   /**
-   * Hands over to a voter whose application state has not diverged, as this leader's has. If there is none, this server
-   * goes on leading, because its log is still correct.
+   * Called when this leader's application state has diverged. Hands over to a voter whose state has not. If there is
+   * none, this server goes on leading, because its log is still correct.
    */
   #handOverToSoundVoter(): void {
     const quickest = this.#quickest();

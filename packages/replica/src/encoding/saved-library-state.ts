@@ -36,6 +36,9 @@ export interface SavedComparer extends SavedComparison {
   /** The disk id of the server that saved this record. Another disk's record can arrive in a snapshot or a backup. */
   readonly disk: string;
   readonly lastChange: LastChange;
-  /** Whether the server was in dispute: a difference had lasted, and no majority had decided it. */
+  /**
+   * Whether the servers' application states had differed for some time when this was saved, with no majority to show
+   * which state was right.
+   */
   readonly isDisputed?: boolean;
 }

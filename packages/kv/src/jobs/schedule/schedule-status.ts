@@ -20,7 +20,10 @@ export interface ScheduleStatus {
   readonly dropped: TickRange | undefined;
 }
 
-/** Reads the status of a job's schedule. Resolves to undefined if the job has none that this runtime can read. */
+/**
+ * Reads the status of a job's schedule. Resolves to undefined if the job has no schedule, or if this process does not
+ * recognise its pattern or time zone.
+ */
 export async function scheduleOf(kv: Kv, job: string, now: number): Promise<ScheduleStatus | undefined> {
   const keys = keysOfJob(job);
   const stored = await StoredSchedule.read(kv, keys, {});

@@ -25,7 +25,10 @@ export class InstanceDiscovery {
   readonly #choice: ClusterChoice;
   #pauseMs = 0;
   #surveyedAt: Time = -Infinity;
-  /** Why a member last refused the link. It explains the wait even after that member has gone. */
+  /**
+   * Why a member last refused this instance's link. Discovery keeps reporting it as the reason why this instance cannot
+   * join, even when no member is visible any more.
+   */
   #refusal: string | undefined;
   #cancelTick: () => void;
   #isClosed = false;
