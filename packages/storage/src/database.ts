@@ -88,12 +88,12 @@ function absent(directory: string): SynodError {
   return new SynodError('config', `there is no store in ${directory}`);
 }
 
-/** Runs `use`, and closes the database if it throws. */
-export async function closingOnError<T>(database: Database, use: () => Promise<T>): Promise<T> {
+/** Runs `use`, and closes `opened` if it throws. */
+export async function closingOnError<T>(opened: { close(): Promise<void> | void }, use: () => Promise<T>): Promise<T> {
   try {
     return await use();
   } catch (error) {
-    await database.close();
+    await opened.close();
     throw error;
   }
 }

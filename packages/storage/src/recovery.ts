@@ -2,6 +2,7 @@
 // no acknowledged write is lost in a crash. `journal/journal.ts` explains how a torn write is told from damage.
 import { randomBytes } from 'node:crypto';
 import { SynodError } from '@synod/kernel';
+import { closingOnError } from './database.js';
 import { apply, type Changes } from './changes.js';
 import { prepareCheckpoint, sealCheckpoint, unsealCheckpoint } from './checkpoint.js';
 import { storeErrors } from './error-fields.js';
@@ -67,16 +68,13 @@ async function make(table: Table, wanted: StoreIdentity, open?: OpenFile): Promi
   return opening(table.directory, async () => {
     const journal = await Journal.create(table.directory, open);
     const identity = { ...wanted, disk: randomBytes(8).toString('hex') };
-    try {
+    return closingOnError(journal, async () => {
       await table.write([
         { type: 'put', key: IDENTITY_KEY, value: sealIdentity(identity) },
         { type: 'put', key: CHECKPOINT_KEY, value: sealCheckpoint(JOURNAL_START) },
       ]);
       return { identity, fresh: true, journal };
-    } catch (error) {
-      journal.close();
-      throw error;
-    }
+    });
   });
 }
 
@@ -92,17 +90,14 @@ export async function replay(table: Table, directory: string, open?: OpenFile): 
     if (checkpoint === undefined) throw corruptStore(directory, `has lost its checkpoint`);
     const covered = unsealCheckpoint(checkpoint);
     const journal = Journal.open(table.directory, open);
-    try {
+    return closingOnError(journal, async () => {
       const { entries, last } = journal.read(covered);
       const changes: Changes = new Map();
       for (const { puts } of entries) apply(changes, puts);
       if (entries.length > 0) await (await prepareCheckpoint(table, changes, last, () => Infinity))();
       journal.turn();
       return journal;
-    } catch (error) {
-      journal.close();
-      throw error;
-    }
+    });
   });
 }
 

@@ -21,6 +21,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { ByteWriter, type StorageWrite } from '@synod/kernel';
+import { closingOnError } from '../database.js';
 import { Damage, inFile } from '../files/damage.js';
 import { syncPath } from '../sync-path.js';
 import { chainAfter, type Chain } from './chain.js';
@@ -71,14 +72,11 @@ export class Journal {
         throw new Damage(`LevelDB is empty, but ${name} has entries`);
     }
     const journal = Journal.#over(directory, (path) => open(path, { create: true }));
-    try {
+    return closingOnError(journal, async () => {
       for (const file of journal.#files) await file.clear(JOURNAL_START);
       await syncPath(directory);
       return journal;
-    } catch (error) {
-      journal.close();
-      throw error;
-    }
+    });
   }
 
   /**
