@@ -1,4 +1,5 @@
 import { SynodError, type OperationId, type Time } from '@synod/kernel';
+import { restate } from '@synod/kernel/internal/error-fields';
 import type { Change } from '../block.js';
 import type { Consensus } from '../consensus.js';
 import type { Member } from './member.js';
@@ -50,7 +51,10 @@ export class Replacing {
    */
   settled<T>(end: RoundEnd, { membership }: Consensus<T>): Answer[] {
     if (end.kind === 'no-quorum') return this.#fail(noMajority());
-    if (end.kind === 'replaced') return this.#fail(replacedMeanwhile(end.error));
+    if (end.kind === 'replaced') {
+      // The error is not definite, because the change may be in a block before the one that has replaced this disk.
+      return this.#fail(restate(end.error, 'replaced', { definite: false }));
+    }
     const answers: Answer[] = [];
     this.#askers = this.#askers.filter(({ id, change, before }) => {
       const member = membership.get(change.server);
@@ -75,11 +79,6 @@ export class Replacing {
 function noMajority(): SynodError {
   const message = 'no majority answered in time; the replacement may still happen: retry to find out';
   return new SynodError('no_quorum', message, { definite: false });
-}
-
-/** This error is not definite, because the change may be in a block just before the one that has replaced this disk. */
-function replacedMeanwhile({ code, message }: SynodError): SynodError {
-  return new SynodError(code, message, { definite: false });
 }
 
 function replaced({ height, sequence }: Member): ReplaceResult {
