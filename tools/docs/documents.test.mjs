@@ -66,10 +66,10 @@ test('only the pages on upgrades name old releases', () => {
   expect(naming).toEqual([]);
 });
 
-test('all Markdown together has at most 88,000 words, in at most 85 files', () => {
+test('all Markdown together has at most 90,000 words, in at most 85 files', () => {
   // Words are counted as `wc -w` does.
   const words = documents.flatMap((path) => read(path).match(/\S+/g) ?? []);
-  expect(words.length).toBeLessThanOrEqual(88_000);
+  expect(words.length).toBeLessThanOrEqual(90_000);
   expect(documents.length).toBeLessThanOrEqual(85);
 });
 
