@@ -27,7 +27,7 @@ const once = (test) => ({ file: 'src/jobs/once/run-once.slow.test.ts', test });
 const releases = (test) => ({ file: 'src/client/etcd-releases.slow.test.ts', test });
 const errors = (test) => ({ file: 'src/protocol/errors.slow.test.ts', test });
 const quiet = (test) => ({ file: 'src/client/remote/quiet-watches.test.ts', test });
-const quota = (test) => ({ file: 'src/node/quota.scenarios.test.ts', test });
+const quota = (test) => ({ file: 'src/node/quota.slow.test.ts', test });
 const lockCommands = (test) => ({ file: 'src/store/lock-commands.slow.test.ts', test });
 const joining = (test) => ({ file: 'src/client/locks/join-and-leave.slow.test.ts', test });
 const randomRuns = { file: 'src/simulation/simulation.slow.test.ts', test: 'no call of a random run fails' };
@@ -346,7 +346,7 @@ export const mutants = [
     file: 'src/node/kv-node.ts',
     find: '    this.#isDropped = true;\n',
     replace: '',
-    killedBy: { file: 'src/node/dropped-store.scenarios.test.ts', test: 'stale reads wait' },
+    killedBy: { file: 'src/node/dropped-store.slow.test.ts', test: 'stale reads wait' },
   },
   {
     name: 'a watch of a dropped store',
@@ -354,7 +354,7 @@ export const mutants = [
     file: 'src/node/watch-index.ts',
     find: '    this.isSuspended = true;\n',
     replace: '',
-    killedBy: { file: 'src/node/dropped-store.scenarios.test.ts', test: 'misses no event' },
+    killedBy: { file: 'src/node/dropped-store.slow.test.ts', test: 'misses no event' },
   },
   {
     name: 'a compaction that halves the history only once',
@@ -1763,7 +1763,7 @@ export const mutants = [
     file: 'src/jobs/attempt.ts',
     find: '    contender.keepRenewingInDoubt();\n',
     replace: '',
-    killedBy: { file: 'src/jobs/outages.scenarios.test.ts', test: 'keeps its lock through an outage' },
+    killedBy: { file: 'src/jobs/outages.slow.test.ts', test: 'keeps its lock through an outage' },
   },
   {
     name: 'a hung leader that renews in doubt',
@@ -1771,7 +1771,7 @@ export const mutants = [
     file: 'src/client/leases/lease.ts',
     find: 'renewsInDoubt = false;',
     replace: 'renewsInDoubt = true;',
-    killedBy: { file: 'src/jobs/outages.scenarios.test.ts', test: 'gives way after an outage' },
+    killedBy: { file: 'src/jobs/outages.slow.test.ts', test: 'gives way after an outage' },
   },
   {
     name: 'a lease in doubt whose signal does not fire',
@@ -1779,7 +1779,7 @@ export const mutants = [
     file: 'src/client/leases/lease.ts',
     find: '    this.#cancelDeadline();\n    this.#fireSignal(why);',
     replace: '    this.#cancelDeadline();',
-    killedBy: { file: 'src/jobs/outages.scenarios.test.ts', test: 'gets its signal at the deadline' },
+    killedBy: { file: 'src/jobs/outages.slow.test.ts', test: 'gets its signal at the deadline' },
   },
   {
     name: 'a run that is done although a call was refused',
@@ -1811,7 +1811,7 @@ export const mutants = [
     file: 'src/jobs/queue/run-call.ts',
     find: 'conditions: [isPreviousQueued],',
     replace: 'conditions: [isPreviousQueued].slice(1),',
-    killedBy: { file: 'src/jobs/outages.scenarios.test.ts', test: 'run in their order' },
+    killedBy: { file: 'src/jobs/outages.slow.test.ts', test: 'run in their order' },
   },
   {
     name: 'a stalled store that spares its own leases',

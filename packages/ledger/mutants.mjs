@@ -15,7 +15,7 @@ const pending = 'src/pending.test.ts';
 const returningDisk = 'src/returning-disk.test.ts';
 const simulation = 'src/simulation.slow.test.ts';
 const snapshot = 'src/encoding/snapshot.test.ts';
-const sharedRounds = 'src/shared-rounds.scenarios.test.ts';
+const sharedRounds = 'src/shared-rounds.slow.test.ts';
 const statements = 'src/statements.test.ts';
 
 const refusedWithdrawal = {

@@ -17,7 +17,7 @@ const returningDisk = 'src/returning-disk.slow.test.ts';
 const scenarios = 'src/scenarios.test.ts';
 const simulation = 'src/simulation.slow.test.ts';
 const slowLinks = 'src/slow-links.test.ts';
-const stagedStarts = 'src/staged-starts.scenarios.test.ts';
+const stagedStarts = 'src/staged-starts.slow.test.ts';
 const timestamp = 'src/timestamp.test.ts';
 const unfinishedReplacement = 'src/unfinished-replacement.test.ts';
 

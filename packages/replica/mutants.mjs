@@ -13,10 +13,10 @@ const members = (test) => ({ file: 'src/rules/members.test.ts', test });
 const compaction = (test) => ({ file: 'src/rules/compaction.test.ts', test });
 const applying = (test) => ({ file: 'src/rules/applying.test.ts', test });
 const lifecycle = (test) => ({ file: 'src/rules/lifecycle.test.ts', test });
-const instances = (test) => ({ file: 'src/rules/instances.scenarios.test.ts', test });
+const instances = (test) => ({ file: 'src/rules/instances.slow.test.ts', test });
 const rejoining = (test) => ({ file: 'src/rules/rejoining.slow.test.ts', test });
-const divergence = (test) => ({ file: 'src/rules/divergence.scenarios.test.ts', test });
-const versions = (test) => ({ file: 'src/rules/versions.scenarios.test.ts', test });
+const divergence = (test) => ({ file: 'src/rules/divergence.slow.test.ts', test });
+const versions = (test) => ({ file: 'src/rules/versions.slow.test.ts', test });
 const erring = { file: 'test/lifecycle-simulation.slow.test.ts', test: 'no history loses a word' };
 const options = (test) => ({ file: 'test/options.slow.test.ts', test });
 
@@ -1844,7 +1844,7 @@ export const mutants = [
     file: 'src/apply/applier.ts',
     find: '    if (this.#snapshots.countsLog) return next;\n',
     replace: '',
-    killedBy: { file: 'src/rules/redeploys.scenarios.test.ts', test: 'the size of its log' },
+    killedBy: { file: 'src/rules/redeploys.slow.test.ts', test: 'the size of its log' },
   },
   {
     name: 'a state that passes for one with the last command of a snapshot',
@@ -1852,7 +1852,7 @@ export const mutants = [
     file: 'src/apply/restorer.ts',
     find: 'return height > 0 ? height : head.height;',
     replace: 'return height > 0 ? height - 1 : head.height;',
-    killedBy: { file: 'src/rules/redeploys.scenarios.test.ts', test: 'lacks the last command' },
+    killedBy: { file: 'src/rules/redeploys.slow.test.ts', test: 'lacks the last command' },
   },
   {
     name: 'a difference that outlives the own digest',

@@ -98,33 +98,33 @@
       name: 'a server that comes back with an empty disk ends'
 - guarantee: 'Divergence.'
   tests:
-    - file: packages/replica/src/rules/divergence.scenarios.test.ts
+    - file: packages/replica/src/rules/divergence.slow.test.ts
       name: 'refuses calls with the height and the remedy'
-    - file: packages/replica/src/rules/divergence.scenarios.test.ts
+    - file: packages/replica/src/rules/divergence.slow.test.ts
       name: 'a copy of the wrong state does not outvote the right server'
 - guarantee: 'Version changes.'
   tests:
-    - file: packages/replica/src/rules/versions.scenarios.test.ts
+    - file: packages/replica/src/rules/versions.slow.test.ts
       name: 'comes at one height once the last connected member is new'
-    - file: packages/replica/src/rules/versions.scenarios.test.ts
+    - file: packages/replica/src/rules/versions.slow.test.ts
       name: 'a deploy can be rolled back'
     - file: packages/replica/test/options.slow.test.ts
       name: 'a server with another `version` is refused'
 - guarantee: 'One bootstrap.'
   tests:
-    - file: packages/replica/src/rules/instances.scenarios.test.ts
+    - file: packages/replica/src/rules/instances.slow.test.ts
       name: 'happens once in two groups that share a server'
-    - file: packages/replica/src/rules/instances.scenarios.test.ts
+    - file: packages/replica/src/rules/instances.slow.test.ts
       name: 'never repairs a lost majority'
 - guarantee: 'Rolling replacement.'
   tests:
-    - file: packages/replica/src/rules/instances.scenarios.test.ts
+    - file: packages/replica/src/rules/instances.slow.test.ts
       name: 'keeps the data if each voter is lost'
 - guarantee: 'Vote handover.'
   tests:
-    - file: packages/replica/src/rules/instances.scenarios.test.ts
+    - file: packages/replica/src/rules/instances.slow.test.ts
       name: 'without a network, and hands over its vote'
-    - file: packages/replica/src/rules/instances.scenarios.test.ts
+    - file: packages/replica/src/rules/instances.slow.test.ts
       name: 'says what to do about the vote'
 - guarantee: 'Copied directories.'
   tests:
@@ -460,7 +460,7 @@
   tests:
     - file: apps/register-server/e2e/flood.processes.test.ts
       name: 'memory stays bounded, others are served'
-    - file: packages/transport/src/register/flood.scenarios.test.ts
+    - file: packages/transport/src/register/flood.slow.test.ts
       name: 'clients that read no answers cost a bounded number of bytes'
 - guarantee: 'Unknown outcomes.'
   tests:

@@ -24,7 +24,7 @@ const roots = folder === '' ? testRoots.map((root) => `--roots=${join(repository
 // The roots come first, because Jest would take a pattern that follows them for one more.
 const options = [...roots, ...jestArguments(process.cwd())];
 // These tests spend much of their time waiting for servers.
-if (['compatibility', 'slow', 'scenarios', 'e2e', 'processes'].includes(suite)) options.push('--maxWorkers=3');
+if (['compatibility', 'slow', 'e2e', 'processes'].includes(suite)) options.push('--maxWorkers=3');
 if (named !== undefined || args.length === 0) options.push(...optionsOfSuite());
 
 const { status } = spawnSync(process.execPath, [...nodeFlags, jest, ...options, ...args], {

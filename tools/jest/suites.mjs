@@ -10,8 +10,8 @@ import { repository } from '../build/shipped.mjs';
 export const tiers = {
   quick: ['test'],
   ci: ['slow', 'compatibility', 'e2e', 'readme', 'ports'],
-  long: `large scenarios processes torture tooling mutants disks benchmarks browser releases fresh-clone install
-    publish toolchains next newest-node long-runs month network deployments kubernetes programs proxies pm2 dashboard
+  long: `large processes torture tooling mutants disks benchmarks browser releases fresh-clone install publish
+    toolchains next newest-node long-runs month network deployments kubernetes programs proxies pm2 dashboard
     workflow`.split(/\s+/),
   search: ['seeds'],
 };
