@@ -287,7 +287,8 @@ export class Comparison {
     const witnesses = this.#witnesses.map((each) => (this.#isMember(each) ? each : { ...each, difference: undefined }));
     const own = this.#own;
     const matchedAt = this.#matchedAt;
-    const judgement = judge({ self, version, hasDigests, own, witnesses, quorum: this.#quorum, matchedAt });
+    const isMember = (witness: Witness): boolean => this.#isMember(witness);
+    const judgement = judge({ self, version, hasDigests, own, witnesses, isMember, quorum: this.#quorum, matchedAt });
     this.verdict = judgement.verdict;
     this.#witnesses = judgement.witnesses;
     this.#matchedAt = judgement.matchedAt;

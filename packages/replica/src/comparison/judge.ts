@@ -16,6 +16,8 @@ export interface JudgeInput {
   readonly own: Evidence;
   /** The servers whose latest report `Comparison` holds. This server may be among them. */
   readonly witnesses: readonly Witness[];
+  /** Whether a witness has reported from a disk that is still a member. */
+  readonly isMember: (witness: Witness) => boolean;
   /** The size of a majority of the present voters. */
   readonly quorum: number;
   /** Whether this server takes digests. */
@@ -59,6 +61,8 @@ class Trial {
   #matchedAt: number;
   /** The lowest height at which this run has left a question about outcomes unsettled. */
   #firstOpen = Infinity;
+  /** The lowest such height at which two members contradict each other. This server need not be one of them. */
+  #firstContested = Infinity;
 
   constructor(given: JudgeInput) {
     this.#case = given;
@@ -76,7 +80,10 @@ class Trial {
     const witnesses = [...this.#witnesses.values()];
     // Keep the evidence from the first undecided difference on, because a voter that is down may return and decide it.
     const undecided = this.#differences().map(({ to }) => to - 1);
-    const settledUpTo = Math.min(this.#settledUpTo, ...undecided);
+    // Keep a block that two other members dispute as well. Say that S1 and S2 differ on it, and S3 copies the state of
+    // S2. A server that dropped the block would later take S3 for an independent witness. `Comparison` bounds the
+    // evidence, however long the dispute lasts.
+    const settledUpTo = Math.min(this.#settledUpTo, this.#firstContested - 1, ...undecided);
     return { verdict, witnesses, settledUpTo, matchedAt: this.#matchedAt };
   }
 
@@ -108,11 +115,11 @@ class Trial {
 
     const matching = others.filter(({ observation }) => mine && agree(mine, observation));
     if (question.kind === 'digest') for (const { witness } of matching) this.#noteSameState(witness, question.height);
-    const votes = answers.filter(({ witness }) => witness.report.isVoter);
+    const votes = answers.filter(({ witness }) => witness.report.isVoter && !hasCopied(witness, question));
     const common = sharedBy(quorum, votes);
     const isSettled = common !== undefined && !(mine && differ(mine, common));
     if (isSettled) this.#settle(question, mine !== undefined);
-    else this.#leaveOpen(question, against);
+    else this.#leaveOpen(question, answers, against);
     return undefined;
   }
 
@@ -167,8 +174,8 @@ class Trial {
     }
   }
 
-  #leaveOpen(question: Question, against: readonly Answer[]): void {
-    if (question.kind === 'outcomes') this.#firstOpen = Math.min(this.#firstOpen, question.height);
+  #leaveOpen(question: Question, answers: readonly Answer[], against: readonly Answer[]): void {
+    if (question.kind === 'outcomes') this.#leaveOutcomesOpen(question.height, answers);
     // Do not reopen a digest at or below the height where a majority has matched this server. It may look undecided
     // only because newer reports have replaced those that settled it.
     if (question.kind === 'digest' && question.height <= this.#matchedAt) return;
@@ -176,6 +183,13 @@ class Trial {
       const difference = witness.difference ?? this.#differenceAt(question);
       this.#witnesses.set(witness.server, { ...witness, difference });
     }
+  }
+
+  #leaveOutcomesOpen(height: number, answers: readonly Answer[]): void {
+    this.#firstOpen = Math.min(this.#firstOpen, height);
+    // A removed server never reports again, so its last report would keep the block open permanently.
+    const ofMembers = answers.filter(({ witness }) => this.#case.isMember(witness));
+    if (hasContradiction(ofMembers)) this.#firstContested = Math.min(this.#firstContested, height);
   }
 
   #differenceAt({ kind, height }: Question): Difference {
@@ -193,6 +207,15 @@ class Trial {
 function sharedBy(count: number, answers: readonly Answer[]): Observation | undefined {
   const observations = answers.map(({ observation }) => observation);
   return observations.find((one) => observations.filter((other) => agree(one, other)).length >= count);
+}
+
+function hasContradiction(answers: readonly Answer[]): boolean {
+  return answers.some((one) => answers.some((other) => differ(one.observation, other.observation)));
+}
+
+/** Whether a witness has the outcomes in question from a peer's snapshot, and so only repeats the answer of that peer. */
+function hasCopied({ report }: Witness, { kind, height }: Question): boolean {
+  return kind === 'outcomes' && height <= report.copiedUpTo;
 }
 
 /**
