@@ -16,6 +16,8 @@ const lifecycle = (test) => ({ file: 'src/rules/lifecycle.test.ts', test });
 const instances = (test) => ({ file: 'src/rules/instances.slow.test.ts', test });
 const rejoining = (test) => ({ file: 'src/rules/rejoining.slow.test.ts', test });
 const divergence = (test) => ({ file: 'src/rules/divergence.slow.test.ts', test });
+const comparison = (test) => ({ file: 'src/comparison/comparison.test.ts', test });
+const invariants = (test) => ({ file: 'src/rules/invariants.test.ts', test });
 const versions = (test) => ({ file: 'src/rules/versions.slow.test.ts', test });
 const erring = { file: 'test/lifecycle-simulation.slow.test.ts', test: 'no history loses a word' };
 const options = (test) => ({ file: 'test/options.slow.test.ts', test });
@@ -1706,9 +1708,49 @@ export const mutants = [
     name: 'evidence that is dropped before the third voter returns',
     rule: 'a server that a majority contradicts finds that out',
     file: 'src/comparison/judge.ts',
-    find: 'Math.min(this.#settledUpTo, ...undecided)',
+    find: 'Math.min(this.#settledUpTo, this.#firstContested - 1, ...undecided)',
     replace: 'this.#settledUpTo',
     killedBy: divergence('until the third voter returns'),
+  },
+  {
+    name: "evidence that is kept only for the server's own differences",
+    rule: 'a copy does not outvote the right server',
+    file: 'src/comparison/judge.ts',
+    find: 'this.#firstContested - 1, ',
+    replace: '',
+    killedBy: comparison('stays in the evidence'),
+  },
+  {
+    name: "a removed server's report that keeps a block open",
+    rule: 'evidence is dropped once no member disputes it',
+    file: 'src/comparison/judge.ts',
+    find: 'hasContradiction(ofMembers)',
+    replace: 'hasContradiction([...ofMembers, ...answers])',
+    killedBy: comparison('is dropped once one of the two is removed'),
+  },
+  {
+    name: 'a copied outcome that settles its block',
+    rule: 'a copy does not outvote the right server',
+    file: 'src/comparison/judge.ts',
+    find: "return kind === 'outcomes' && height <= report.copiedUpTo;",
+    replace: "return kind === 'outcomes' && height < 0 && report.isVoter;",
+    killedBy: comparison('does not settle its block'),
+  },
+  {
+    name: 'a fork that goes unnoticed',
+    rule: 'a fork stops the server',
+    file: multi('forks'),
+    find: '  checkHead(log, from, message.sender);\n',
+    replace: '  if (from === "") checkHead(log, from, message.sender);\n',
+    killedBy: invariants('stops the server if an initial member holds it'),
+  },
+  {
+    name: "a stranger's log that stops the server",
+    rule: "only a member's message is checked for a fork",
+    file: multi('inbox'),
+    find: 'if (identity.isKnownDisk(from, message.sender)) checkForFork',
+    replace: 'if (isMember) checkForFork',
+    killedBy: invariants('does not stop the server if an unknown disk'),
   },
   {
     name: 'a skipped command after a crash that counts as returned',

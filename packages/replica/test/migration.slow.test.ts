@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { freeAddresses } from '@synod/cluster';
 import { MemoryStorage, type Storage, type StorageWrite } from '@synod/kernel';
 import { paxosKeys, type MemberState } from '@synod/paxos';
 import { multiKeys, multiRecordCodec, type MultiRecord } from '@synod/paxos/multi';
@@ -189,6 +190,20 @@ describe('servers that start on old stores', () => {
       expect(replica.positions).toEqual(S1.positions);
     }
     expect(S1.positions[1]).toEqual({ height: 1, last: true, index: 2, origin: 'S2', time: 0 });
+  });
+
+  test('take a new server, which replays the old blocks and the later ones', async () => {
+    const founders = await Promise.all(
+      ['S1', 'S2', 'S3'].map(async (id) => {
+        await writeOldStore(cluster.dataOf(id), id, oldRecords(id, blocks));
+        return cluster.start(id);
+      }),
+    );
+    await founders[0]!.submit('e');
+    const [address] = await freeAddresses(1);
+    const S4 = await cluster.start('S4', { servers: undefined, address, join: [cluster.servers[0]!.address] });
+    await S4.submit('f');
+    expect(S4.words).toEqual([...'abcdef']);
   });
 
   test('still notice a command that ends differently on replay', async () => {

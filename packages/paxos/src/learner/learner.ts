@@ -6,6 +6,7 @@
 // leave a block half applied, or the vote forgotten while its height is still open.
 import { invariant, SynodError, type NodeId, type Time } from '@synod/kernel';
 import type { Acceptor } from '../acceptor/acceptor.js';
+import { compareBallots, showBallot } from '../ballot.js';
 import type { DiskRegistration } from '../membership/disk-registration.js';
 import type { Block } from '../block.js';
 import type { CatchUp } from './catch-up.js';
@@ -89,6 +90,7 @@ export class Learner<T> {
   adopt(blocks: readonly Block<T>[], effects: PaxosEffects<T>, now: Time): void {
     const before = this.#chain.height;
     for (const block of blocks) {
+      this.#checkForFork(block);
       if (block.height <= this.#chain.height) continue;
       if (block.height > this.#chain.height + 1 || this.#registration.replaced) break;
       invariant(this.#chain.fits(block), `committed block ${block.height} does not continue our chain`);
@@ -102,7 +104,9 @@ export class Learner<T> {
    */
   learn(from: NodeId, message: Commit, effects: PaxosEffects<T>, now: Time): void {
     const { ballot, height, hash } = message;
+    this.#checkForFork(message);
     if (height <= this.#chain.height) return;
+    this.#checkVote(message);
     const isOwn = from === this.#options.self;
     const own = isOwn ? this.#proposer.receiveOwnCommit(message) : undefined;
     const accepted = this.#acceptor.accepted?.block;
@@ -133,6 +137,23 @@ export class Learner<T> {
     if (end.kind === 'no-quorum') this.#membership.giveUp();
     this.#options.application.ended(end, effects, now);
     if (this.#membership.wanted) this.#proposer.requestRound(undefined, effects, now);
+  }
+
+  /** Only one block is chosen at a height. Only the last block is compared, because its hash is in memory. */
+  #checkForFork({ height, hash }: Pick<Block<T>, 'height' | 'hash'>): void {
+    const chain = this.#chain;
+    if (height !== chain.height) return;
+    invariant(hash === chain.hash, () => `a peer holds another block at height ${height}: ${hash}, ours ${chain.hash}`);
+  }
+
+  /** Once a block is chosen under a ballot, every higher ballot proposes that block too (P2b in *Paxos Made Simple*). */
+  #checkVote({ ballot, height, hash }: Commit): void {
+    const { accepted } = this.#acceptor;
+    if (accepted?.block.height !== height || compareBallots(accepted.ballot, ballot) < 0) return;
+    invariant(
+      accepted.block.hash === hash,
+      () => `the vote under ballot ${showBallot(accepted.ballot)} is for the block that is chosen at height ${height}`,
+    );
   }
 
   /** Appends a chosen block, applies it, and removes its entries from the local log, all in one atomic write. */

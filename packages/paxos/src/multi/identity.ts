@@ -199,6 +199,16 @@ export class Identity {
     return sender.since > config.height ? 'newer' : 'former';
   }
 
+  /**
+   * @internal Whether the sender is a member whose disk the log names, or this server has recorded. That is stricter
+   * than `trust`, which takes any disk with `since` 0 for that of an initial member.
+   */
+  isKnownDisk(from: NodeId, { disk }: Sender): boolean {
+    const member = memberOf(this.#context.log.head.config, from);
+    const known = isUnnamedFounder(member) ? this.#recorded.get(from) : member?.disk;
+    return known === disk;
+  }
+
   /** Stores the identity with the new session number. Called in the first step after each start. */
   begin(): void {
     // A cluster's only initial member admits itself, because there is no peer to record its disk.

@@ -7,6 +7,7 @@ import type { CatchUp } from './catch-up.js';
 import type { Context } from './context.js';
 import type { Election } from './election.js';
 import type { Follower } from './follower.js';
+import { checkForFork } from './forks.js';
 import type { Founding } from './instances/founding.js';
 import { isSettled } from './model.js';
 import type { Presence } from './instances/presence.js';
@@ -95,6 +96,7 @@ export class Inbox {
     const { identity, log } = this.#context;
     const { catchUp, review } = this.#parts;
     const { head } = log;
+    if (identity.isKnownDisk(from, message.sender)) checkForFork(log, from, message);
     this.#hear(from, message.sender);
     if (log.head !== head) {
       review();

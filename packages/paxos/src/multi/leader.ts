@@ -130,6 +130,8 @@ export class Leader {
   acknowledged(from: NodeId, message: Message<'ack'>): void {
     const { ballot, round: heartbeat, delayMs } = message;
     if (!sameBallot(ballot, this.ballot) || heartbeat < (this.#followers.get(from)?.heartbeat ?? 0)) return;
+    // Such an answer would confirm reads that have not even arrived yet.
+    invariant(heartbeat <= this.#lastHeartbeat, () => `${from} answers only heartbeats that this leader has sent`);
     this.#progress.acknowledged(from, message);
     this.#followers.set(from, { at: this.#context.now, heartbeat, delayMs });
     this.#resendIfLost(from, message);

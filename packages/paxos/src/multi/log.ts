@@ -124,6 +124,8 @@ export class Log {
    * bootstrapped.
    */
   skipTo(head: Head): void {
+    invariant(head.index >= this.head.index, 'a snapshot includes every command of the log that it replaces');
+    invariant(head.config.height >= this.head.config.height, 'a snapshot brings back no earlier membership');
     this.head = head;
     this.accepted = undefined;
     this.mostVoters.see(head.config.members);
@@ -178,11 +180,13 @@ export class Log {
   }
 
   #store(block: Block): void {
-    const { height, ballot } = this.head;
+    const { height, ballot, index, time } = this.head;
     invariant(
       block.height === height + 1 && sameBallot(block.previous, ballot),
       () => `block ${block.height} continues the log, which ends at ${height}`,
     );
+    invariant(block.index === index, () => `block ${block.height} follows ${index} commands, not ${block.index}`);
+    invariant(block.time >= time, () => `block ${block.height} is not dated before the block below it`);
     this.#context.effects.put(multiKeys.block(block.height), { type: 'block', block });
   }
 }

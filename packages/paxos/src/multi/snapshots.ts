@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { Time } from '@synod/kernel';
+import { invariant, type Time } from '@synod/kernel';
 import type { Log } from './log.js';
 import type { Head, Manifest } from './model.js';
 import { blockGarbage, multiKeys, type Garbage, type MultiRecord } from './records.js';
@@ -147,7 +147,9 @@ export class Snapshots {
 
   #delete(snapshot: number, at: number): void {
     const { effects, log } = this.#context;
+    invariant(snapshot !== this.current?.id, 'the current snapshot is never deleted');
     if (snapshot !== blockGarbage) return effects.put(multiKeys.chunk(snapshot, at), undefined);
+    invariant(at <= (this.current?.head.height ?? 0), () => `block ${at} is deleted only if a snapshot includes it`);
     effects.put(multiKeys.block(at), undefined);
     if (log.note(at) !== undefined) log.setNote(at, undefined);
   }

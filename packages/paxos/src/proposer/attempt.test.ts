@@ -63,6 +63,11 @@ const committed =
     of[owner] ?? 0;
 
 describe('the value rule, P2c', () => {
+  test('stops the server if two promises carry different blocks under one ballot', () => {
+    const promises = { S2: accepted(2, 'S2', block('a')), S3: accepted(2, 'S2', block('b')) };
+    expect(() => attempt(promises).valueToPropose(committed())).toThrow('two blocks under ballot (2, S2)');
+  });
+
   test('proposes the accepted block of the highest ballot, unchanged, and no log beside it', () => {
     const a = block('a');
     const b = block('b');

@@ -1,6 +1,6 @@
 import { invariant, Quorum, quorumSize, type NodeId, type Time } from '@synod/kernel';
 import { transferMs } from '@synod/kernel/internal/transfer-time';
-import { compareBallots, sameBallot, type Ballot } from '../ballot.js';
+import { compareBallots, sameBallot, showBallot, type Ballot } from '../ballot.js';
 import { makeBlock, sizeOfEntries, type Block, type Change, type Entry, type ValueCodec } from '../block.js';
 import type { Chain } from '../log/chain.js';
 import { blockTime } from './block-time.js';
@@ -157,6 +157,13 @@ export class Attempt<T> {
   valueToPropose(committedSequence: (owner: NodeId) => number, change?: Change): ValueToPropose<T> | undefined {
     let highest: { readonly ballot: Ballot; readonly block: Block<T> } | undefined;
     for (const { accepted } of this.promises.values()) {
+      // If the highest ballot had two blocks, the order of the promises would decide which of them is proposed.
+      if (accepted && highest && sameBallot(accepted.ballot, highest.ballot)) {
+        invariant(
+          accepted.block.hash === highest.block.hash,
+          () => `two blocks under ballot ${showBallot(accepted.ballot)}`,
+        );
+      }
       if (accepted && (!highest || compareBallots(accepted.ballot, highest.ballot) > 0)) highest = accepted;
     }
     if (highest) return { kind: 'accepted', block: highest.block };

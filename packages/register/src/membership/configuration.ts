@@ -111,6 +111,7 @@ export class Configuration {
 
   setLayout(layout: Layout, isInHistory: boolean): void {
     invariant(stageOf(layout) >= stageOf(this.layout), 'a node never returns to an earlier layout');
+    invariant(isInHistory || !this.isInHistory, 'a disk never loses its cluster id');
     [this.layout, this.isInHistory] = [layout, isInHistory];
     this.#mark = configIdOf(this.#latest.values(), stageOf(layout));
   }
