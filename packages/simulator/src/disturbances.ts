@@ -26,6 +26,8 @@ export class Disturbances {
   readonly #cuts = new Map<string, Time>();
   /** When the network last stopped losing or delaying messages. Duplication and reordering are no cause to fail. */
   #badWeather: Time = Number.NEGATIVE_INFINITY;
+  /** When the last message arrives that a slow link has delayed. */
+  #congestion: Time = Number.NEGATIVE_INFINITY;
 
   /** Takes an event of the simulation. */
   see({ time, kind, node, peer, what }: TraceEvent): void {
@@ -53,6 +55,11 @@ export class Disturbances {
     }
   }
 
+  /** Records that a slow link delays messages until this time. Any call may depend on that link. */
+  congested(until: Time): void {
+    this.#congestion = Math.max(this.#congestion, until);
+  }
+
   /** Whether a process of the node has ended since. */
   hasStopped(node: NodeId, since: Time): boolean {
     return (this.#stops.get(node) ?? Number.NEGATIVE_INFINITY) >= since;
@@ -70,7 +77,7 @@ export class Disturbances {
     if (!this.isSteady(a, since) || !this.isSteady(b, since)) return false;
     if (a === b) return true;
     const wasCut = [`${a} ${b}`, `${b} ${a}`].some((direction) => (this.#cuts.get(direction) ?? -Infinity) >= since);
-    return !wasCut && this.#badWeather < since;
+    return !wasCut && this.#badWeather < since && this.#congestion < since;
   }
 
   /** Whether `node` has been connected ever since to enough of `able` to make a majority of a group of this size. */

@@ -11,6 +11,7 @@ import {
 import type { Process } from './process.js';
 import { drawFrom, type Range } from './random.js';
 import type { Recorder } from './recorder.js';
+import type { SlowLinks } from './slow-links.js';
 import type { Scheduled, Timeline } from './timeline.js';
 
 /** The behaviour of the simulated network. */
@@ -25,6 +26,8 @@ export interface NetworkConditions {
   readonly reordering: number;
   /** How long both ends take to notice that a connection went down or came up. */
   readonly detectionMs: Range;
+  /** @internal The bandwidth of each direction, for a system that has `SlowLinks`. Default: unlimited. */
+  readonly bytesPerMs?: number;
 }
 
 export const defaultNetwork: NetworkConditions = {
@@ -142,6 +145,7 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
   readonly #carried = new Map<Flight<M>, Carried<M>>();
   conditions: NetworkConditions;
   wiretap: Wiretap<M> | undefined;
+  slowLinks: SlowLinks<M> | undefined;
 
   constructor(
     nodes: readonly NodeId[],
@@ -259,7 +263,10 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
     const direction = this.#direction(from, to);
     if (direction.cut === cut) return;
     direction.cut = cut;
-    if (cut) direction.breaks++;
+    if (cut) {
+      direction.breaks++;
+      this.slowLinks?.cut(from, to);
+    }
     this.#recorder.incident(cut ? 'cut' : 'mend', from, to);
     this.#review(from, to);
   }
@@ -284,14 +291,17 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
   }
 
   #carry(from: NodeId, to: NodeId, message: M, direction: Direction, sender: Sender): void {
-    direction.busyUntil = Math.max(direction.busyUntil, this.#timeline.now) + this.#transitMs(message);
+    const transitMs = this.slowLinks?.transitMs(message) ?? this.#transitMs(message);
+    direction.busyUntil = Math.max(direction.busyUntil, this.#timeline.now) + transitMs;
     let arrival = direction.busyUntil + drawFrom(this.#random, this.conditions.delayMs);
     arrival += this.#topology?.distanceMs(from, to) ?? 0;
     if (this.#random() >= this.conditions.reordering) {
       arrival = Math.max(arrival, direction.lastArrival);
       direction.lastArrival = arrival;
     }
-    this.#launch({ from, to, message, arrival }, sender);
+    const flight = { from, to, message, arrival };
+    this.#launch(flight, sender);
+    this.slowLinks?.carried(flight, direction.busyUntil);
   }
 
   #launch(flight: Carried<M>['flight'], sender: Sender, original?: Flight<M>): void {

@@ -20,6 +20,7 @@ import { SimulatedNode } from './node.js';
 import type { Process } from './process.js';
 import { seededRandom } from './random.js';
 import { Recorder, type Counts } from './recorder.js';
+import type { SlowLinks } from './slow-links.js';
 import { Timeline } from './timeline.js';
 import type { Trace } from './trace.js';
 import { Violation } from './violation.js';
@@ -44,6 +45,8 @@ export interface SimulationOptions<P extends Protocol> {
    * return bytes / 12,500.
    */
   readonly transitMs?: (message: P['message']) => Time;
+  /** @internal Limits the bandwidth, in place of `transitMs`. */
+  readonly slowLinks?: SlowLinks<P['message']> | undefined;
   /** @internal Decides which nodes link. */
   readonly topology?: Topology | undefined;
   /** @internal */
@@ -141,6 +144,7 @@ export class Simulation<P extends Protocol> {
       options.topology,
     );
     this.#network.wiretap = options.wiretap;
+    this.#network.slowLinks = options.slowLinks;
     const create = (id: NodeId): SimulatedNode<P> => {
       const conditions = { ...defaultDisk, ...options.disk };
       const disk = new SimulatedDisk(id, this.#timeline, this.random(`disk ${id}`), conditions, options.earlierStarts);

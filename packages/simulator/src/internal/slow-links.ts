@@ -1,0 +1,1 @@
+export { SlowLinks, withSlowLinks, type DrawLarge, type Payload } from '../slow-links.js';

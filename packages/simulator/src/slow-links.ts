@@ -1,0 +1,206 @@
+// Links with a limited bandwidth. A link delivers in order, so a large message delays every heartbeat and answer behind
+// it, and a timer that resends it too early makes that worse.
+//
+// A schedule with such links begins with a *calm period*, in which clients write large values and nothing else goes
+// wrong. From 8 Mbit/s on, no election may occur in that period, and no payload may be sent twice. Slower links, and
+// the faults after the calm period, must only leave the system able to make progress.
+import type { NodeId, Random, Time } from '@synod/kernel';
+import type { Timed } from './fault.js';
+import type { Flight } from './network.js';
+import { drawIndex, seededRandom } from './random.js';
+import type { Schedule } from './schedule.js';
+import type { PlanOptions } from './system.js';
+
+const bytesPerMsOfOneMbit = 125;
+/** The slowest link on which the calm period is checked. */
+const checkedBytesPerMs = 8 * bytesPerMsOfOneMbit;
+const calmMs = 20_000;
+/** The share of seeds that have slow links. */
+const shareOfSeeds = 1 / 6;
+// An item that is listed twice is drawn twice as often.
+const bandwidthsMbit = [1, 1, 2, 4, 8, 8, 8, 10, 20, 50];
+const valueSizes = [100_000, 300_000, 900_000, 900_000, 1_000_000];
+/** The size of a message without its payloads. */
+const headerBytes = 100;
+/** A real link splits a long message into parts of this size, and the receiver notices only whole parts. */
+const partBytes = 256 << 10;
+/** A smaller payload may be sent twice, because that costs little. */
+const largeBytes = 64 << 10;
+/** A link is congested while a message waits for it, and occupies it, for longer than this. */
+const congestionMs = 200;
+
+/** Some data in a message. Two payloads have the same name if the second is a needless copy of the first. */
+export interface Payload {
+  readonly name: string;
+  readonly bytes: number;
+}
+
+/** What a system knows about its own messages. */
+export interface Traffic<M> {
+  payloadsOf(message: M): readonly Payload[];
+  /** Whether the message shows that a server tries to replace the leader. */
+  isElection?(message: M): boolean;
+  /** Reports that messages are delayed until this time, which may make a call fail. */
+  onCongested?(until: Time): void;
+}
+
+/** The part of a simulation that its slow links use. */
+interface Host {
+  readonly now: Time;
+  violation(problem: string): unknown;
+}
+
+/** A message that is long enough to arrive in parts. */
+interface Transfer {
+  readonly flight: Flight;
+  readonly bytes: number;
+}
+
+/** Gives the messages of one run their transit times, reports the partial ones, and checks the calm period. */
+export class SlowLinks<M> {
+  readonly #bytesPerMs: number;
+  readonly #traffic: Traffic<M>;
+  readonly #checkedMs: number;
+  /** The long messages of each direction, in the order of sending. */
+  readonly #transfers = new Map<string, Transfer[]>();
+  /** The large payloads that were sent in the calm period, each with its direction. */
+  readonly #sent = new Set<string>();
+  #host: Host | undefined;
+  #checkedUntil: Time = -Infinity;
+
+  /** Returns undefined if the schedule does not limit the bandwidth. */
+  static of<M>(
+    { network, faults }: Pick<Schedule, 'network' | 'faults'>,
+    traffic: Traffic<M>,
+  ): SlowLinks<M> | undefined {
+    const { bytesPerMs } = network;
+    if (bytesPerMs === undefined) return undefined;
+    // A schedule that was edited may have a fault within the usual calm period.
+    const checkedMs = bytesPerMs >= checkedBytesPerMs ? Math.min(calmMs, faults[0]?.at ?? calmMs) : 0;
+    return new SlowLinks(bytesPerMs, traffic, checkedMs);
+  }
+
+  constructor(bytesPerMs: number, traffic: Traffic<M>, checkedMs: number) {
+    this.#bytesPerMs = bytesPerMs;
+    this.#traffic = traffic;
+    this.#checkedMs = checkedMs;
+  }
+
+  /** Begins the calm period. Call this once the system is ready, which is when the times of a schedule begin. */
+  begin(host: Host): void {
+    this.#host = host;
+    this.#checkedUntil = host.now + this.#checkedMs;
+  }
+
+  /** Whether the run is in a calm period that is checked. */
+  get isCalm(): boolean {
+    return this.#host !== undefined && this.#host.now < this.#checkedUntil;
+  }
+
+  /** How long a message occupies its link. */
+  transitMs(message: M): Time {
+    return this.#bytesOf(message) / this.#bytesPerMs;
+  }
+
+  /** Called by the network for each message that it carries. The message occupies its link until `busyUntil`. */
+  carried(flight: Flight<M>, busyUntil: Time): void {
+    const host = this.#host;
+    if (!host) return;
+    const bytes = this.#bytesOf(flight.message);
+    if (bytes > partBytes) this.#transfersOf(flight.from, flight.to).push({ flight, bytes });
+    if (busyUntil - host.now > congestionMs) this.#traffic.onCongested?.(flight.arrival);
+    if (this.isCalm) this.#check(flight, host);
+  }
+
+  /** The bytes that `to` has received of an incomplete message from `from`, or 0 if there is none. */
+  partialBytes(from: NodeId, to: NodeId): number {
+    const now = this.#host?.now ?? 0;
+    const transfers = this.#transfersOf(from, to);
+    while (transfers.length > 0 && transfers[0]!.flight.arrival <= now) transfers.shift();
+    const next = transfers[0];
+    if (!next) return 0;
+    const arrivedBytes = next.bytes - (next.flight.arrival - now) * this.#bytesPerMs;
+    return Math.max(0, Math.floor(arrivedBytes / partBytes)) * partBytes;
+  }
+
+  /** Called by the network when a direction is cut. No further part of the messages on it arrives. */
+  cut(from: NodeId, to: NodeId): void {
+    this.#transfers.delete(`${from} ${to}`);
+  }
+
+  #check({ from, to, message }: Flight<M>, host: Host): void {
+    if (this.#traffic.isElection?.(message))
+      host.violation(`${from} calls an election, although no fault has occurred`);
+    for (const { name, bytes } of this.#traffic.payloadsOf(message)) {
+      if (bytes < largeBytes) continue;
+      const key = `${from} ${to} ${name}`;
+      if (this.#sent.has(key)) host.violation(`${from} sends ${name} to ${to} again, although nothing was lost`);
+      this.#sent.add(key);
+    }
+  }
+
+  #bytesOf(message: M): number {
+    return this.#traffic.payloadsOf(message).reduce((sum, { bytes }) => sum + bytes, headerBytes);
+  }
+
+  #transfersOf(from: NodeId, to: NodeId): Transfer[] {
+    const direction = `${from} ${to}`;
+    const transfers = this.#transfers.get(direction) ?? [];
+    this.#transfers.set(direction, transfers);
+    return transfers;
+  }
+}
+
+/** A large value that a client writes. `number` is unique within a schedule. */
+interface LargeWrite {
+  readonly at: Time;
+  readonly number: number;
+  readonly bytes: number;
+}
+
+/** Returns the operations that make one large write. */
+export type DrawLarge<O> = (write: LargeWrite, random: Random) => Timed<O>[];
+
+/**
+ * Gives some seeds slow links. Their schedule is put off by the calm period, and gets two bursts of large writes in that
+ * period, and one just before a fault. A plan with chosen faults is left as it is.
+ */
+export function withSlowLinks<O>(schedule: Schedule<O>, options: PlanOptions, operationsOf: DrawLarge<O>): Schedule<O> {
+  const random = seededRandom(schedule.seed, 'slow links');
+  if (options.faults || random() >= shareOfSeeds) return schedule;
+  const bytesPerMs = bandwidthsMbit[drawIndex(random, bandwidthsMbit.length)]! * bytesPerMsOfOneMbit;
+  const faults = schedule.faults.map(afterCalm);
+  const faultAt = faults[drawIndex(random, faults.length)]?.at ?? calmMs;
+  const moments = [random() * 4_000, random() * 8_000, faultAt - random() * 1_000];
+  const writes = drawWrites(random, moments, bytesPerMs);
+  const large = writes.flatMap((write) => operationsOf(write, random));
+  return {
+    ...schedule,
+    network: { ...schedule.network, bytesPerMs },
+    forMs: calmMs + schedule.forMs,
+    faults,
+    operations: [...large, ...schedule.operations.map(afterCalm)].sort((a, b) => a.at - b.at),
+  };
+}
+
+function afterCalm<T>(item: Timed<T>): Timed<T> {
+  return { ...item, at: calmMs + item.at };
+}
+
+/**
+ * Draws a burst of writes for each moment. A burst has at least one write, and fills a link for up to about five
+ * seconds, so that a server which has missed them all can catch up in bounded time.
+ */
+function drawWrites(random: Random, moments: readonly Time[], bytesPerMs: number): LargeWrite[] {
+  const mostBytes = Math.min(5_000 * bytesPerMs, 7_000_000);
+  const writes: LargeWrite[] = [];
+  for (const at of moments) {
+    let left = mostBytes * random();
+    do {
+      const bytes = valueSizes[drawIndex(random, valueSizes.length)]!;
+      writes.push({ at, number: writes.length + 1, bytes });
+      left -= bytes;
+    } while (left > 0);
+  }
+  return writes;
+}
