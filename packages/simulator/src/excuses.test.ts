@@ -9,23 +9,44 @@ function systemWith(ceiling: Ceiling): System {
   return { ...counterSystem(), ceilings: { 'a clock jumped': ceiling } };
 }
 
-/** 100 seeds with 1,000 operations, of which 150 were held and 50 released. */
-function coverageWith(excuses: number): Coverage {
-  const coverage = { ...noCoverage(), seeds: 100, operations: 1000, answers: { held: 150, released: 50 } };
+/** Each seed has 100 operations, of which three were held and one released. */
+function coverageWith(excuses: number, seeds = 100): Coverage {
+  const coverage = { ...noCoverage(), seeds, operations: 100 * seeds, answers: { held: 3 * seeds, released: seeds } };
   for (let count = 0; count < excuses; count++) countExcuse(coverage.answers, 'a clock jumped');
   return coverage;
 }
 
-test.each<[Ceiling['per'], number]>([
-  ['seed', 10],
-  ['operation', 100],
-  [['held', 'released'], 20],
-])('a ceiling of a tenth per %s allows %i excuses, and no more', (per, allowed) => {
-  const system = systemWith({ atMost: 0.1, per });
-  expect(overusedExcuses(coverageWith(allowed), system)).toEqual([]);
-  expect(overusedExcuses(coverageWith(allowed + 1), system)).toEqual([
+function expectLimit(ceiling: Ceiling, seeds: number, allowed: number): void {
+  const system = systemWith(ceiling);
+  expect(overusedExcuses(coverageWith(allowed, seeds), system)).toEqual([]);
+  expect(overusedExcuses(coverageWith(allowed + 1, seeds), system)).toEqual([
     `"a clock jumped" ${allowed + 1} times, of at most ${allowed}`,
   ]);
+}
+
+test.each<[Ceiling['per'], number]>([
+  ['seed', 100],
+  ['operation', 10_000],
+  [['held', 'released'], 400],
+])('in 1,000 seeds, a ceiling of a tenth per %s allows %i excuses, and no more', (per, allowed) => {
+  expectLimit({ atMost: 0.1, per }, 1000, allowed);
+});
+
+test.each([
+  [150, 8],
+  [300, 13],
+  [900, 20],
+  [5000, 100],
+])('the margin for chance ends in a long range: %i seeds may use a rare excuse %i times', (seeds, allowed) => {
+  expectLimit({ atMost: 0.02, per: 'seed' }, seeds, allowed);
+});
+
+test('the margin for a frequent excuse depends on the number of seeds, not of operations', () => {
+  expectLimit({ atMost: 0.1, per: 'operation' }, 100, 1300);
+});
+
+test('a short range gets no margin if it lacks the answers that its ceiling counts', () => {
+  expectLimit({ atMost: 0.1, per: ['expired'] }, 100, 0);
 });
 
 test('a ceiling does not apply to few seeds, or to chosen faults', () => {

@@ -9,6 +9,9 @@ const prefix = 'excused: ';
 /** In fewer seeds, chance decides the ratios. */
 const seedsToJudge = 100;
 
+/** From this many seeds on, a ceiling applies without a margin for chance. */
+const seedsWithoutMargin = 1000;
+
 /** Counts one use of an excuse. `reason` is its key in `System.ceilings`. */
 export function countExcuse(answers: Partial<Record<string, number>>, reason: string): void {
   const name = prefix + reason;
@@ -28,10 +31,25 @@ export function overusedExcuses(coverage: Coverage, system: System, options: Pla
       complaints.push(`"${reason}" has no ceiling`);
       continue;
     }
-    const allowed = Math.floor(ceiling.atMost * baseOf(ceiling, coverage));
+    const allowed = allowedBy(ceiling, coverage);
     if (appliesCeilings && count > allowed) complaints.push(`"${reason}" ${count} times, of at most ${allowed}`);
   }
   return complaints;
+}
+
+/**
+ * How many excuses a ceiling allows. A short range gets a margin of three standard deviations, but never more excuses
+ * than `seedsWithoutMargin` seeds would get.
+ */
+function allowedBy(ceiling: Ceiling, coverage: Coverage): number {
+  const { seeds } = coverage;
+  const share = ceiling.atMost * baseOf(ceiling, coverage);
+  if (seeds >= seedsWithoutMargin || share === 0) return Math.floor(share);
+  // One fault can excuse many calls of its run, so a range has at most one independent event for each seed.
+  const independentEvents = Math.min(share, seeds);
+  const deviation = share / Math.sqrt(independentEvents);
+  const shareOfLongRange = (share * seedsWithoutMargin) / seeds;
+  return Math.floor(Math.min(share + 3 * deviation, shareOfLongRange));
 }
 
 function baseOf({ per }: Ceiling, { seeds, operations, answers }: Coverage): number {

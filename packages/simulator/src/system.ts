@@ -43,7 +43,7 @@ export interface System<O = unknown> {
 
 /** @internal How often a range of seeds may use one excuse. */
 export interface Ceiling {
-  /** The greatest ratio of its count to that of `per`. */
+  /** The greatest ratio of its count to that of `per`, in a long range. A short range gets a margin for chance. */
   readonly atMost: number;
   /** The seeds, the operations, or the sum of these answers. */
   readonly per: 'seed' | 'operation' | readonly string[];
