@@ -6,7 +6,8 @@ const atomicity = 'src/atomicity.test.ts';
 const confirmed = 'src/confirmed.test.ts';
 const votes = 'src/coordinator/quorum-read-votes.test.ts';
 const diskPaths = 'src/disk-paths.slow.test.ts';
-const diskSearch = 'src/disk-search.disks.test.ts';
+const diskSearch = 'src/disk-search.slow.test.ts';
+const longDiskSearch = 'src/disk-search.disks.test.ts';
 const earlierRecovery = 'src/earlier-recovery.test.ts';
 const groups = 'src/layout/groups.test.ts';
 const layouts = 'src/layout/layouts.slow.test.ts';
@@ -28,6 +29,7 @@ function alsoKilledBy(name, suffix, killedBy) {
 }
 
 const bySearch = (name, test) => alsoKilledBy(name, 'in the search', { file: diskSearch, test });
+const byLongSearch = (name, test) => alsoKilledBy(name, 'in the search', { file: longDiskSearch, test });
 const byChance = (name, test) => alsoKilledBy(name, 'among others', { file: simulation, test });
 
 const directed = [
@@ -1085,12 +1087,12 @@ const directed = [
 
 export const mutants = [
   ...directed,
-  bySearch('a layout that is relayed before the replacements are merged', 'a layout that is relayed'),
+  byLongSearch('a layout that is relayed before the replacements are merged', 'a layout that is relayed'),
   bySearch('a replacement without peers that ends at once', 'loses its keys and gets them again'),
   bySearch('a layout that a majority of the nodes chooses', 'a power cut after a vote'),
   bySearch('a new disk that takes the cluster id of any sender', 'two groups, of which one gains a node'),
   bySearch('a new disk that supersedes the lost one before it can recover', 'two nodes with further empty disks'),
-  bySearch('a missing node that is admitted by a first meeting', 'a missing node, and two replacements'),
+  byLongSearch('a missing node that is admitted by a first meeting', 'a missing node, and two replacements'),
   bySearch('an id from the disks of the peers alone', 'with the sets AB/BC/CD'),
   byChance('an id from the disks of the peers alone', 'starts in stages'),
   byChance('a deletion that is always refused', '3 nodes'),

@@ -37,7 +37,7 @@ export const mutants = [
     file: '../paxos/src/multi/identity.ts',
     find: 'if (this.#confirmedBy.size >= quorumSize(otherFounders)) this.#admit(0);',
     replace: 'if (this.#confirmedBy.size >= otherFounders / 2) this.#admit(0);',
-    killedBy: { file: 'test/disk-search.disks.test.ts', test: 'a replacement beside empty disks' },
+    killedBy: { file: 'test/disk-search.slow.test.ts', test: 'a replacement beside empty disks' },
   },
   {
     name: 'an instance that joins any member that dials it',

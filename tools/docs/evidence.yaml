@@ -1,5 +1,6 @@
 # The tests behind each item of docs/reference/guarantees.md, in its order, and behind its list of faults.
-# `name` is a part of the test's name. documents.test.mjs checks that both files agree, and that every test exists.
+# `name` is a part of the test's name. documents.test.mjs checks that both files agree, that every test exists, and
+# that .ci/run runs a test of each guarantee.
 - faults: 'Simulated registers run under every simulator fault except `lost-write`.'
   tests:
     - file: packages/register/src/simulation.slow.test.ts
@@ -260,9 +261,9 @@
       name: 'answers nothing before it recovered from all others'
 - guarantee: 'Node replacement.'
   tests:
-    - file: apps/register-server/e2e/replace-under-load.processes.test.ts
+    - file: apps/register-server/e2e/replace-under-load.test.ts
       name: 'a dead node is replaced and each other one restarted'
-    - file: apps/register-server/e2e/replace-under-load.processes.test.ts
+    - file: apps/register-server/e2e/replace-under-load.test.ts
       name: 'nodes are replaced one after another until none of the first disks is left'
     - file: apps/register-server/e2e/replace.processes.test.ts
       name: 'a dead node is replaced, also when all start again with the old cluster.yaml'
@@ -332,7 +333,7 @@
       name: 'its period becomes final with a later block'
 - guarantee: 'Empty ledger disks.'
   tests:
-    - file: apps/paxos-server/e2e/process.processes.test.ts
+    - file: apps/paxos-server/e2e/empty-disk.test.ts
       name: 'a server whose disk is empty though its peers know it refuses to take part'
 - guarantee: 'Server replacement.'
   tests:
@@ -378,9 +379,9 @@
       name: 'is damage, at every open'
 - guarantee: 'One owner.'
   tests:
-    - file: apps/paxos-server/e2e/store-configuration.processes.test.ts
+    - file: apps/paxos-server/e2e/store-configuration.test.ts
       name: 'a store that was made with other servers is refused'
-    - file: apps/paxos-server/e2e/store-configuration.processes.test.ts
+    - file: apps/paxos-server/e2e/store-configuration.test.ts
       name: 'a store that another process has open is refused'
 - guarantee: 'Old copies.'
   tests:
@@ -436,25 +437,25 @@
       name: 'keep status and membership from %s'
 - guarantee: 'Complete backups.'
   tests:
-    - file: apps/cli/e2e/backup.processes.test.ts
+    - file: apps/cli/e2e/backup.test.ts
       name: 'a restored ledger has every transfer once'
-    - file: apps/cli/e2e/backup.processes.test.ts
+    - file: apps/cli/e2e/backup.test.ts
       name: 'restored registers have every write'
-    - file: apps/cli/e2e/backup.processes.test.ts
+    - file: apps/cli/e2e/backup.test.ts
       name: 'has every command and id'
     - file: apps/kv-server/e2e/operating.processes.test.ts
       name: 'a backup restores keys, history and leases'
 - guarantee: 'Damaged backups.'
   tests:
-    - file: apps/cli/e2e/backup.processes.test.ts
+    - file: apps/cli/e2e/backup.test.ts
       name: 'a damaged file is refused'
     - file: apps/cli/e2e/output-files.processes.test.ts
       name: 'during a backup leaves only the old one'
 - guarantee: 'Tokens after a restore.'
   tests:
-    - file: apps/cli/src/backup/kv-backup.processes.test.ts
+    - file: apps/cli/src/backup/kv-backup.slow.test.ts
       name: 'keeps keys and leases, raises tokens and ends older watches'
-    - file: apps/cli/src/backup/kv-backup.processes.test.ts
+    - file: apps/cli/src/backup/kv-backup.slow.test.ts
       name: 'refuse a server with another bump'
 - guarantee: 'Bounded load.'
   tests:

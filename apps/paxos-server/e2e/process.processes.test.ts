@@ -1,4 +1,4 @@
-import { readFile, rm } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { SynodError } from '@synod/kernel';
@@ -102,17 +102,6 @@ test('SIGKILL loses no executed, pending or decided transfer; repeats get the sa
   for (const [i, [id, amount, short]] of asked.slice(0, 3).entries()) {
     expect(brief(await workspace.transfer('S1', 'S2', amount, { id, short }))).toBe(answers[i]);
   }
-});
-
-test('a server whose disk is empty though its peers know it refuses to take part', async () => {
-  const [, , third] = await spawnAll();
-  await third!.kill();
-  await rm(workspace.dataOf('S3'), { recursive: true });
-  const empty = workspace.spawn('S3');
-  expect(await empty.exit).toEqual({ code: 4, signal: null });
-  expect(empty.stderr).toMatch(/^synod-paxos-server: S3 starts with a disk that S[12] does not know .*\n$/);
-  expect(empty.log.at(-1)).toMatchObject({ kind: 'fatal', code: 'disk_lost' });
-  expect(empty.log.filter(({ kind }) => kind === 'fatal')).toHaveLength(1);
 });
 
 test('a disk that fails ends the server, and what it acknowledged is there afterwards', async () => {

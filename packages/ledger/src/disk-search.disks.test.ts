@@ -7,7 +7,6 @@ const longestMs = 1_800_000;
 const three = ['A', 'B', 'C'];
 
 const searches: [string, Bound][] = [
-  ['a replacement beside empty disks', { founders: three, disks: { A: ['empty', 'replacement'], B: ['empty'] } }],
   ['two replacements', { founders: three, disks: { A: ['replacement'], B: ['replacement'] } }],
   [
     'a power cut in the middle of a replacement',

@@ -28,7 +28,7 @@ function stored(run: RunningSystem, server: string, key: string) {
   return bytes && ledgerRecordCodec.decode(key, bytes);
 }
 
-test('no history loses a word or mixes with another, whatever the operator starts (large)', () => {
+test('no history loses a word or mixes with another, whatever the operator starts', () => {
   simulate(ledgerLifecycle, { from: 1, to: 10, complete: false });
 }, 60_000);
 

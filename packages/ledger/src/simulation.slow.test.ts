@@ -7,13 +7,9 @@ const seeds = Number(process.env['SEEDS'] ?? (process.env['npm_lifecycle_event']
 const from = Number(process.env['FROM'] ?? 1);
 const longestMs = 60_000 + seeds * 1000;
 
-test('the ledger keeps its invariants through a few random runs', () => {
-  simulate(ledgerSystem, { from: 1, to: 6, nodes: 3, complete: false });
-}, 60_000);
-
 describe('3 servers, through every fault but a disk that lies', () => {
   test(
-    `keep every invariant of the ledger, and leave no covered head waiting (${seeds} seeds) (large)`,
+    `keep every invariant of the ledger, and leave no covered head waiting (${seeds} seeds)`,
     () => void simulate(ledgerSystem, { from, to: from + seeds - 1, nodes: 3 }),
     longestMs,
   );

@@ -40,7 +40,7 @@ describe('on small histories of any kind', () => {
   test.each([
     ['unique writes', true, 6000],
     ['repeated writes', false, 4000],
-  ])('%s: zones, search and brute force agree (large)', (_, uniqueWrites, numRuns) => {
+  ])('%s: zones, search and brute force agree', (_, uniqueWrites, numRuns) => {
     let violated = 0;
     fc.assert(
       fc.property(arbitrary({ uniqueWrites, maxLength: 6 }), (operations) => {

@@ -28,7 +28,7 @@ describe.each([
     smallUpdates(['read', 'write', 'cas', 'append', 'append'], ['a', 'b', 'ab', 'aa', '']),
   ],
 ])('small random histories with %s', (_, histories) => {
-  test('the verdict is that of brute force, and a counterexample holds the reads that prove it (large)', () => {
+  test('the verdict is that of brute force, and a counterexample holds the reads that prove it', () => {
     let violated = 0;
     fc.assert(
       fc.property(histories, (operations) => {

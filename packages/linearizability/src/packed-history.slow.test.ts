@@ -20,7 +20,7 @@ function read(operations: readonly Operation[]): PackedHistory {
   return reader.endPacked();
 }
 
-test('keys that hold the same values are each decided as if it were alone (large)', () => {
+test('keys that hold the same values are each decided as if it were alone', () => {
   const one = arbitrary({ uniqueWrites: true, maxLength: 4 });
   const property = fc.property(fc.array(one, { minLength: 2, maxLength: 4 }), (registers) => {
     const alone = registers.map((operations) => checkHistory(operations).verdict);

@@ -3,7 +3,7 @@ import { describe, expect, test } from '@jest/globals';
 import { DiskSearch, type Bound } from '@synod/simulator/internal/testing/disk-search';
 import { fileOf } from '../test/disk-search/files.js';
 import type { Starts } from '../test/disk-search/register-servers.js';
-import { bootstrapSubject, registerSubject } from '../test/disk-search/register-subject.js';
+import { registerSubject } from '../test/disk-search/register-subject.js';
 
 type Search = Omit<Bound, 'founders'> & Starts;
 
@@ -13,7 +13,6 @@ const twoLost = { 'two nodes have no filled disk': 0.05 };
 const afterMoveWithoutD = { changes: ['ACD'], after: ['A0 B0 C0 apply ACD'], retired: ['B'], ceilings: twoLost };
 
 const searches: [string, Search][] = [
-  ['two nodes with further empty disks', { disks: { A: ['empty', 'empty'], B: ['empty'] } }],
   ['a power cut in the middle of a recovery', { disks: { A: ['empty'], B: ['empty'] }, cuts: 1, ceilings: twoLost }],
   [
     'a replacement beside empty disks',
@@ -91,31 +90,11 @@ const searchesOfShapes: [string, Search & { readonly firstFile: string }][] = [
     },
   ],
   [
-    'a replacement whose node loses its keys and gets them again',
-    {
-      firstFile: 'ABC',
-      disks: { A: ['replacement'], D: ['empty'] },
-      changes: ['BD,AC', 'ABD,C'],
-      after: ['A1 C0 replace A', 'A0 B0 D0 apply BD,AC', 'B0 C0 without B-C'],
-      brokenLinks: 1,
-    },
-  ],
-  [
     'servers without keys that are a majority, and lose their disks',
     {
       firstFile: 'A,BC',
       disks: { B: ['empty'], C: ['empty'] },
       changes: ['AB,C losing A', 'AC,B'],
-      mayFoundAgain: ['B', 'C'],
-    },
-  ],
-  [
-    'a power cut after a vote of servers without keys',
-    {
-      firstFile: 'A,BC',
-      disks: { C: ['empty'] },
-      changes: ['AB,C losing A', 'AC,B'],
-      cuts: 1,
       mayFoundAgain: ['B', 'C'],
     },
   ],
@@ -127,10 +106,6 @@ const searchesOfShapes: [string, Search & { readonly firstFile: string }][] = [
       changes: ['A/BC/A losing A', 'A/BC/B'],
       mayFoundAgain: ['B', 'C'],
     },
-  ],
-  [
-    'two groups, of which one gains a node and loses a disk',
-    { firstFile: 'AB/C', disks: { A: ['empty'], D: ['empty'] }, changes: ['ABD/C'], ceilings: twoLost },
   ],
   [
     'a recovery and a replacement while a link fails',
@@ -145,19 +120,6 @@ describe('no sequence of starts on several replica sets loses a write, stops ser
       const founders = fileOf(firstFile).nodes.map(({ id }) => id);
       const report = new DiskSearch(registerSubject({ firstFile, fetches }), { founders, ...bound }).exhaust();
       process.stderr.write(`${name}: ${JSON.stringify(report)}\n`);
-      expect(report.written).toBeGreaterThan(1);
-    },
-    longestMs,
-  );
-});
-
-describe('no order of first starts gives a chain of replica sets two cluster ids, or keeps it from serving', () => {
-  test.each(['AB/BC/CD', 'BC/AB/CD'])(
-    'with the sets %s',
-    (firstFile) => {
-      const founders = fileOf(firstFile).nodes.map(({ id }) => id);
-      const report = new DiskSearch(bootstrapSubject(firstFile), { founders, disks: {}, beginsBlank: true }).exhaust();
-      process.stderr.write(`${firstFile}: ${JSON.stringify(report)}\n`);
       expect(report.written).toBeGreaterThan(1);
     },
     longestMs,

@@ -4,7 +4,7 @@ import { execute, simulate } from '@synod/simulator';
 import type { RegisterMessage } from './messages.js';
 import { registerLifecycle } from './simulation/index.js';
 
-test('no history loses a word or mixes with another, whatever the operator starts (large)', () => {
+test('no history loses a word or mixes with another, whatever the operator starts', () => {
   simulate(registerLifecycle, { from: 1, to: 10, complete: false });
 }, 60_000);
 

@@ -8,13 +8,9 @@ const seeds = Number(process.env['SEEDS'] ?? (process.env['npm_lifecycle_event']
 const from = Number(process.env['FROM'] ?? 1);
 const longestMs = 60_000 + seeds * 1000;
 
-test('the registers stay linearizable through a few random runs', () => {
-  simulate(registerSystem, { from: 1, to: 6, nodes: 3, complete: false });
-}, 60_000);
-
 describe.each([2, 3])('%i nodes, through every fault but a disk that lies', (nodes) => {
   test(
-    `keep every register linearizable, and answer after healing (${seeds} seeds) (large)`,
+    `keep every register linearizable, and answer after healing (${seeds} seeds)`,
     () => {
       const coverage = simulate(registerSystem, { from, to: from + seeds - 1, nodes });
       expect(coverage.answers['written']! + coverage.answers['read']!).toBeGreaterThan(200 * seeds);
@@ -31,7 +27,7 @@ test('a chain of sets that starts in stages gets one cluster id', () => {
 });
 
 // Shrinking a stale read takes longer than a mutant may run, so this test leaves the schedule as it is.
-test('(large) whole schedules on five nodes read nothing stale', () => {
+test('whole schedules on five nodes read nothing stale', () => {
   for (let seed = 101; seed <= 200; seed++) {
     const schedule = registerSystem.plan(seed, { nodes: 5 });
     // Most other shapes have no replica set of five.

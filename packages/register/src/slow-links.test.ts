@@ -121,7 +121,7 @@ test.each(['write', 'read'] as const)(
   },
 );
 
-test('a node that has missed many large values reads them all, by and by (large)', () => {
+test('a node that has missed many large values reads them all, by and by', () => {
   const simulation = start({ transitMs });
   simulation.crash('S3');
   const left = new Set(Array.from({ length: 40 }, (_, i) => `${i}`));

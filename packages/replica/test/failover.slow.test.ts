@@ -45,7 +45,7 @@ test.each<[string, (s: Scenario) => void]>([
   ['writes take 0.7 s', (s) => slowDisks(s, s.roles, 140)],
   ['writes take 1.5 s', (s) => slowDisks(s, s.roles, 300)],
   ['writes take 1.5 s on two of three disks', (s) => slowDisks(s, s.roles.slice(1), 300)],
-])('a leader lasts while %s, and failover is quick again afterwards (large)', (_, slowDown) => {
+])('a leader lasts while %s, and failover is quick again afterwards', (_, slowDown) => {
   const s = new Scenario(3, { quorumTimeoutMs: 60_000 });
   const [first, other] = s.roles;
   slowDown(s);

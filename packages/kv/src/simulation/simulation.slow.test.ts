@@ -92,14 +92,14 @@ test("(large) a refused lock waits a second for its release by its own clock, al
 }, 60_000);
 
 // It does not shrink a schedule that fails, so it notices a mutant within seconds.
-test('(large) no call of a random run fails, and no watch ends, without an injected fault', async () => {
+test('no call of a random run fails, and no watch ends, without an injected fault', async () => {
   for (let seed = 151; seed <= 160; seed++) {
     const { violation } = await Tape.of(kvSystem, withFewerClients(seed));
     expect(violation?.message).toBeUndefined();
   }
 }, 300_000);
 
-test('(large) every tick of a schedule is run or reported, through crashes, outages and wrong clocks', async () => {
+test('every tick of a schedule is run or reported, through crashes, outages and wrong clocks', async () => {
   for (let seed = 1; seed <= 10; seed++) {
     const plan = kvSystem.plan(seed);
     const operations = plan.operations.filter(isOfSchedule);
@@ -114,7 +114,7 @@ test('(large) two workers that pass a pause together drop the ticks before it on
   expect(violation?.message).toBeUndefined();
 }, 60_000);
 
-test('(large) every call counts at most once, and once if it is acknowledged', async () => {
+test('every call counts at most once, and once if it is acknowledged', async () => {
   for (let seed = 1; seed <= 20; seed++) {
     const plan = kvSystem.plan(seed);
     const operations = plan.operations.filter((operation) => isCount(operation) || 'forMs' in operation);

@@ -119,22 +119,19 @@ test.each([
     { success: [{ request: { $case: 'requestRange', value: { ...rangeOf(everyKey, {}), countOnly: true } } }] },
   ],
   ['compares', { compare: [{ ...everyKey, result: pb.Compare_CompareResult.GREATER }] }],
-] as const)(
-  'a transaction that %s all keys thousands of times is refused early, and writes nothing (large)',
-  (_, nested) => {
-    const machine = new TestMachine();
-    const keys = 5_000;
-    for (let i = 0; i < keys; i++) machine.run(put(`k${i}`, ''));
-    const { store } = machine.state;
-    const scan = { request: { $case: 'requestTxn', value: pb.TxnRequest.create(nested as never) } } as const;
-    const run = (times: number) => {
-      const success = [...txnOf({ then: [{ put: 'a', value: '' }] }).success, ...Array<pb.RequestOp>(times).fill(scan)];
-      return machine.run({ type: 'txn', request: { compare: [], success, failure: [] }, quotaBytes: Infinity });
-    };
-    expect([run(20_000), store.revision, store.scanned]).toEqual(['tooManyKeys', 1 + keys, 10_000_000 + keys]);
-    expect(run(3)).toHaveProperty('succeeded', true);
-  },
-);
+] as const)('a transaction that %s all keys thousands of times is refused early, and writes nothing', (_, nested) => {
+  const machine = new TestMachine();
+  const keys = 5_000;
+  for (let i = 0; i < keys; i++) machine.run(put(`k${i}`, ''));
+  const { store } = machine.state;
+  const scan = { request: { $case: 'requestTxn', value: pb.TxnRequest.create(nested as never) } } as const;
+  const run = (times: number) => {
+    const success = [...txnOf({ then: [{ put: 'a', value: '' }] }).success, ...Array<pb.RequestOp>(times).fill(scan)];
+    return machine.run({ type: 'txn', request: { compare: [], success, failure: [] }, quotaBytes: Infinity });
+  };
+  expect([run(20_000), store.revision, store.scanned]).toEqual(['tooManyKeys', 1 + keys, 10_000_000 + keys]);
+  expect(run(3)).toHaveProperty('succeeded', true);
+});
 
 test('at the quota only what grows the store is refused, and a delete with a compaction frees it', () => {
   const machine = new TestMachine();

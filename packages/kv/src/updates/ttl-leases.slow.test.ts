@@ -37,7 +37,7 @@ describe.each([
     expect(new Set(await a.leases())).toEqual(new Set(await usedLeases()));
   });
 
-  test('not within a minute, nor once it has a key again, nor if the program made it itself (large)', async () => {
+  test('not within a minute, nor once it has a key again, nor if the program made it itself', async () => {
     const { clock, a, kv } = await setUp(level);
     const lease = (await kv.get('k'))!.lease!;
     const own = await kv.lease(long);

@@ -55,7 +55,7 @@ test('entries of one moment share a record, as long as they are few and small', 
   expect(stored.runs.map(({ entries }) => entries.length)).toEqual([3, 64, 6, 2, 1]);
 });
 
-test('the disk holds exactly the log, wherever blocks and restarts cut its runs (large)', () => {
+test('the disk holds exactly the log, wherever blocks and restarts cut its runs', () => {
   const move = fc.tuple(fc.constantFrom('append', 'commit', 'restart'), fc.nat(6), fc.nat(1));
   fc.assert(
     fc.property(fc.array(move, { minLength: 20, maxLength: 40 }), (moves) => {

@@ -117,7 +117,7 @@ describe('after a clock that was a year ahead, while the times of the blocks sta
     }
   }
 
-  test.each([1, 70, 700])('a wrong state is found under a command every %d ms (large)', (pauseMs) => {
+  test.each([1, 70, 700])('a wrong state is found under a command every %d ms', (pauseMs) => {
     const c = afterWrongClock(({ total }) => total);
     submitSteadily(c, pauseMs, 5_000);
     c.fail('S3', 'silently');

@@ -147,7 +147,7 @@ describe('a log file', () => {
   });
 });
 
-test('a table is damaged whichever of its bits is flipped, but for the padding of its footer (large)', async () => {
+test('a table is damaged whichever of its bits is flipped, but for the padding of its footer', async () => {
   const store = new TemporaryStore();
   try {
     const storage = await store.open();

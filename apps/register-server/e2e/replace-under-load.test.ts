@@ -79,7 +79,7 @@ async function expectLinearizable(asked: ServerConnection): Promise<void> {
   expect((await asked.registers.read(keptKey)).value).toEqual(kept);
 }
 
-test('a dead node is replaced and each other one restarted, and all that clients saw meanwhile is linearizable', async () => {
+test('a dead node is replaced and each other one restarted, and all that clients saw meanwhile is linearizable (large)', async () => {
   await startAll(5);
   await kill('S4');
   const next = await replace('S4', workspace.at('S2'));

@@ -1,0 +1,64 @@
+// The cases of the search over disks that every change must pass. disk-search.disks.test.ts has the longer ones.
+// `A1` is the second disk of the node A. test/disk-search/files.ts explains the names of files and changes.
+import { describe, expect, test } from '@jest/globals';
+import { DiskSearch, type Bound } from '@synod/simulator/internal/testing/disk-search';
+import { fileOf } from '../test/disk-search/files.js';
+import { bootstrapSubject, registerSubject } from '../test/disk-search/register-subject.js';
+
+const foundersOf = (firstFile: string) => fileOf(firstFile).nodes.map(({ id }) => id);
+
+test('no sequence of starts of two nodes with further empty disks loses a write, refuses the latest disk or stops for good', () => {
+  const bound: Bound = { founders: ['A', 'B', 'C'], disks: { A: ['empty', 'empty'], B: ['empty'] } };
+  const report = new DiskSearch(registerSubject(), bound).exhaust();
+  expect(report.refused).toBeGreaterThan(0);
+});
+
+const searchesOfShapes: [string, Omit<Bound, 'founders'> & { readonly firstFile: string }][] = [
+  [
+    'a replacement whose node loses its keys and gets them again',
+    {
+      firstFile: 'ABC',
+      disks: { A: ['replacement'], D: ['empty'] },
+      changes: ['BD,AC', 'ABD,C'],
+      after: ['A1 C0 replace A', 'A0 B0 D0 apply BD,AC', 'B0 C0 without B-C'],
+      brokenLinks: 1,
+    },
+  ],
+  [
+    'a power cut after a vote of servers without keys',
+    {
+      firstFile: 'A,BC',
+      disks: { C: ['empty'] },
+      changes: ['AB,C losing A', 'AC,B'],
+      cuts: 1,
+      mayFoundAgain: ['B', 'C'],
+    },
+  ],
+  [
+    'two groups, of which one gains a node and loses a disk',
+    {
+      firstFile: 'AB/C',
+      disks: { A: ['empty'], D: ['empty'] },
+      changes: ['ABD/C'],
+      ceilings: { 'two nodes have no filled disk': 0.05 },
+    },
+  ],
+];
+
+describe('no sequence of starts on several replica sets loses a write, stops serving or gives two layouts one number', () => {
+  test.each(searchesOfShapes)('with %s', (_, { firstFile, ...bound }) => {
+    const report = new DiskSearch(registerSubject({ firstFile }), {
+      founders: foundersOf(firstFile),
+      ...bound,
+    }).exhaust();
+    expect(report.written).toBeGreaterThan(1);
+  });
+});
+
+describe('no order of first starts gives a chain of replica sets two cluster ids, or keeps it from serving', () => {
+  test.each(['AB/BC/CD', 'BC/AB/CD'])('with the sets %s', (firstFile) => {
+    const bound: Bound = { founders: foundersOf(firstFile), disks: {}, beginsBlank: true };
+    const report = new DiskSearch(bootstrapSubject(firstFile), bound).exhaust();
+    expect(report.written).toBeGreaterThan(1);
+  });
+});
