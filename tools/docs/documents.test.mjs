@@ -8,6 +8,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
+import { isRunByCi } from '../jest/gate.mjs';
 import { onFreePorts } from './example-on-free-ports.mjs';
 import { linkClone } from './link-clone.mjs';
 
@@ -100,6 +101,12 @@ describe('docs/reference/guarantees.md', () => {
       expect(tests.filter(({ file, name }) => !read(file).includes(name))).toEqual([]);
     },
   );
+
+  test('has a test that .ci/run runs for each guarantee', () => {
+    const guarantees = evidence.filter((item) => 'guarantee' in item);
+    const unchecked = guarantees.filter(({ tests }) => !tests.some(({ file, name }) => isRunByCi(file, name)));
+    expect(unchecked.map(({ guarantee }) => guarantee)).toEqual([]);
+  });
 });
 
 test('three servers of examples/words.mjs count the same word, and exit with 0 on SIGTERM', async () => {

@@ -20,8 +20,10 @@ export const tiers = {
 export const isBeforeRelease = process.env.BEFORE_RELEASE === '1';
 
 /** A test with this in its name, or in that of its `describe`, moves from the first two tiers to the suite `large`. */
-const largeTag = '(large)';
-const timed = [...tiers.quick, ...tiers.ci];
+export const largeTag = '(large)';
+
+/** The suites that `.ci/run` runs. */
+export const timed = [...tiers.quick, ...tiers.ci];
 
 /** The folders that have tests. */
 export const testRoots = ['packages', 'apps', 'tools', 'e2e'];

@@ -1,6 +1,8 @@
-// `npm run mutants` prints the mutants of all packages.
+// `npm run mutants` prints the mutants of all packages, and then those that only a test outside `.ci/run` kills.
 import { readdirSync } from 'node:fs';
+import { posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { isRunByCi } from '../jest/gate.mjs';
 
 const root = new URL('../../', import.meta.url);
 
@@ -14,10 +16,12 @@ export async function allMutants() {
   return (await Promise.all(lists)).flat();
 }
 
+/** @typedef {{ name: string, rule: string, killedBy: { file: string, test: string } }} Mutant */
+
 /**
  * Lists each mutant with the rule that it breaks and the test that must catch it.
  *
- * @param {{ name: string, mutants: { name: string, rule: string, killedBy: { file: string, test: string } }[] }[]} lists
+ * @param {{ name: string, mutants: Mutant[] }[]} lists
  * @returns {string}
  */
 export function mutantTable(lists) {
@@ -30,4 +34,22 @@ export function mutantTable(lists) {
   return [...entries, `${entries.length} mutants`].join('\n\n');
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) console.log(mutantTable(await allMutants()));
+/**
+ * Lists the mutants whose test `.ci/run` does not run, and counts them.
+ *
+ * @param {{ name: string, mutants: Mutant[] }[]} lists
+ * @returns {string}
+ */
+export function killedOutsideCi(lists) {
+  const lines = lists.flatMap(({ name: folder, mutants }) =>
+    mutants
+      .filter(({ killedBy }) => !isRunByCi(posix.join('packages', folder, killedBy.file), killedBy.test))
+      .map(({ name }) => `  ${folder}: ${name}`),
+  );
+  return [`${lines.length} of them are killed only outside .ci/run`, ...lines].join('\n');
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  const lists = await allMutants();
+  console.log(`${mutantTable(lists)}\n\n${killedOutsideCi(lists)}`);
+}

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from '@jest/globals';
-import { allMutants } from './mutant-table.mjs';
+import { allMutants, killedOutsideCi } from './mutant-table.mjs';
 
 const lists = await allMutants();
 const all = lists.flatMap(({ name, mutants }) => mutants.map((mutant) => ({ ...mutant, package: name })));
@@ -11,12 +11,23 @@ const all = lists.flatMap(({ name, mutants }) => mutants.map((mutant) => ({ ...m
 test('`npm run mutants` prints every mutant with its rule and its test', () => {
   const program = fileURLToPath(new URL('mutant-table.mjs', import.meta.url));
   const entries = execFileSync(process.execPath, [program], { encoding: 'utf8' }).trim().split('\n\n');
+  expect(entries.pop()).toBe(killedOutsideCi(lists));
   expect(entries.pop()).toBe(`${all.length} mutants`);
   expect(entries).toHaveLength(all.length);
   for (const [i, { package: folder, name, rule, killedBy }] of all.entries()) {
     for (const part of [name, rule, killedBy.test, `packages/${folder}/${killedBy.file}`])
       expect(entries[i]).toContain(part);
   }
+});
+
+test('the mutants whose tests .ci/run leaves out are listed and counted', () => {
+  const mutants = [
+    { name: 'quick', killedBy: { file: 'src/atomicity.test.ts', test: 'any minority may be down' } },
+    { name: 'searched', killedBy: { file: 'src/disk-search.disks.test.ts', test: 'a move at any time' } },
+  ];
+  expect(killedOutsideCi([{ name: 'register', mutants }])).toBe(
+    '1 of them are killed only outside .ci/run\n  register: searched',
+  );
 });
 
 test('every mutant has a name of its own', () => {
