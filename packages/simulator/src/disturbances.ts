@@ -60,6 +60,10 @@ export class Disturbances {
     this.#congestion = Math.max(this.#congestion, until);
   }
 
+  wasCongested(since: Time): boolean {
+    return this.#congestion >= since;
+  }
+
   /** Whether a process of the node has ended since. */
   hasStopped(node: NodeId, since: Time): boolean {
     return (this.#stops.get(node) ?? Number.NEGATIVE_INFINITY) >= since;
@@ -77,7 +81,7 @@ export class Disturbances {
     if (!this.isSteady(a, since) || !this.isSteady(b, since)) return false;
     if (a === b) return true;
     const wasCut = [`${a} ${b}`, `${b} ${a}`].some((direction) => (this.#cuts.get(direction) ?? -Infinity) >= since);
-    return !wasCut && this.#badWeather < since && this.#congestion < since;
+    return !wasCut && this.#badWeather < since && !this.wasCongested(since);
   }
 
   /** Whether `node` has been connected ever since to enough of `able` to make a majority of a group of this size. */

@@ -77,6 +77,16 @@ describe('a second copy of a large payload, and an election', () => {
   });
 });
 
+test('another request may send a payload again, but only after the first copy has arrived', () => {
+  const { host, send, problems } = setUp(8);
+  const sendAt = (now: number, request: string) => {
+    host.now = now;
+    send({ payload: { ...large.payload, request } });
+    return problems.length;
+  };
+  expect([sendAt(0, 'a'), sendAt(1_000, 'b'), sendAt(1_999, 'c'), sendAt(5_000, 'c')]).toEqual([0, 0, 1, 2]);
+});
+
 describe('withSlowLinks', () => {
   const system = { name: 'any', survives: faultKinds };
   const plain = (seed: number) => drawSchedule<{ bytes: number }>(system, seed, {}, {}, () => [{ at: 0, bytes: 1 }]);

@@ -20,6 +20,8 @@ const shareOfSeeds = 1 / 6;
 // An item that is listed twice is drawn twice as often.
 const bandwidthsMbit = [1, 1, 2, 4, 8, 8, 8, 10, 20, 50];
 const valueSizes = [100_000, 300_000, 900_000, 900_000, 1_000_000];
+/** A burst fills a link for about this long at most, so that a server which has missed them all can catch up. */
+const longestBurstMs = 5_000;
 /** The size of a message without its payloads. */
 const headerBytes = 100;
 /** A real link splits a long message into parts of this size, and the receiver notices only whole parts. */
@@ -29,10 +31,12 @@ const largeBytes = 64 << 10;
 /** A link is congested while a message waits for it, and occupies it, for longer than this. */
 const congestionMs = 200;
 
-/** Some data in a message. Two payloads have the same name if the second is a needless copy of the first. */
+/** Some data in a message. Two payloads have the same name if they hold the same data. */
 export interface Payload {
   readonly name: string;
   readonly bytes: number;
+  /** If set, the data may be sent again for another request, once the earlier copy has arrived. */
+  readonly request?: string;
 }
 
 /** What a system knows about its own messages. */
@@ -63,20 +67,20 @@ export class SlowLinks<M> {
   readonly #checkedMs: number;
   /** The long messages of each direction, in the order of sending. */
   readonly #transfers = new Map<string, Transfer[]>();
-  /** The large payloads that were sent in the calm period, each with its direction. */
-  readonly #sent = new Set<string>();
+  /** The last copy of each large payload that was sent in the calm period, by its direction and name. */
+  readonly #sent = new Map<string, { readonly request: string | undefined; readonly arrival: Time }>();
   #host: Host | undefined;
   #checkedUntil: Time = -Infinity;
 
   /** Returns undefined if the schedule does not limit the bandwidth. */
   static of<M>(
-    { network, faults }: Pick<Schedule, 'network' | 'faults'>,
+    { network, faults }: Partial<Pick<Schedule, 'network' | 'faults'>>,
     traffic: Traffic<M>,
   ): SlowLinks<M> | undefined {
-    const { bytesPerMs } = network;
+    const bytesPerMs = network?.bytesPerMs;
     if (bytesPerMs === undefined) return undefined;
     // A schedule that was edited may have a fault within the usual calm period.
-    const checkedMs = bytesPerMs >= checkedBytesPerMs ? Math.min(calmMs, faults[0]?.at ?? calmMs) : 0;
+    const checkedMs = bytesPerMs >= checkedBytesPerMs ? Math.min(calmMs, faults?.[0]?.at ?? calmMs) : 0;
     return new SlowLinks(bytesPerMs, traffic, checkedMs);
   }
 
@@ -128,14 +132,16 @@ export class SlowLinks<M> {
     this.#transfers.delete(`${from} ${to}`);
   }
 
-  #check({ from, to, message }: Flight<M>, host: Host): void {
+  #check({ from, to, message, arrival }: Flight<M>, host: Host): void {
     if (this.#traffic.isElection?.(message))
       host.violation(`${from} calls an election, although no fault has occurred`);
-    for (const { name, bytes } of this.#traffic.payloadsOf(message)) {
+    for (const { name, bytes, request } of this.#traffic.payloadsOf(message)) {
       if (bytes < largeBytes) continue;
       const key = `${from} ${to} ${name}`;
-      if (this.#sent.has(key)) host.violation(`${from} sends ${name} to ${to} again, although nothing was lost`);
-      this.#sent.add(key);
+      const earlier = this.#sent.get(key);
+      const isNeedless = earlier !== undefined && (earlier.request === request || earlier.arrival > host.now);
+      if (isNeedless) host.violation(`${from} sends ${name} to ${to} again, although nothing was lost`);
+      this.#sent.set(key, { request, arrival });
     }
   }
 
@@ -164,15 +170,22 @@ export type DrawLarge<O> = (write: LargeWrite, random: Random) => Timed<O>[];
 /**
  * Gives some seeds slow links. Their schedule is put off by the calm period, and gets two bursts of large writes in that
  * period, and one just before a fault. A plan with chosen faults is left as it is.
+ *
+ * @param burstBytes - About the largest burst. A system whose runs take long per byte chooses less.
  */
-export function withSlowLinks<O>(schedule: Schedule<O>, options: PlanOptions, operationsOf: DrawLarge<O>): Schedule<O> {
+export function withSlowLinks<O>(
+  schedule: Schedule<O>,
+  options: PlanOptions,
+  operationsOf: DrawLarge<O>,
+  burstBytes = 7_000_000,
+): Schedule<O> {
   const random = seededRandom(schedule.seed, 'slow links');
   if (options.faults || random() >= shareOfSeeds) return schedule;
   const bytesPerMs = bandwidthsMbit[drawIndex(random, bandwidthsMbit.length)]! * bytesPerMsOfOneMbit;
   const faults = schedule.faults.map(afterCalm);
   const faultAt = faults[drawIndex(random, faults.length)]?.at ?? calmMs;
   const moments = [random() * 4_000, random() * 8_000, faultAt - random() * 1_000];
-  const writes = drawWrites(random, moments, bytesPerMs);
+  const writes = drawWrites(random, moments, Math.min(burstBytes, longestBurstMs * bytesPerMs));
   const large = writes.flatMap((write) => operationsOf(write, random));
   return {
     ...schedule,
@@ -187,12 +200,8 @@ function afterCalm<T>(item: Timed<T>): Timed<T> {
   return { ...item, at: calmMs + item.at };
 }
 
-/**
- * Draws a burst of writes for each moment. A burst has at least one write, and fills a link for up to about five
- * seconds, so that a server which has missed them all can catch up in bounded time.
- */
-function drawWrites(random: Random, moments: readonly Time[], bytesPerMs: number): LargeWrite[] {
-  const mostBytes = Math.min(5_000 * bytesPerMs, 7_000_000);
+/** Draws a burst of writes for each moment. A burst has at least one write, and only its last exceeds `mostBytes`. */
+function drawWrites(random: Random, moments: readonly Time[], mostBytes: number): LargeWrite[] {
   const writes: LargeWrite[] = [];
   for (const at of moments) {
     let left = mostBytes * random();
