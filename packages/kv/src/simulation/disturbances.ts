@@ -4,7 +4,7 @@ import type { ClientProcess } from '../testing/client-process.js';
 /** After a fault has ended, an election and the clients' search for a working server may take this long. */
 const recoveryMs = 3_000;
 
-export type Cause = 'a fault of the client' | 'a fault of the servers' | 'a change of members';
+export type Cause = 'a fault of the client' | 'a fault of the servers' | 'a change of members' | 'a congested link';
 
 interface Period {
   readonly from: number;
@@ -53,6 +53,16 @@ export class Disturbances {
   ofHalt(): void {
     const { now } = this.#simulation;
     this.#all.push({ cause: 'a fault of the servers', from: now, to: now });
+  }
+
+  /** Records that a slow link delays the servers' messages until this time. */
+  ofCongestion(until: number): void {
+    const { now } = this.#simulation;
+    // Each delayed message is reported, so extend the last period if it still lasts.
+    const last = this.#all.findLastIndex(({ cause }) => cause === 'a congested link');
+    const period = this.#all[last];
+    if (period && period.to >= now) this.#all[last] = { ...period, to: Math.max(period.to, until) };
+    else this.#all.push({ cause: 'a congested link', from: now, to: until });
   }
 
   ofClient(process: ClientProcess, forMs: number): void {

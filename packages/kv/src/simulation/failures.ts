@@ -28,6 +28,7 @@ export const ceilings: Readonly<Record<Excuse, Ceiling>> = {
   'a fault of the client': { atMost: 0.018, per: 'operation' },
   'a fault of the servers': { atMost: 0.018, per: 'operation' },
   'a change of members': { atMost: 0.004, per: 'operation' },
+  'a congested link': { atMost: 0.04, per: 'operation' },
   'the end of its process': { atMost: 0.008, per: 'operation' },
   'a server that is no member': { atMost: 0.022, per: 'operation' },
   'a short time limit': { atMost: 0.27, per: ['released'] },

@@ -20,6 +20,7 @@ import {
   drawCopies,
   drawCounts,
   drawCrowds,
+  drawLargePut,
   drawOperations,
   drawServices,
   eachKindOfCall,
@@ -113,11 +114,12 @@ export const kvSystem: System = {
     const snapshotEvery = limits['snapshotEvery']! * 4;
     const leastLogBytes = limits['leastLogBytes']! * 10;
     const blockBytes = limits['blockBytes']! * 10;
-    return {
+    const planned = {
       ...schedule,
       operations: schedule.operations.filter((operation) => !isLateFault(operation)),
       limits: { ...limits, snapshotEvery, leastLogBytes, blockBytes, chunkBytes: 4_096 },
     };
+    return OperatedCluster.withSlowLinks<Operation>(planned, options, drawLargePut);
   },
   start: (schedule, probe) => new Run(schedule as Schedule<Operation>, probe),
 };
@@ -141,6 +143,7 @@ class Run implements RunningSystem<Operation> {
     const application = {
       machine: this.#machine,
       onStarted: this.#started,
+      onCongested: (until: number) => this.#workload.disturbances.ofCongestion(until),
       count: (answer: string) => {
         this.#workload.count(answer);
         if (answer !== 'declined') this.#workload.disturbances.ofMembers();

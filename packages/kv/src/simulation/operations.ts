@@ -1,5 +1,6 @@
 import type { Random } from '@synod/kernel';
 import { drawIndex, type OperationDraw, type Timed } from '@synod/simulator';
+import type { DrawLarge } from '@synod/simulator/internal/slow-links';
 import { oncePrefixes } from '../protocol/job-keys.js';
 
 export const remoteClients = 4;
@@ -41,6 +42,8 @@ type Action =
   | { readonly type: 'count'; readonly key: string; readonly calls: readonly CountCall[] }
   | (OnKey & { readonly type: 'get' | 'put' | 'swap' })
   | (OnKey & { readonly type: 'put-ttl'; readonly ttl: number })
+  /** Puts a value of this size. Only the runs with slow links have these. */
+  | (OnKey & { readonly type: 'put-large'; readonly bytes: number })
   | (OnKey & { readonly type: 'register'; readonly ttl: number })
   | (OnKey & { readonly type: 'move-ttl'; readonly ttl: number })
   /** Registers a key, and then writes it without a lease. */
@@ -95,7 +98,7 @@ const troubles = ['cut', 'cut', 'delay', 'delay', 'repeat', 'repeat', 'stall', '
 const intrusions = ['rewrite', 'rewrite', 'delete', 'revoke'] as const;
 export const operationTypes: readonly KvOperation['type'][] = [
   ...(['get', 'put', 'swap', 'put-ttl', 'move-ttl', 'register', 'watch', 'lock', 'elect'] as const),
-  ...(['run-once', 'register-update', 'lock-often', 'mirror', 'observe', 'count'] as const),
+  ...(['run-once', 'register-update', 'lock-often', 'mirror', 'observe', 'count', 'put-large'] as const),
   ...new Set([...intrusions, ...troubles]),
 ];
 
@@ -221,6 +224,15 @@ export function drawCounts(
       return { at, client: dice.client(), type: 'count', key: `count/${counter}`, calls };
     });
   }).flat();
+}
+
+/** Draws the client of a large write. The writes share two keys, so that a compaction makes snapshots small again. */
+export function drawLargePut(
+  { at, number, bytes }: Parameters<DrawLarge<KvOperation>>[0],
+  random: Random,
+): Timed<KvOperation>[] {
+  const client = new Dice(random, 0).client();
+  return [{ at, client, type: 'put-large', key: `large/${number % 2}`, id: `large${number}`, bytes }];
 }
 
 /**

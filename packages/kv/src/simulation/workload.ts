@@ -117,6 +117,7 @@ export class Workload {
       if (type === 'get' || type === 'put' || type === 'swap') await this.#access(client, operation);
       else if (type === 'count') await this.#raiseCounter(client, operation);
       else if (type === 'put-ttl') await this.#putWithTtl(client, operation);
+      else if (type === 'put-large') await this.#putLarge(client, operation);
       else if (type === 'move-ttl') await this.#move(client, operation);
       else if (type === 'lock' || type === 'elect') await this.#lock(client, operation);
       else if (type === 'lock-often') await this.#lockOften(client, operation);
@@ -268,6 +269,13 @@ export class Workload {
     const revision = await kv.put(key, id, { ttl });
     const written = this.truth.changes.findLast((change) => change.key === key && change.mod === revision);
     invariant(written?.value === id && written.lease !== 0n, 'a write with a TTL puts its key under a lease');
+  }
+
+  async #putLarge({ kv }: Client, { key, id, bytes }: Of<'put-large'>): Promise<void> {
+    const value = id.padEnd(bytes);
+    await kv.put(key, value);
+    const copies = this.truth.changes.filter((change) => change.key === key && change.value === value);
+    invariant(copies.length === 1, `a large write is applied once, not ${copies.length} times`);
   }
 
   /** Renames an expiring key, which leaves its lease without a key in between. */

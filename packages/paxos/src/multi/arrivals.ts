@@ -1,5 +1,12 @@
-import type { NodeId } from '@synod/kernel';
+import type { NodeId, Time } from '@synod/kernel';
+import type { Backoff } from './backoff.js';
 import type { Step } from './step.js';
+
+/** How much of an incomplete message has arrived, and the tick that first saw that much. */
+interface PartialMessage {
+  readonly bytes: number;
+  readonly since: Time;
+}
 
 /**
  * Notices the peers from which a long message is arriving. A link delivers in order, so on a slow one a large block holds up
@@ -7,26 +14,39 @@ import type { Step } from './step.js';
  */
 export class Arrivals {
   readonly #context: Step;
-  /** The bytes of each peer's incomplete message at the last tick. */
-  readonly #partialBytes = new Map<NodeId, number>();
+  readonly #backoff: Backoff;
+  readonly #partials = new Map<NodeId, PartialMessage>();
 
-  constructor(context: Step) {
+  constructor(context: Step, backoff: Backoff) {
     this.#context = context;
+    this.#backoff = backoff;
   }
 
   /** Returns the peers that have sent a further part of an incomplete message since the last tick. */
   tick(): NodeId[] {
-    const { linked, options } = this.#context;
     const sending: NodeId[] = [];
-    for (const peer of linked) {
-      const bytes = options.partialBytesFrom?.(peer) ?? 0;
-      if (bytes > 0 && bytes !== this.#partialBytes.get(peer)) sending.push(peer);
-      this.#partialBytes.set(peer, bytes);
+    for (const peer of this.#context.linked) {
+      const bytes = this.#context.options.partialBytesFrom?.(peer) ?? 0;
+      if (bytes === 0) this.#partials.delete(peer);
+      else if (bytes !== this.#partials.get(peer)?.bytes) {
+        this.#notePart(peer, bytes);
+        sending.push(peer);
+      }
     }
     return sending;
   }
 
   linkDown(peer: NodeId): void {
-    this.#partialBytes.delete(peer);
+    this.#partials.delete(peer);
+  }
+
+  #notePart(peer: NodeId, bytes: number): void {
+    const { now, peers } = this.#context;
+    const before = this.#partials.get(peer);
+    this.#partials.set(peer, { bytes, since: now });
+    // Nothing is heard from the peer between two parts, so the election timeout must allow for that time.
+    if (before) this.#backoff.measure(before.since);
+    const known = peers.get(peer);
+    if (known) known.arrivingAt = now;
   }
 }

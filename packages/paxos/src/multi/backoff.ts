@@ -13,8 +13,8 @@ const margin = 3;
 const remembered = 5;
 
 /**
- * Adapts `Context.timeoutMs` to the delays of this server's writes and of round trips to a majority, so that slow disks
- * or a slow network do not depose one leader after another. The failure of a leader makes neither of these delays
+ * Adapts `Context.timeoutMs` to the delays of this server's writes, of round trips to a majority and between the parts of a long message, so that slow disks
+ * or a slow network do not depose one leader after another. The failure of a leader makes none of these delays
  * longer.
  */
 export class Backoff {
@@ -57,7 +57,7 @@ export class Backoff {
   }
 
   /**
-   * Measures a write or round trip that began at `since` and has just ended. One that took more than half the election
+   * Measures a delay that began at `since` and has just ended. One that took more than half the election
    * timeout normally raises that timeout.
    */
   measure(since: Time): void {

@@ -7,6 +7,8 @@ import type { Draft } from './snapshots.js';
 
 /** The most times that a chunk is asked for before the download is given up. */
 const pullAttempts = 8;
+/** The limit of `Download.slowdown`, which allows for half a Mbit/s. */
+const mostSlowdown = 16;
 /**
  * A page, which is the answer to one `fetch`, is not cut off for its size before it holds this many blocks. It holds
  * fewer if the log ends first. The leader commits one block in each round trip, and a server that is behind fetches one
@@ -27,6 +29,11 @@ interface Download {
   readonly manifest: Manifest;
   readonly draft: Draft;
   attempts: number;
+  /**
+   * How many times longer than `transferMs` a chunk may take. It doubles with each late chunk, and never falls, because
+   * on a slower link every copy of a chunk would delay the next chunk, and cause further copies.
+   */
+  slowdown: number;
 }
 
 /**
@@ -110,6 +117,7 @@ export class CatchUp {
     const download = this.#download;
     if (!download || this.#hasBetterSourceThan(download.from)) return this.#end();
     download.attempts++;
+    download.slowdown = Math.min(2 * download.slowdown, mostSlowdown);
     if (download.attempts < pullAttempts) this.#pull(download);
     else this.#end();
   }
@@ -179,7 +187,7 @@ export class CatchUp {
     if (this.#request?.to !== from || manifest.id <= (this.#download?.manifest.id ?? 0)) return;
     this.#end();
     if (manifest.head.height <= this.#context.log.head.height) return;
-    this.#download = { from, manifest, draft: this.#context.snapshots.begin(), attempts: 0 };
+    this.#download = { from, manifest, draft: this.#context.snapshots.begin(), attempts: 0, slowdown: 1 };
     this.#pull(this.#download);
   }
 
@@ -192,10 +200,10 @@ export class CatchUp {
     this.#pull(download);
   }
 
-  #pull({ from, manifest, draft }: Download): void {
+  #pull({ from, manifest, draft, slowdown }: Download): void {
     if (draft.chunks < manifest.chunks) {
-      const chunkBytes = manifest.bytes / manifest.chunks;
-      return this.#ask(from, { type: 'pull', id: manifest.id, index: draft.chunks }, chunkBytes);
+      const chunkMs = slowdown * transferMs(manifest.bytes / manifest.chunks);
+      return this.#ask(from, { type: 'pull', id: manifest.id, index: draft.chunks }, chunkMs);
     }
     this.#download = this.#request = undefined;
     const { log, snapshots } = this.#context;
@@ -203,9 +211,9 @@ export class CatchUp {
     else snapshots.seal(draft, manifest.head, manifest.reserved, manifest.checksum);
   }
 
-  #ask(to: NodeId, message: Body, answerBytes = 0): void {
+  #ask(to: NodeId, message: Body, answerMs = 0): void {
     const { now } = this.#context;
-    this.#request = { to, at: now, waitsFrom: now + transferMs(answerBytes) };
+    this.#request = { to, at: now, waitsFrom: now + answerMs };
     this.#context.send(to, message);
   }
 

@@ -86,8 +86,10 @@ export class Context implements Step {
     this.effects.answer(id, { type: 'error', error });
   }
 
-  /** Whether a server is this one, or was heard recently. */
+  /** Whether a server is this one, or a message or a part of one has recently arrived from it. */
   isLive(id: NodeId): boolean {
-    return id === this.self || this.now - (this.peers.get(id)?.heardAt ?? -Infinity) < 2 * this.timeoutMs;
+    if (id === this.self) return true;
+    const { heardAt = -Infinity, arrivingAt = -Infinity } = this.peers.get(id) ?? {};
+    return this.now - Math.max(heardAt, arrivingAt) < 2 * this.timeoutMs;
   }
 }

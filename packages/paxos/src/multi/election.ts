@@ -10,7 +10,7 @@ import { Backoff } from './backoff.js';
 import type { Context } from './context.js';
 import { successors, type Candidacy, type ElectionState, type PreVote, type Route } from './election-state.js';
 import { Leader } from './leader.js';
-import { isMajority } from './model.js';
+import { isMajority, largeBytes, sizeOf } from './model.js';
 import { notForElection, type Body, type Message, type Vote } from './protocol.js';
 
 /** Why a server has given up its leader. This is used only for log messages. */
@@ -40,6 +40,8 @@ export class Election {
   #highest: Ballot = noBallot;
   /** The peers that have probed this server while it followed a leader, and when. Each may be using it as a relay. */
   readonly #dependents = new Map<NodeId, Time>();
+  /** The last promise that this server has sent, if it carries a large block and may not have arrived yet. */
+  #promiseInTransit: { readonly ballot: Ballot; readonly sentAt: Time } | undefined;
 
   constructor(context: Context) {
     this.#context = context;
@@ -142,6 +144,7 @@ export class Election {
     const { leader } = this;
     this.#preVote?.willing.delete(peer);
     this.#dependents.delete(peer);
+    if (this.#promiseInTransit?.ballot.server === peer) this.#promiseInTransit = undefined;
     leader?.linkDown(peer);
     // Start a pre-vote at once if the closed link led to the leader or to the expected winner, or if this leader has
     // lost its majority with it. Unlike silence, a closed link needs no timeout.
@@ -150,6 +153,15 @@ export class Election {
       this.#noteLoss(leader ? 'no-majority' : 'unreachable');
       this.#beginProbing();
     }
+  }
+
+  /**
+   * A long message from this peer is arriving. A leader must not take the peer for silent. Nor must a candidate give up,
+   * because the message may be a promise, or the blocks without which that promise does not count.
+   */
+  arriving(peer: NodeId): void {
+    this.leader?.receivedDataFrom(peer);
+    if (this.#candidacy) this.#waitFor(2);
   }
 
   /** This process was paused, so the last `ms` milliseconds do not count as silence of its peers. */
@@ -246,6 +258,7 @@ export class Election {
   /** Takes the answer to a probe. */
   #takeStance(from: NodeId, { at, willing, promised, leader }: Body<'stance'>, isMember: boolean): void {
     const preVote = this.#preVote;
+    this.#noteReceipt(from, at);
     this.#see(promised);
     if (isMember) this.backoff.answered(from, at);
     if (!preVote || at < preVote.since) return;
@@ -282,7 +295,35 @@ export class Election {
     // The heartbeat of the winner may have overtaken its prepare.
     const followsIt = this.route !== undefined && sameBallot(this.route.ballot, ballot);
     if (isNews && !followsIt) this.#awaitWinner();
-    this.#context.send(to, { type: 'promise', ballot, accepted: log.accepted });
+    this.#sendPromise(to, ballot);
+  }
+
+  /**
+   * Sends a promise, unless a large one may still be in transit. A probe follows such a promise. A link delivers in order,
+   * so the answer to that probe shows that the promise has arrived or is lost, however slow the link is.
+   */
+  #sendPromise(to: NodeId, ballot: Ballot): void {
+    const { now, log } = this.#context;
+    const { accepted } = log;
+    const at = Math.floor(now);
+    const isRepeat = this.#promiseInTransit !== undefined && sameBallot(this.#promiseInTransit.ballot, ballot);
+    if (!isRepeat) {
+      this.#context.send(to, { type: 'promise', ballot, accepted });
+      const isLarge = accepted !== undefined && sizeOf(accepted.block) >= largeBytes;
+      this.#promiseInTransit = isLarge ? { ballot, sentAt: at } : undefined;
+    } else if (this.#state.name === 'awaitingWinner') {
+      // The candidate still waits for the promise, so it is too early to begin another election.
+      this.#awaitWinner();
+    }
+    if (this.#promiseInTransit) this.#context.send(to, { type: 'probe', at });
+  }
+
+  /** A peer has answered the probe that was sent at `at`, so no earlier message to it is still in transit. */
+  #noteReceipt(peer: NodeId, at: Time): void {
+    const promise = this.#promiseInTransit;
+    // A time in the future belongs to a probe of this server's former process, which had another clock.
+    if (promise?.ballot.server !== peer || at > this.#context.now) return;
+    if (at >= promise.sentAt) this.#promiseInTransit = undefined;
   }
 
   #takePromise(from: NodeId, promise: Message<'promise'>): void {

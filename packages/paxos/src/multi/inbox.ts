@@ -145,6 +145,8 @@ export class Inbox {
       case 'nack':
         return election.receive(from, message, isMember);
       case 'forward':
+        if (isMember) election.leader?.receivedDataFrom(from);
+        return requests.receive(from, message);
       case 'sync':
       case 'synced':
       case 'change':

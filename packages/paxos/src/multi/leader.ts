@@ -23,7 +23,7 @@ const announceMs = 5;
 const slow = { factor: 3, marginMs: 10, ticks: 8 };
 
 interface Follower {
-  /** When the follower last confirmed this leader's ballot. */
+  /** When the follower last confirmed this leader's ballot, or showed that its answer waits behind other data. */
   at: Time;
   /** The number of the last heartbeat that the follower has confirmed. */
   readonly heartbeat: number;
@@ -87,7 +87,7 @@ export class Leader {
     if (inherited) this.#propose(inherited);
   }
 
-  /** Whether a majority has confirmed this ballot recently. */
+  /** Whether a majority has recently shown that it follows this leader. Only the timeout of a leadership depends on this. */
   get hasMajority(): boolean {
     const { self, now, timeoutMs } = this.#context;
     return isMajority(this.config.members, (id) => {
@@ -136,6 +136,18 @@ export class Leader {
     this.#followers.set(from, { at: this.#context.now, heartbeat, delayMs });
     this.#resendIfLost(from, message);
     this.#reads.answer();
+  }
+
+  /**
+   * A member's link has delivered a forwarded batch, or a part of a long message. Its answers to heartbeats wait behind
+   * that data, so the member counts as following. This confirms no read, and is no vote.
+   *
+   * A probe must not count in this way. A server that cannot hear this leader sends probes without end, and would keep a
+   * leader in office that can commit nothing. Such a server soon stops forwarding.
+   */
+  receivedDataFrom(peer: NodeId): void {
+    const { heartbeat = 0, delayMs } = this.#followers.get(peer) ?? {};
+    this.#followers.set(peer, { at: this.#context.now, heartbeat, delayMs });
   }
 
   /** Keeps a pause of this process, of `ms` milliseconds, from counting as silence of the followers. */

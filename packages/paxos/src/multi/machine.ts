@@ -46,7 +46,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     this.#founding = new Founding(context);
     this.#presence = new Presence(context);
     this.#follower = new Follower(context, this.#election, this.#presence);
-    this.#arrivals = new Arrivals(context);
+    this.#arrivals = new Arrivals(context, this.#election.backoff);
     const parts = {
       election: this.#election,
       requests: this.#requests,
@@ -235,6 +235,8 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     this.#founding.tick();
     for (const peer of this.#arrivals.tick()) {
       this.#follower.arriving(peer);
+      this.#election.arriving(peer);
+      this.#requests.arriving(peer);
       this.#catchUp.arriving(peer);
     }
     this.#election.tick();

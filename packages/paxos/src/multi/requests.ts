@@ -5,8 +5,18 @@ import { membersAfter, unknownServer } from './changes.js';
 import type { Context } from './context.js';
 import type { Route } from './election-state.js';
 import type { Election } from './election.js';
-import { isSettled, memberOf, type Batch, type Config } from './model.js';
+import { isSettled, largeBytes, memberOf, type Batch, type Config } from './model.js';
 import { noPreviousBatch, type Body, type Change, type MultiProtocol } from './protocol.js';
+
+/** About how many bytes of each member's batches can wait at the leader. The replica sends no more at a time. */
+const queuedBytesPerMember = 5 << 20;
+
+interface PendingAppend {
+  readonly operation: OperationId;
+  readonly batch: Batch;
+  /** Whether the batch is large, and may still be on its way to the leader. */
+  isInTransit: boolean;
+}
 
 interface PendingChange {
   readonly operation: OperationId;
@@ -23,7 +33,8 @@ interface PendingSync {
    * stale.
    */
   readonly id: number;
-  readonly isLocal: boolean;
+  /** True for a sync of this server's own application. The others are dropped when the route to the leader changes. */
+  readonly outlivesRoute: boolean;
   readonly done: (height: number) => void;
 }
 
@@ -31,7 +42,7 @@ interface PendingSync {
 export class Requests {
   readonly #context: Context;
   readonly #election: Election;
-  #appends: { readonly operation: OperationId; readonly batch: Batch }[] = [];
+  #appends: PendingAppend[] = [];
   #changes: PendingChange[] = [];
   #syncs: PendingSync[] = [];
   /**
@@ -43,6 +54,8 @@ export class Requests {
   #route: Route | undefined;
   /** When the resend timer for appends last restarted. */
   #progressAt: Time = 0;
+  /** When the leader was last seen working on a block, behind which this server's batches may be waiting. */
+  #leaderBusyAt: Time = -Infinity;
   /** The height of this disk's admission (`Identity.since`) at the time when the pending appends were sent. */
   #since: number | undefined;
 
@@ -62,7 +75,8 @@ export class Requests {
     const { self: origin, identity, now } = this.#context;
     const { ticket: sequence, count, hasIds, data } = command;
     if (this.#appends.length === 0) this.#progressAt = now;
-    this.#appends.push({ operation, batch: { origin, session: identity.session, sequence, count, hasIds, data } });
+    const batch = { origin, session: identity.session, sequence, count, hasIds, data };
+    this.#appends.push({ operation, batch, isInTransit: false });
     this.#sendAppend(this.#appends.length - 1);
   }
 
@@ -77,7 +91,11 @@ export class Requests {
   }
 
   sync(operation: OperationId): void {
-    this.#syncs.push({ id: this.#lastId + 1, isLocal: true, done: (height) => this.#context.done(operation, height) });
+    this.#syncs.push({
+      id: this.#lastId + 1,
+      outlivesRoute: true,
+      done: (height) => this.#context.done(operation, height),
+    });
     this.#sendSync();
   }
 
@@ -96,7 +114,7 @@ export class Requests {
     if (!this.#election.isDirect) return; // relay only straight to the leader, so that requests cannot loop
     if (message.type !== 'sync') return this.#toLeader(message, from);
     const done = (height: number): void => this.#context.send(from, { type: 'synced', id: message.id, height });
-    this.#syncs.push({ id: this.#lastId + 1, isLocal: false, done });
+    this.#syncs.push({ id: this.#lastId + 1, outlivesRoute: false, done });
     this.#sendSync();
   }
 
@@ -139,39 +157,48 @@ export class Requests {
   }
 
   /**
-   * If the route to the leader has changed, resends this server's own requests, and drops the syncs that it was
-   * relaying.
+   * If the route to the leader has changed, resends this server's own requests, and drops the syncs that belonged to the
+   * former route.
    */
   review(): void {
     this.#checkAdmission();
     if (this.route === this.#route) return;
     this.#route = this.route;
-    this.#syncs = this.#syncs.filter(({ isLocal }) => isLocal);
+    this.#syncs = this.#syncs.filter(({ outlivesRoute }) => outlivesRoute);
+    for (const append of this.#appends) append.isInTransit = false;
     this.#progressAt = -Infinity;
     this.tick();
   }
 
+  /** A long message from this peer is arriving. If it comes from the leader's side, it is probably a block. */
+  arriving(peer: NodeId): void {
+    if (peer === this.#route?.via) this.#leaderBusyAt = this.#context.now;
+  }
+
   tick(): void {
-    const { now, timeoutMs } = this.#context;
+    const { now, log } = this.#context;
     if (this.#syncs.length > 0) this.#sendSync();
     this.#sendChanges();
-    if (now - this.#progressAt < timeoutMs + this.#transferMs()) return;
+    if (log.accepted) this.#leaderBusyAt = now;
+    if (!this.#seemsLost()) return;
     this.#progressAt = now;
-    for (const at of this.#appends.keys()) this.#sendAppend(at);
+    for (const [at, { isInTransit }] of this.#appends.entries()) {
+      if (!isInTransit) this.#sendAppend(at);
+    }
   }
 
   /**
-   * The extra time before pending batches are resent. Only a timeout can show that a batch was lost, so it must allow
-   * for the bytes to travel to the leader and back in a block. The oldest batch may share that block with later ones,
-   * so up to a full block is counted.
+   * Whether the pending batches should be resent. The leader does not confirm a batch, so only a timeout can show that
+   * one was lost. Large batches also wait while the leader is busy, but at most until it could have sent all that the
+   * members can queue there.
    */
-  #transferMs(): number {
-    let bytes = 0;
-    for (const { batch } of this.#appends) {
-      if (bytes >= this.#context.tuning.blockBytes) break;
-      bytes += batch.data.length;
-    }
-    return 2 * transferMs(bytes);
+  #seemsLost(): boolean {
+    const { now, timeoutMs, log } = this.#context;
+    const waitedMs = now - this.#progressAt;
+    if (waitedMs < timeoutMs) return false;
+    if (!this.#appends.some(({ batch }) => isLarge(batch))) return true;
+    const isLeaderIdle = now - this.#leaderBusyAt >= timeoutMs;
+    return isLeaderIdle || waitedMs >= transferMs(log.head.config.members.length * queuedBytesPerMember);
   }
 
   /**
@@ -190,8 +217,27 @@ export class Requests {
 
   #sendAppend(at: number): void {
     const since = this.#since;
+    if (since === undefined) return;
+    const append = this.#appends[at]!;
+    const { batch } = append;
     const previous = this.#appends[at - 1]?.batch.sequence ?? noPreviousBatch;
-    if (since !== undefined) this.#toLeader({ type: 'forward', batch: this.#appends[at]!.batch, since, previous });
+    this.#toLeader({ type: 'forward', batch, since, previous });
+    const crossesLink = this.route !== undefined && !this.#election.leader;
+    if (crossesLink && isLarge(batch)) this.#watchTransit(append);
+  }
+
+  /**
+   * Sends a sync behind a batch. A link delivers in order, so the answer shows that the batch has arrived or is lost,
+   * however slow the link is.
+   */
+  #watchTransit(append: PendingAppend): void {
+    const done = (): void => {
+      append.isInTransit = false;
+      this.#leaderBusyAt = this.#context.now;
+    };
+    append.isInTransit = true;
+    this.#syncs.push({ id: this.#lastId + 1, outlivesRoute: false, done });
+    this.#sendSync();
   }
 
   #sendChanges(): void {
@@ -223,4 +269,8 @@ export class Requests {
     } else if (message.type === 'forward') leader.forward(message);
     else leader.reconfiguration.request(from, message);
   }
+}
+
+function isLarge({ data }: Batch): boolean {
+  return data.length >= largeBytes;
 }

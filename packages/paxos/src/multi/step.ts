@@ -14,6 +14,8 @@ export class MultiOutput extends Effects<MultiProtocol> {
 /** What a server last heard from a peer. */
 export interface Peer {
   heardAt: Time;
+  /** @internal When a part of a long message last arrived, if that was after `heardAt`. */
+  arrivingAt?: Time;
   /** The peer's committed height. */
   height: number;
   /** The height of the snapshot that this server last offered to the peer; 0 if none. */

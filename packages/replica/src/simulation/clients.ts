@@ -11,6 +11,8 @@ const aftermathMs = 3_000;
 
 /** The label under which calls are counted that failed because of a fault. The simulator limits their share. */
 export const failedCall = 'a call that a fault has failed';
+/** The same for calls that failed while large messages filled a slow link. */
+export const congestedCall = 'a call that a congested link has failed';
 
 type Cluster = SimulatedCluster<string, number>;
 
@@ -118,7 +120,8 @@ export class Clients {
     this.#open.delete(call);
     if (!error) return;
     invariant(this.#hasCause(call), `${call.what} at ${call.node} fails without a cause: ${error.message}`);
-    countExcuse(this.#history.answers, failedCall);
+    const wasCongested = this.#cluster.disturbances.wasCongested(call.beganAt);
+    countExcuse(this.#history.answers, wasCongested ? congestedCall : failedCall);
   }
 
   #hasCause({ node, beganAt, wasJoining, awaitsVersion }: Call): boolean {

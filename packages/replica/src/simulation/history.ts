@@ -41,6 +41,8 @@ export class History {
    */
   readonly #last = new WeakMap<Replica, Turn>();
   readonly #lastSufficient = new WeakMap<Replica, Turn>();
+  /** The size of each word that is submitted with padding. */
+  readonly #sizes = new Map<string, number>();
   #submitted = 0;
 
   /** `fail` reports a violated guarantee, which ends the simulation. */
@@ -55,6 +57,11 @@ export class History {
 
   count(answer: string): void {
     this.answers[answer] = (this.answers[answer] ?? 0) + 1;
+  }
+
+  /** Makes a word a large command. It is submitted with trailing spaces, which the program must remove. */
+  pad(word: string, bytes: number): void {
+    this.#sizes.set(word, bytes);
   }
 
   /** The state machine of a new process. Its restores, and half of its snapshots, take time. */
@@ -125,7 +132,8 @@ export class History {
       this.count(error.definite ? 'refused' : 'unknown');
       done(false, error);
     };
-    orReject(reject, () => replica.submit(word, { id, sufficientVersion }, { resolve, reject }));
+    const command = word.padEnd(this.#sizes.get(word) ?? 0);
+    orReject(reject, () => replica.submit(command, { id, sufficientVersion }, { resolve, reject }));
   }
 
   /** Calls `sync`, and checks that the node then has every word that any server had applied before the call. */

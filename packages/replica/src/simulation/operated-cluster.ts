@@ -12,8 +12,10 @@ import type {
   System,
   Timed,
 } from '@synod/simulator';
+import { SlowLinks, withSlowLinks, type DrawLarge } from '@synod/simulator/internal/slow-links';
 import { Operator, spareOf } from './operator.js';
 import { SimulatedCluster, type SimulatedClusterOptions } from './simulated-cluster.js';
+import { isElection, payloadsOf } from './traffic.js';
 
 /** An action of the simulated operator: adding, removing, replacing or restarting a server. */
 type MembershipOperation =
@@ -27,9 +29,14 @@ interface Application<Command> extends Pick<
 > {
   /** Whether a node's state may be wrong. The operator does not count on such a node. Default: never. */
   readonly isTainted?: (node: NodeId) => boolean;
+  /** @internal Reports that a slow link delays messages until this time. */
+  readonly onCongested?: (until: number) => void;
   /** Counts how an operation ended. */
   readonly count: (answer: string) => void;
 }
+
+/** Longer intervals than a real server has, so that a run takes fewer events. */
+const rareTicks = { heartbeatMs: 300, electionMs: 900 };
 
 /** The replicas of any state machine in the simulator, with an operator who adds, removes, replaces and restarts them. */
 export class OperatedCluster<Command> {
@@ -61,15 +68,32 @@ export class OperatedCluster<Command> {
     return options.faults ? schedule : withEnoughFaults(schedule);
   }
 
+  /**
+   * @internal Gives some seeds slow links and large writes (see `withSlowLinks`). Such a run has the timeouts and sizes of
+   * a real server, and all its servers are initial members.
+   */
+  static withSlowLinks<O>(planned: Schedule<O>, options: PlanOptions, operationsOf: DrawLarge<O>): Schedule<O> {
+    const schedule = withSlowLinks(planned, options, operationsOf);
+    if (schedule.network.bytesPerMs === undefined) return schedule;
+    const { snapshotEvery = 0, leastLogBytes = 0 } = schedule.limits;
+    return { ...schedule, limits: { snapshotEvery, leastLogBytes } };
+  }
+
   constructor(schedule: Schedule<{ readonly type: string }>, application: Application<Command>, probe?: Probe) {
     const { seed, nodes, network, disk, limits, operations } = schedule;
     const { founders = nodes.length, snapshotEvery, leastLogBytes, chunkBytes, ...tuning } = limits;
     const hasReplacements = operations.some(({ type }) => type === 'replace');
+    const onCongested = (until: number): void => {
+      this.servers.disturbances.congested(until);
+      application.onCongested?.(until);
+    };
+    const slowLinks = SlowLinks.of(schedule, { payloadsOf, isElection, onCongested });
     this.servers = new SimulatedCluster({
       ...{ seed, nodes, network, disk, probe },
+      slowLinks,
       spares: new Map(hasReplacements ? nodes.map((node) => [spareOf(node), node]) : []),
       founders: nodes.slice(0, founders),
-      tuning: { heartbeatMs: 300, electionMs: 900, ...tuning },
+      tuning: slowLinks ? tuning : { ...rareTicks, ...tuning },
       startOf: (node) => this.#operator.startOf(node),
       machine: (...process) => ({
         ...application.machine(...process),

@@ -142,7 +142,8 @@ export class Programs {
         this.#setCondition(node, process, saved);
       },
     });
-    const applyBy = (by: Release) => (word: string, position: FullPosition) => {
+    const applyBy = (by: Release) => (command: string, position: FullPosition) => {
+      const word = command.trimEnd();
       if (position.index <= index && this.#storage === 'skipping') return this.#history.stateOf(node).indexOf(word) + 1;
       this.#check(node, process, word, by);
       const isSpoilt = this.#fail(node, process);

@@ -3,7 +3,7 @@ import { showBallot } from '@synod/paxos';
 import { multiMessageTypes, type Message } from '@synod/paxos/multi';
 import { faultKinds } from '@synod/simulator';
 import type { OperationDraw, Probe, RunningSystem, Schedule, System, Timed } from '@synod/simulator';
-import { Clients, failedCall } from './clients.js';
+import { Clients, congestedCall, failedCall } from './clients.js';
 import { History } from './history.js';
 import { OperatedCluster } from './operated-cluster.js';
 import { drawProgramOperations, programOperations, Programs, type ProgramOperation } from './programs.js';
@@ -18,7 +18,14 @@ export type ReplicaOperation =
    * With `once`, the command has an id, and is submitted repeatedly until it has been answered twice. The system
    * `instances` ignores `once`.
    */
-  | { readonly type: 'submit'; readonly pick: number; readonly word: string; readonly once: boolean }
+  | {
+      readonly type: 'submit';
+      readonly pick: number;
+      readonly word: string;
+      readonly once: boolean;
+      /** @internal The word is padded to this size. */
+      readonly bytes?: number;
+    }
   | { readonly type: 'sync'; readonly pick: number }
   | { readonly type: 'join'; readonly server: NodeId; readonly learner: boolean; readonly addFirst: boolean }
   /** If `leader` is true and there is a leader, the operation targets it instead of `server`. */
@@ -62,11 +69,15 @@ export const replicaSystem: System<ReplicaOperation> = {
     'diverged',
     'switched',
   ],
-  ceilings: { [failedCall]: { atMost: 0.15, per: 'operation' } },
+  ceilings: { [failedCall]: { atMost: 0.15, per: 'operation' }, [congestedCall]: { atMost: 0.12, per: 'operation' } },
   plan(seed, options = {}) {
-    return OperatedCluster.plan(replicaSystem, seed, options, (draw): Timed<ReplicaOperation>[] => [
+    const schedule = OperatedCluster.plan(replicaSystem, seed, options, (draw): Timed<ReplicaOperation>[] => [
       ...drawCalls(draw),
       ...drawProgramOperations(draw),
+    ]);
+    return OperatedCluster.withSlowLinks<ReplicaOperation>(schedule, options, ({ at, number, bytes }, random) => [
+      { at, type: 'submit', pick: random(), word: `large${number}`, once: false, bytes },
+      { at: at + random() * 3_000, type: 'sync', pick: random() },
     ]);
   },
   start: (schedule, probe) => new Run(schedule, probe),
@@ -108,6 +119,8 @@ class Run implements RunningSystem<ReplicaOperation> {
   operate(operation: ReplicaOperation): boolean {
     if ('server' in operation) return this.#cluster.operate(operation);
     if ('node' in operation) return this.#programs.operate(operation, () => this.#cluster.canSpare(operation.node));
+    if (operation.type === 'submit' && operation.bytes !== undefined)
+      this.#history.pad(operation.word, operation.bytes);
     if (operation.type === 'submit' && operation.once) {
       this.#repeat(operation.word, operation.pick);
       return true;

@@ -1,5 +1,5 @@
 import { SynodError, type Clock, type MachineDefinition, type NodeId, type Random } from '@synod/kernel';
-import { firstHead, isMajority, multiKeys, multiRecordCodec } from '@synod/paxos/multi';
+import { firstHead, isMajority, memberOf, multiKeys, multiRecordCodec } from '@synod/paxos/multi';
 import type {
   Config,
   Head,
@@ -64,6 +64,8 @@ export interface SimulatedClusterOptions<Command> extends Pick<
   readonly mayFind?: ((node: NodeId, verdict: 'diverged' | 'disputed') => boolean) | undefined;
   /** @internal */
   readonly transitMs?: NonNullable<SimulationOptions<MultiProtocol>['transitMs']>;
+  /** @internal */
+  readonly slowLinks?: SimulationOptions<MultiProtocol>['slowLinks'];
   readonly tuning?: Partial<Tuning>;
   readonly quorumTimeoutMs?: number;
 }
@@ -152,6 +154,7 @@ export class SimulatedCluster<Command, Result> {
     const isLed = (node: NodeId): boolean =>
       this.replica(node)!.status().leader !== undefined && this.stored(node, 'identity')?.since !== undefined;
     this.simulation.runUntil(() => this.founders.every(isLed), { within: 30_000, goal: 'a first leader' });
+    this.#options.slowLinks?.begin(this.simulation);
   }
 
   /** The `ReplicaNode` that runs on a simulated node. Undefined while that is down. */
@@ -220,14 +223,16 @@ export class SimulatedCluster<Command, Result> {
 
   #define(node: NodeId, random: Random, clock: Clock): MachineDefinition<MultiProtocol> {
     const { simulation } = this;
-    const { spares, tuning, placeOf, quorumTimeoutMs = 5_000 } = this.#options;
+    const { spares, tuning, placeOf, slowLinks, quorumTimeoutMs = 5_000 } = this.#options;
     const self = spares?.get(node) ?? node;
     const skewMs = 1e12 + random() * 10_000;
     const wallClock = (): number => skewMs + clock.now() + this.wallClockErrorMs;
     const place = placeOf?.(node) ?? this.#placeOf(node);
+    const partialBytesFrom =
+      slowLinks && ((peer: NodeId): number => slowLinks.partialBytes(this.#nodeNamed(peer), node));
     const { driver, machine } = this.#processFor(node, clock, random);
     const definition = driver.define({
-      log: { self, random, tuning, wallClock, ...place },
+      log: { self, random, tuning, wallClock, partialBytesFrom, ...place },
       machine,
       quorumTimeoutMs,
       clock,
@@ -245,6 +250,12 @@ export class SimulatedCluster<Command, Result> {
     this.#ends.get(node)?.();
     clock.soon(() => driver.serverStarted());
     return definition;
+  }
+
+  /** The node that runs the server with this id, according to the latest membership. */
+  #nodeNamed(id: NodeId): NodeId {
+    const member = memberOf(this.head.config, id);
+    return member ? this.nodeOf(member) : id;
   }
 
   /** The process in which a node's next server runs. Every start but a rejoin is that of a new process. */
