@@ -561,6 +561,7 @@ export const differences = {
     ownVersion,
   ],
   c9be9e24: [ownVersion],
+  ebca1b4b: [ownVersion],
 };
 
 /**

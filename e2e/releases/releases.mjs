@@ -1,7 +1,17 @@
 import { isBeforeRelease } from '../../tools/jest/suites.mjs';
 
 /** The released commits, oldest first. Everything that one of them offered must keep working. */
-export const releases = ['d69f717', 'df7de959', 'a0db18cf', '5a8709b2', '08a39da3', '732965d9', '87e3de1f', 'c9be9e24'];
+export const releases = [
+  'd69f717',
+  'df7de959',
+  'a0db18cf',
+  '5a8709b2',
+  '08a39da3',
+  '732965d9',
+  '87e3de1f',
+  'c9be9e24',
+  'ebca1b4b',
+];
 
 /** Those whose programs and servers are run. A night takes only the newest. */
 export const testedReleases = isBeforeRelease ? releases : releases.slice(-1);

@@ -144,4 +144,5 @@ export const reviewedTypeChanges = {
   '732965d9': [addedToOurValues],
   '87e3de1f': [],
   c9be9e24: [],
+  ebca1b4b: [],
 };

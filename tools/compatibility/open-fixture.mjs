@@ -4,8 +4,9 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import { ids, restore, startCluster, synod, unpack } from './cluster.mjs';
-import { jobsCommand, plain, systems, untilLatestTickIsDone, yearly } from './systems.mjs';
+import { everySecond, jobsCommand, plain, systems, untilLatestTickIsDone, yearly } from './systems.mjs';
 
 /**
  * What the writer of a fixture has noted about it.
@@ -178,6 +179,22 @@ const continueWith = {
     const heldBack = (/** @type {string} */ state) => expect.objectContaining({ id: 'held-back', state });
     expect(await cluster.call('S3', 'runsOf', job)).toContainEqual(heldBack('done'));
     expect(await cluster.call('S3', 'runsOf', 'second-paused')).toContainEqual(heldBack('waiting'));
+  },
+  async drops(cluster, { schedules }) {
+    const { changedAt } = schedules['first-changed'];
+    const address = String(await cluster.call('S1', 'clientAddress'));
+    // The JSON output does not have the time of the change.
+    const resumed = await cluster.synod('kv', 'jobs', 'resume', 'first-changed', '--connect', address);
+    expect(resumed).toContain(`the schedule was changed at ${new Date(changedAt).toISOString().slice(0, 19)}`);
+
+    const job = 'first-unreported';
+    const [{ first, last }] = schedules[job].unreported;
+    const ticks = `from ${new Date(first).toISOString()} to ${new Date(last).toISOString()}`;
+    const warning = `the job ${job} has dropped its missed ticks ${ticks}`;
+    await cluster.call('S3', 'schedule', { job, pattern: everySecond });
+    const hasWarned = () => cluster.call('S3', 'hasWarned', warning);
+    // If the fixture has just been written, the warning is due only in a minute.
+    await until(hasWarned, `a worker has warned that ${warning}`, { timeoutMs: 100_000 });
   },
 };
 

@@ -54,6 +54,9 @@ const layouts = {
 /** The pattern of the system `schedules`. It ticks so rarely that a fixture stays the same while it is read. */
 export const yearly = '0 0 1 1 *';
 
+/** The pattern of the system `drops`. */
+export const everySecond = '* * * * * *';
+
 /** @type {System} */
 const leases = {
   files: (servers) => ({ 'cluster.yaml': { cluster: 'fixture', servers } }),
@@ -328,6 +331,30 @@ export const systems = {
       const { paused } = await jobsCommand(cluster);
       // Release 0.8.0 does not print the number of waiting runs, which `runs` shows anyway.
       return { paused: paused.map(({ job, since }) => ({ job, since })), runs };
+    },
+  },
+  /**
+   * The key-value store, with the temporary fields of a schedule: dropped ticks of which no worker has warned yet, and
+   * the time at which a pattern was changed during a pause.
+   */
+  drops: {
+    runsOn: 'kv',
+    files: leases.files,
+    async write(cluster, phase) {
+      const { call } = cluster;
+      // A worker warns a minute after the last dropped tick. With this pattern, it is stopped long before that.
+      const late = { job: `${phase}-unreported`, pattern: everySecond };
+      await call('S1', 'putSchedule', { ...late, lastTick: Date.UTC(2020, 0) });
+      await call('S1', 'scheduleUntilStored', { ...late, field: 'unreported' });
+
+      const job = `${phase}-changed`;
+      await call('S1', 'putSchedule', { job, pattern: '0 0 1 7 *', lastTick: Date.now() });
+      await jobsCommand(cluster, 'pause', job);
+      await call('S1', 'scheduleUntilStored', { job, pattern: yearly, field: 'changedAt' });
+    },
+    async observe({ call }) {
+      const jobs = phases.flatMap((phase) => [`${phase}-unreported`, `${phase}-changed`]);
+      return { schedules: await each(jobs, (job) => agreed((id) => call(id, 'storedSchedule', job))) };
     },
   },
 };

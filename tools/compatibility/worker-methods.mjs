@@ -1,4 +1,4 @@
-// The methods with which `workers`, `schedules` and `pauses` run jobs and hold locks in a key-value server's process.
+// The methods with which the systems of systems.mjs run jobs and hold locks in a key-value server's process.
 import { once } from 'node:events';
 import { until } from '@synod/kernel/testing';
 
@@ -26,6 +26,9 @@ function task({ id, attempt }) {
 export function workerMethods(kv, defineJob, scheduleJob) {
   /** @type {Map<string, import('@synod/kv').Job<void>>} */
   const jobs = new Map();
+  /** @type {string[]} */
+  const warnings = [];
+  process.on('warning', ({ message }) => warnings.push(message));
 
   /** @param {string} name */
   function jobOf(name) {
@@ -61,7 +64,28 @@ export function workerMethods(kv, defineJob, scheduleJob) {
     schedule({ job, pattern }) {
       jobs.set(job, scheduleJob(kv, job, pattern, task, { ...jobOptions, timeZone: 'UTC' }));
     },
+    /**
+     * Runs a worker only until the job's stored schedule has a field that the worker would remove again later.
+     *
+     * @param {{ job: string, pattern: string, field: string }} schedule
+     */
+    async scheduleUntilStored({ job, pattern, field }) {
+      const stop = new AbortController();
+      scheduleJob(kv, job, pattern, task, { ...jobOptions, timeZone: 'UTC', signal: stop.signal });
+      await until(async () => field in (await storedSchedule(job)), `the schedule of ${job} has ${field}`);
+      stop.abort();
+    },
+    /** Whether this process has emitted a warning that contains the text. @param {string} text */
+    hasWarned: (text) => warnings.some((message) => message.includes(text)),
     storedSchedule,
+    /**
+     * Stores a schedule without starting a worker, as if the last one had stopped at `lastTick`.
+     *
+     * @param {{ job: string, pattern: string, lastTick: number }} schedule
+     */
+    async putSchedule({ job, pattern, lastTick }) {
+      await kv.put(scheduleKey(job), { pattern, timeZone: 'UTC', lastTick });
+    },
     /**
      * Moves the last tick of a stored schedule, as if no worker had been running since that time.
      *
