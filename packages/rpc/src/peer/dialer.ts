@@ -12,9 +12,11 @@ import { peerLink } from '../encoding/link-frames.js';
 import { codeIn } from '../errors/wire-errors.js';
 import type { Heartbeat, Hello, LinkRequest, LinkResponse, Welcome } from '../gen/synod/peer/v1/peer.js';
 import { writeFast } from '../stream/fast-path.js';
+import { http2StreamOf } from '../stream/layers.js';
 import type { TlsCredentials } from '../tls/tls-credentials.js';
 import { pack, packNumber, type Packed } from './framing.js';
 import type { LinkLimits } from './link-limits.js';
+import { Pacer, pingBehind, type PacedStream } from './pacer.js';
 
 const healthCheck = '/grpc.health.v1.Health/Check';
 /** The HTTP/2 stream may hold this share of `queueBytes` beyond what `Attempt.queued` counts. */
@@ -37,6 +39,7 @@ interface Attempt {
   readonly client: Client;
   readonly tls: TlsCredentials | undefined;
   readonly stream: ClientDuplexStream<LinkRequest, LinkResponse>;
+  readonly pacer: Pacer;
   patience: NodeJS.Timeout;
   /** Looks up the peer's name again, until the welcome. */
   readonly resolving: NodeJS.Timeout;
@@ -45,7 +48,7 @@ interface Attempt {
   welcome: (Welcome & { readonly at: number }) | undefined;
   /** This node's history has changed since the hello, and has not been sent again yet. */
   isOutdated?: boolean;
-  /** Bytes handed to the stream and not yet to the network. */
+  /** Bytes handed to the pacer and not yet to the network. */
   queued: number;
   /** The highest write number that was sent on this stream. */
   announced: number;
@@ -197,9 +200,9 @@ export class Dialer {
     if (value) this.#write(attempt, { request: { content: { $case: 'history', value } }, bytes: 0 });
   }
 
-  #write(attempt: Attempt, { request, bytes }: Packed): void {
-    attempt.queued += bytes;
-    attempt.stream.write(request, () => (attempt.queued -= bytes));
+  #write(attempt: Attempt, packed: Packed): void {
+    attempt.queued += packed.bytes;
+    attempt.pacer.send(packed);
   }
 
   #dial(): void {
@@ -209,10 +212,19 @@ export class Dialer {
     const client = new Client(this.#address, tls ?? credentials.createInsecure(), channelOptions(this.#limits));
     const stream = client.makeBidiStreamRequest(peerLink.path, peerLink.requestSerialize, peerLink.responseDeserialize);
     const hello = this.#hello();
+    const paced: PacedStream = {
+      write: ({ request, bytes }, onWritten) =>
+        stream.write(request, () => {
+          attempt.queued -= bytes;
+          onWritten?.();
+        }),
+      confirm: (done) => pingBehind(http2StreamOf(stream), done),
+    };
     const attempt: Attempt = {
       client,
       tls,
       stream,
+      pacer: new Pacer(paced, this.#limits, () => performance.now()),
       patience: this.#cancelAfter(this.#timeoutMs(), stream),
       resolving: setInterval(resolveAgain, resolveEveryMs, client),
       since: performance.now(),

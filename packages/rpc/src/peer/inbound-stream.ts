@@ -12,6 +12,8 @@ export interface Receiver {
   heard(number: number): void;
   /** One message, in order. A `SynodError` thrown here ends the stream. */
   message(bytes: Uint8Array): void;
+  /** A part of a long message has arrived. */
+  fragment?(): void;
   heartbeat?(heartbeat: Heartbeat): void;
   history?(history: History): void;
   /** Called once, at the end. `error` is set if the peer sent something that cannot be decoded. */
@@ -109,7 +111,7 @@ export class InboundStream {
     if (content?.$case === 'history') return receiver.history?.(content.value);
     if (content?.$case === 'fragment') {
       const message = this.#reassembly.take(content.value);
-      if (message === undefined) return;
+      if (message === undefined) return receiver.fragment?.();
       receiver.heard(content.value.number);
       receiver.message(message);
       return;

@@ -30,6 +30,9 @@ export function receiverOf<M>(parts: Parts<M>): Receiver {
       link.liveness.heard();
       events.heard(link.peer, number);
     },
+    fragment() {
+      if (!isDropped()) link.liveness.heard();
+    },
     heartbeat(heartbeat) {
       if (!isDropped()) link.liveness.heard(heartbeat);
     },
