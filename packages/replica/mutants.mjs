@@ -18,11 +18,77 @@ const rejoining = (test) => ({ file: 'src/rules/rejoining.slow.test.ts', test })
 const divergence = (test) => ({ file: 'src/rules/divergence.slow.test.ts', test });
 const comparison = (test) => ({ file: 'src/comparison/comparison.test.ts', test });
 const invariants = (test) => ({ file: 'src/rules/invariants.test.ts', test });
+const slowLinks = (test) => ({ file: 'test/slow-links.test.ts', test });
 const versions = (test) => ({ file: 'src/rules/versions.slow.test.ts', test });
 const erring = { file: 'test/lifecycle-simulation.slow.test.ts', test: 'no history loses a word' };
 const options = (test) => ({ file: 'test/options.slow.test.ts', test });
 
 export const mutants = [
+  {
+    name: 'a forward that is no sign of life',
+    rule: 'data from a follower counts as a sign of life, and nothing else does',
+    file: multi('inbox'),
+    find: '        if (isMember) election.leader?.receivedDataFrom(from);\n',
+    replace: '',
+    killedBy: slowLinks('too small to arrive in parts'),
+  },
+  {
+    name: 'a part of a message that is no sign of life',
+    rule: 'data from a follower counts as a sign of life, and nothing else does',
+    file: multi('election'),
+    find: '    this.leader?.receivedDataFrom(peer);\n',
+    replace: "    if (peer === '') return;\n",
+    killedBy: voting('parts of a message alone keep a leader in office'),
+  },
+  {
+    name: 'a probe that is a sign of life',
+    rule: 'data from a follower counts as a sign of life, and nothing else does',
+    file: multi('election'),
+    find: '        return this.#answerProbe(from, message.at);',
+    replace: '        this.leader?.receivedDataFrom(from);\n        return this.#answerProbe(from, message.at);',
+    killedBy: slowLinks('although their probes go on'),
+  },
+  {
+    name: 'a forward that confirms a read',
+    rule: 'data from a follower counts as a sign of life, and nothing else does',
+    file: multi('leader'),
+    find: 'this.#followers.set(peer, { at: this.#context.now, heartbeat, delayMs });',
+    replace:
+      'this.#followers.set(peer, { at: this.#context.now, heartbeat: heartbeat + this.#lastHeartbeat, delayMs });',
+    killedBy: voting('confirm no read and commit nothing'),
+  },
+  {
+    name: 'a large batch that is resent while it is in transit',
+    rule: 'a large payload is not sent again while it is in transit',
+    file: multi('requests'),
+    find: 'append.isInTransit = true;',
+    replace: 'append.isInTransit = false;',
+    killedBy: slowLinks('cross each link once'),
+  },
+  {
+    name: 'a large batch that is resent while it waits at the leader',
+    rule: 'a large payload is not sent again while it is in transit',
+    file: multi('requests'),
+    find: 'return isLeaderIdle ||',
+    replace: 'return isLeaderIdle || waitedMs > 0 ||',
+    killedBy: slowLinks('cross each link once'),
+  },
+  {
+    name: 'a large promise for each prepare',
+    rule: 'a large payload is not sent again while it is in transit',
+    file: multi('election'),
+    find: 'isLarge ? { ballot, sentAt: now } : undefined',
+    replace: 'isLarge && now < 0 ? { ballot, sentAt: now } : undefined',
+    killedBy: voting('a large promise is repeated only'),
+  },
+  {
+    name: 'a chunk that is asked for again and again',
+    rule: 'a large payload is not sent again while it is in transit',
+    file: multi('catch-up'),
+    find: 'return this.#allowForSlowLink(download);',
+    replace: 'return index < 0 ? this.#allowForSlowLink(download) : undefined;',
+    killedBy: slowLinks('a snapshot of many chunks'),
+  },
   {
     name: 'a page of one full block',
     rule: 'a server that is behind fetches faster than the leader commits',
@@ -566,8 +632,8 @@ export const mutants = [
     name: 'a promise without the vote',
     rule: 'a promise reports the last vote',
     file: multi('election'),
-    find: 'ballot, accepted: log.accepted });',
-    replace: 'ballot, accepted: undefined });',
+    find: "{ type: 'promise', ballot, accepted }",
+    replace: "{ type: 'promise', ballot, accepted: undefined }",
     killedBy: voting('reports its last vote'),
   },
   {
@@ -928,16 +994,16 @@ export const mutants = [
     name: 'a sync that an earlier answer serves',
     rule: 'a sync is served by a request that was sent after it began',
     file: multi('requests'),
-    find: '{ id: this.#lastId + 1, isLocal: true',
-    replace: '{ id: this.#lastId, isLocal: true',
+    find: 'id: this.#lastId + 1,\n      outlivesRoute: true',
+    replace: 'id: this.#lastId,\n      outlivesRoute: true',
     killedBy: voting('the answer to an earlier request'),
   },
   {
     name: 'a relayed sync that an earlier answer serves',
     rule: 'a sync is served by a request that was sent after it began',
     file: multi('requests'),
-    find: '{ id: this.#lastId + 1, isLocal: false',
-    replace: '{ id: this.#lastId, isLocal: false',
+    find: 'height });\n    this.#syncs.push({ id: this.#lastId + 1,',
+    replace: 'height });\n    this.#syncs.push({ id: this.#lastId,',
     killedBy: voting('the answer to an earlier request'),
   },
   {

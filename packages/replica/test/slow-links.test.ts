@@ -1,38 +1,34 @@
-// These links carry 20 Mbit/s, so a large command is in transit for longer than a heartbeat, and a full block for longer than
-// an election timeout.
-import { expect, test } from '@jest/globals';
+// On these links a large command is in transit for longer than a heartbeat, and a full block for longer than an election
+// timeout.
+import { describe, expect, test } from '@jest/globals';
 import type { Message } from '@synod/paxos/multi';
-import { nodesUpTo } from '@synod/simulator';
+import { SlowLinks } from '@synod/simulator/internal/slow-links';
+import { payloadsOf } from '../src/simulation/traffic.js';
 import { Scenario } from './scenario.js';
 
-const bytesPerMs = 2_500;
-const delayMs = 15;
 const largeBytes = 900_000;
+const large = 'x'.repeat(largeBytes);
 
-function bytesIn(message: Message): number {
-  if (message.type === 'forward') return message.batch.data.length;
-  if (message.type === 'chunk') return message.data.length;
-  if (message.type !== 'accept' && message.type !== 'blocks') return 0;
-  const blocks = message.type === 'accept' ? [message.block] : message.blocks;
-  return blocks.flatMap(({ batches }) => batches).reduce((sum, { data }) => sum + data.length, 0);
-}
-
-/** Three servers whose links report an incomplete message, as real ones do. */
+/** Servers whose links report an incomplete message in parts, as real ones do. */
 class SlowCluster {
   readonly scenario: Scenario;
   readonly #sentBytes = new Map<Message['type'], number>();
 
-  constructor() {
-    const founders = nodesUpTo(3).map((id) => ({ id, address: id }));
-    this.scenario = new Scenario(3, {
-      network: { delayMs: [delayMs, delayMs], detectionMs: [1, 3] },
+  constructor(mbit: number, servers = 3, options: ConstructorParameters<typeof Scenario>[1] = {}) {
+    const sentBytes = this.#sentBytes;
+    class CountingLinks extends SlowLinks<Message> {
+      override transitMs(message: Message) {
+        const bytes = payloadsOf(message).reduce((sum, payload) => sum + payload.bytes, 0);
+        sentBytes.set(message.type, (sentBytes.get(message.type) ?? 0) + bytes);
+        return super.transitMs(message);
+      }
+    }
+    this.scenario = new Scenario(servers, {
+      network: { delayMs: [15, 15], detectionMs: [1, 3] },
       machine: () => ({ apply: () => 0 }),
-      placeOf: (node) => ({ founders, partialBytesFrom: (peer: string) => this.#partialBytes(peer, node) }),
-      transitMs: (message) => {
-        const bytes = bytesIn(message);
-        this.#sentBytes.set(message.type, (this.#sentBytes.get(message.type) ?? 0) + bytes);
-        return bytes / bytesPerMs;
-      },
+      quorumTimeoutMs: 600_000,
+      slowLinks: new CountingLinks(mbit * 125, { payloadsOf }, 0),
+      ...options,
     });
   }
 
@@ -41,58 +37,146 @@ class SlowCluster {
     return Math.round((this.#sentBytes.get(type) ?? 0) / largeBytes);
   }
 
-  /** Submits large commands at once, and waits for their answers. */
-  submit(node: string, count: number): void {
+  begin(node: string, count: number, command = large) {
     const s = this.scenario;
     const replica = s.cluster.replica(node)!;
-    const command = 'x'.repeat(largeBytes);
-    const ends = Array.from({ length: count }, () => s.begin<number>((settle) => replica.submit(command, {}, settle)));
-    s.until(() => ends.every(({ isOver }) => isOver));
-    expect(ends.filter(({ error }) => error)).toEqual([]);
+    return Array.from({ length: count }, () => s.begin<number>((settle) => replica.submit(command, {}, settle)));
   }
 
-  #partialBytes(from: string, to: string): number {
-    // The scenario already runs within its constructor.
-    if (!this.scenario) return 0;
-    const { inFlight, now } = this.scenario.simulation;
-    const next = [...inFlight].find((flight) => flight.from === from && flight.to === to);
-    if (!next) return 0;
-    return Math.max(0, bytesIn(next.message as Message) - (next.arrival - now) * bytesPerMs);
+  /** Submits commands at each of the nodes at once, and waits for their answers. */
+  submit(nodes: readonly string[], count: number, command = large): void {
+    const ends = nodes.flatMap((node) => this.begin(node, count, command));
+    this.scenario.until(() => ends.every(({ isOver }) => isOver), 300_000);
+    expect(ends.filter(({ error }) => error)).toEqual([]);
   }
 }
 
 test.each([
-  { count: 1, at: 'the leader' },
-  { count: 1, at: 'a follower' },
-  { count: 4, at: 'the leader' },
-  { count: 4, at: 'a follower' },
-])('large commands cross each link once, and cause no election: $count at $at', ({ count, at }) => {
-  const cluster = new SlowCluster();
+  { mbit: 20, servers: 3, count: 1, at: 'the leader' },
+  { mbit: 20, servers: 3, count: 1, at: 'the followers' },
+  { mbit: 8, servers: 3, count: 4, at: 'the leader' },
+  { mbit: 8, servers: 3, count: 4, at: 'the followers' },
+  { mbit: 8, servers: 5, count: 2, at: 'the followers' },
+])(
+  'large commands cross each link once, and cause no election: $count at $at of $servers, at $mbit Mbit/s',
+  ({ mbit, servers, count, at }) => {
+    const cluster = new SlowCluster(mbit, servers);
+    const s = cluster.scenario;
+    const [leader, ...followers] = s.roles;
+    const prepares = s.sent('prepare');
+    const origins = at === 'the leader' ? [leader] : followers;
+    cluster.submit(origins, count);
+    s.run(1_000);
+    const commands = origins.length * count;
+    expect(cluster.copiesIn('forward')).toBe(at === 'the leader' ? 0 : commands);
+    expect(cluster.copiesIn('accept')).toBe(followers.length * commands);
+    expect(cluster.copiesIn('blocks')).toBe(0);
+    expect(s.sent('prepare')).toBe(prepares);
+  },
+);
+
+test('batches that are too small to arrive in parts keep the leader in office while they delay the acks', () => {
+  const cluster = new SlowCluster(8);
   const s = cluster.scenario;
-  const [leader, follower] = s.roles;
+  const [, ...followers] = s.roles;
   const prepares = s.sent('prepare');
-  cluster.submit(at === 'the leader' ? leader : follower, count);
-  s.run(1_000);
-  expect(cluster.copiesIn('forward')).toBe(at === 'the leader' ? 0 : count);
-  expect(cluster.copiesIn('accept')).toBe(2 * count);
-  expect(cluster.copiesIn('blocks')).toBe(0);
+  const ends = Array.from({ length: 12 }, () => {
+    s.run(1);
+    return followers.flatMap((node) => cluster.begin(node, 1, 'x'.repeat(250_000)));
+  }).flat();
+  s.until(() => ends.every(({ isOver }) => isOver));
   expect(s.sent('prepare')).toBe(prepares);
 });
 
+test('a large batch that is lost is sent again', () => {
+  const cluster = new SlowCluster(8);
+  const s = cluster.scenario;
+  s.simulation.setWeather({ loss: 1 });
+  const [end] = cluster.begin(s.roles[1], 1);
+  s.run(20);
+  s.simulation.setWeather({});
+  s.until(() => end!.isOver, 4_000);
+  expect(cluster.copiesIn('forward')).toBe(1);
+});
+
+test('a promise carries the block of a crashed leader once, and the candidate waits for it', () => {
+  const cluster = new SlowCluster(8);
+  const s = cluster.scenario;
+  const [leader, follower] = s.roles;
+  cluster.begin(leader, 1, 'x'.repeat(1.5 * largeBytes));
+  s.until(() => s.sent('accept') === 3);
+  s.simulation.crash(leader);
+  cluster.submit([follower], 1, 'small');
+  expect(cluster.copiesIn('promise')).toBe(2); // 1.5 large commands, rounded
+});
+
+test.each([100_000, 500_000, 900_000])('at 1 Mbit/s, commands of %i bytes at every server are committed', (bytes) => {
+  const cluster = new SlowCluster(1);
+  cluster.submit(cluster.scenario.roles, 1, 'x'.repeat(bytes));
+});
+
 test('a server that catches up fetches each large block once', () => {
-  const cluster = new SlowCluster();
+  const cluster = new SlowCluster(20);
   const s = cluster.scenario;
   const [leader, , late] = s.roles;
   s.simulation.crash(late);
-  for (let block = 0; block < 5; block++) cluster.submit(leader, 1);
+  for (let block = 0; block < 5; block++) cluster.submit([leader], 1);
   s.simulation.restart(late);
   s.run(5_000);
   expect(s.status(late).height).toBe(s.status(leader).height);
   expect(cluster.copiesIn('blocks')).toBe(5);
 });
 
+test('at 1 Mbit/s, a snapshot of many chunks crosses the link less than twice', () => {
+  const state = Buffer.alloc(6 * largeBytes);
+  const machine = () => ({
+    apply: () => 0,
+    snapshot: () => state,
+    restore: (_: unknown, done: () => void) => done(),
+    snapshotEvery: 2,
+  });
+  const cluster = new SlowCluster(1, 3, { machine, tuning: { keptBlocks: 0 } });
+  const s = cluster.scenario;
+  const [leader, , late] = s.roles;
+  s.simulation.crash(late);
+  for (let block = 0; block < 2; block++) cluster.submit([leader], 1, 'small');
+  s.run(3_000);
+  s.simulation.restart(late);
+  s.until(() => s.status(late).height === s.status(leader).height, 120_000);
+  expect(cluster.copiesIn('chunk')).toBeGreaterThanOrEqual(6);
+  expect(cluster.copiesIn('chunk')).toBeLessThan(12);
+});
+
+describe.each([3, 5])('a leader of %i whose messages vanish, while it hears the others,', (servers) => {
+  function setUp() {
+    const cluster = new SlowCluster(8, servers);
+    const s = cluster.scenario;
+    const [leader, ...followers] = s.roles;
+    // No end notices that a link is down.
+    s.simulation.setWeather({ detectionMs: [600_000, 600_000] });
+    return { cluster, s, leader, followers };
+  }
+
+  test('steps down once the forwarded commands have arrived, and they are committed without it', () => {
+    const { cluster, s, leader, followers } = setUp();
+    const ends = followers.flatMap((node) => cluster.begin(node, 1));
+    for (const node of followers) s.simulation.cut(leader, node);
+    s.until(() => s.status(leader).leader !== leader, 2_500);
+    s.until(() => ends.every(({ isOver }) => isOver));
+    expect(ends.filter(({ error }) => error)).toEqual([]);
+  });
+
+  test('steps down although their probes go on, if they cannot elect another', () => {
+    const { s, leader, followers } = setUp();
+    for (const from of s.roles) {
+      for (const to of followers) if (from !== to) s.simulation.cut(from, to);
+    }
+    s.until(() => s.status(leader).leader !== leader, 1_500);
+  });
+});
+
 test('a leader that freezes in the middle of a message is replaced after the usual timeout', () => {
-  const founders = nodesUpTo(3).map((id) => ({ id, address: id }));
+  const founders = ['S1', 'S2', 'S3'].map((id) => ({ id, address: id }));
   const s = new Scenario(3, { placeOf: () => ({ founders, partialBytesFrom: () => largeBytes }) });
   const [leader, follower] = s.roles;
   s.simulation.pause(leader);

@@ -29,10 +29,7 @@ interface Download {
   readonly manifest: Manifest;
   readonly draft: Draft;
   attempts: number;
-  /**
-   * How many times longer than `transferMs` a chunk may take. It doubles with each late chunk, and never falls, because
-   * on a slower link every copy of a chunk would delay the next chunk, and cause further copies.
-   */
+  /** How many times longer than `transferMs` a chunk may take. */
   slowdown: number;
 }
 
@@ -117,7 +114,6 @@ export class CatchUp {
     const download = this.#download;
     if (!download || this.#hasBetterSourceThan(download.from)) return this.#end();
     download.attempts++;
-    download.slowdown = Math.min(2 * download.slowdown, mostSlowdown);
     if (download.attempts < pullAttempts) this.#pull(download);
     else this.#end();
   }
@@ -193,17 +189,28 @@ export class CatchUp {
 
   #takeChunk(from: NodeId, { id, index, data }: Body<'chunk'>): void {
     const download = this.#download;
-    if (download?.from !== from || id !== download.manifest.id || index !== download.draft.chunks) return;
+    if (download?.from !== from || id !== download.manifest.id) return;
+    if (index < download.draft.chunks) return this.#allowForSlowLink(download);
+    if (index > download.draft.chunks) return;
     this.#context.snapshots.add(download.draft, data);
     this.#context.identity.hasFetched = true;
     download.attempts = 0;
     this.#pull(download);
   }
 
-  #pull({ from, manifest, draft, slowdown }: Download): void {
+  /**
+   * A second copy of a chunk has arrived, so the first was slow and not lost. Without longer waits, each copy would delay
+   * the next chunk, and so cause further copies.
+   */
+  #allowForSlowLink(download: Download): void {
+    download.slowdown = Math.min(2 * download.slowdown, mostSlowdown);
+    if (this.#request) this.#request.waitsFrom = this.#context.now + chunkMs(download);
+  }
+
+  #pull(download: Download): void {
+    const { from, manifest, draft } = download;
     if (draft.chunks < manifest.chunks) {
-      const chunkMs = slowdown * transferMs(manifest.bytes / manifest.chunks);
-      return this.#ask(from, { type: 'pull', id: manifest.id, index: draft.chunks }, chunkMs);
+      return this.#ask(from, { type: 'pull', id: manifest.id, index: draft.chunks }, chunkMs(download));
     }
     this.#download = this.#request = undefined;
     const { log, snapshots } = this.#context;
@@ -221,4 +228,9 @@ export class CatchUp {
     if (this.#download) this.#context.snapshots.discard(this.#download.draft);
     this.#download = this.#request = undefined;
   }
+}
+
+/** How long a chunk may take to cross the link. */
+function chunkMs({ manifest, slowdown }: Download): number {
+  return slowdown * transferMs(manifest.bytes / manifest.chunks);
 }

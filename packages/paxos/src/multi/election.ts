@@ -299,23 +299,20 @@ export class Election {
   }
 
   /**
-   * Sends a promise, unless a large one may still be in transit. A probe follows such a promise. A link delivers in order,
-   * so the answer to that probe shows that the promise has arrived or is lost, however slow the link is.
+   * Sends a promise, or a probe if a large promise for this ballot may still be in transit. A link delivers in order, so
+   * the answer to that probe shows that the promise has arrived or is lost, however slow the link is.
    */
   #sendPromise(to: NodeId, ballot: Ballot): void {
     const { now, log } = this.#context;
-    const { accepted } = log;
-    const at = Math.floor(now);
-    const isRepeat = this.#promiseInTransit !== undefined && sameBallot(this.#promiseInTransit.ballot, ballot);
-    if (!isRepeat) {
-      this.#context.send(to, { type: 'promise', ballot, accepted });
-      const isLarge = accepted !== undefined && sizeOf(accepted.block) >= largeBytes;
-      this.#promiseInTransit = isLarge ? { ballot, sentAt: at } : undefined;
-    } else if (this.#state.name === 'awaitingWinner') {
+    if (this.#promiseInTransit && sameBallot(this.#promiseInTransit.ballot, ballot)) {
       // The candidate still waits for the promise, so it is too early to begin another election.
-      this.#awaitWinner();
+      if (this.#state.name === 'awaitingWinner') this.#awaitWinner();
+      return this.#context.send(to, { type: 'probe', at: Math.floor(now) });
     }
-    if (this.#promiseInTransit) this.#context.send(to, { type: 'probe', at });
+    const { accepted } = log;
+    const isLarge = accepted !== undefined && sizeOf(accepted.block) >= largeBytes;
+    this.#promiseInTransit = isLarge ? { ballot, sentAt: now } : undefined;
+    this.#context.send(to, { type: 'promise', ballot, accepted });
   }
 
   /** A peer has answered the probe that was sent at `at`, so no earlier message to it is still in transit. */
@@ -323,7 +320,7 @@ export class Election {
     const promise = this.#promiseInTransit;
     // A time in the future belongs to a probe of this server's former process, which had another clock.
     if (promise?.ballot.server !== peer || at > this.#context.now) return;
-    if (at >= promise.sentAt) this.#promiseInTransit = undefined;
+    if (at > promise.sentAt) this.#promiseInTransit = undefined;
   }
 
   #takePromise(from: NodeId, promise: Message<'promise'>): void {

@@ -340,3 +340,51 @@ describe('a server that appends', () => {
     expect(appends).toEqual([{ result: { type: 'done', height: 2 } }, {}]);
   });
 });
+
+test('a large promise is repeated only after the candidate has answered a probe that followed it', () => {
+  const s = new LoneServer();
+  const block = s.nextBlock({ batches: [batch('x'.repeat(100_000))] });
+  s.receive('S2', { type: 'accept', ballot: ballot(1), block });
+  const promisesAfterPrepare = () => {
+    s.receive('S3', { type: 'prepare', ballot: ballot(2, 'S3') });
+    return s.sent('promise').length;
+  };
+  const answer = (at: number) =>
+    s.receive('S3', { type: 'stance', at, willing: false, promised: ballot(2, 'S3'), leader: undefined });
+  s.tick(100);
+  expect(promisesAfterPrepare()).toBe(1);
+  s.tick(60_000);
+  answer(100);
+  expect(promisesAfterPrepare()).toBe(1);
+  answer(s.sent('probe').at(-1)!.at);
+  expect(promisesAfterPrepare()).toBe(2);
+});
+
+test('forwarded batches and parts of messages keep a leader in office, but confirm no read and commit nothing', () => {
+  let partialBytes = 0;
+  const s = new LoneServer({ partialBytesFrom: (peer) => (peer === 'S3' ? partialBytes++ : 0) });
+  s.lead();
+  const read = s.invoke({ type: 'sync' });
+  for (let sequence = 1; sequence <= 50; sequence++) {
+    s.receive('S2', { type: 'forward', batch: batch('a', { sequence }), since: 0, previous: 0 });
+    s.tick();
+  }
+  expect(s.sent('heartbeat').length).toBeGreaterThan(100);
+  expect([read.result, s.head.height]).toEqual([undefined, 0]);
+});
+
+test('parts of a message alone keep a leader in office, until they stop', () => {
+  let partialBytes = 0;
+  const s = new LoneServer({ partialBytesFrom: (peer) => (peer === 'S3' ? partialBytes : 0) });
+  s.lead();
+  const heartbeatsIn = (ticks: number, growth: number) => {
+    const before = s.sent('heartbeat').length;
+    for (let tick = 0; tick < ticks; tick++) {
+      partialBytes += growth;
+      s.tick();
+    }
+    return (s.sent('heartbeat').length - before) / 2;
+  };
+  expect(heartbeatsIn(50, 1)).toBe(50);
+  expect(heartbeatsIn(50, 0)).toBeLessThan(13);
+});
