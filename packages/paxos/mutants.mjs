@@ -14,6 +14,46 @@ const slowLinks = 'src/slow-links.test.ts';
 
 export const mutants = [
   {
+    name: 'a large payload that is resent by the timer alone',
+    rule: 'a large payload is not sent again while it is in transit',
+    file: 'src/transits.ts',
+    find: 'payload.bytes < largeBytes',
+    replace: 'payload.bytes < largeBytes * 1e6',
+    killedBy: { file: slowLinks, test: 'not even for a new ballot' },
+  },
+  {
+    name: 'a backfill that takes only the page of the peer that it asked last',
+    rule: 'a right page is taken from whoever sends it',
+    file: 'src/learner/backfill.ts',
+    find: '    if (this.#chain.fill(blocks, effects) === 0) return;',
+    replace: '    if (this.#asked?.from !== from || this.#chain.fill(blocks, effects) === 0) return;',
+    killedBy: { file: scenarios, test: '15-backfill' },
+  },
+  {
+    name: 'a page that gets a fixed second',
+    rule: 'a peer that may be sending a page gets more time',
+    file: 'src/learner/page-timeout.ts',
+    find: 'return isHeard || waitedMs >= silenceMs;',
+    replace: 'return isHeard || waitedMs >= Math.min(silenceMs, fetchTimeoutMs);',
+    killedBy: { file: slowLinks, test: 'fetches each block once at 8 Mbit/s' },
+  },
+  {
+    name: 'a round that fails while a promise arrives',
+    rule: 'a long message is no silence',
+    file: 'src/proposer/proposer.ts',
+    find: 'now >= failure.at && this.#isAnswerArriving(now)',
+    replace: 'now < 0 && this.#isAnswerArriving(now)',
+    killedBy: { file: slowLinks, test: 'from a peer that owes its promise' },
+  },
+  {
+    name: "a ballot that overtakes a rival's block in transit",
+    rule: 'a long message is no silence',
+    file: 'src/proposer/proposer.ts',
+    find: 'rival !== undefined && this',
+    replace: "rival === '' && this",
+    killedBy: { file: slowLinks, test: 'no higher ballot interrupts its round' },
+  },
+  {
     name: 'a run of the log that goes with its first entry',
     rule: 'a block removes exactly its entries from the log',
     file: 'src/log/stored-log.ts',
@@ -363,8 +403,8 @@ export const mutants = [
     name: 'a Nack without the blocks that are missing',
     rule: 'for a lower one it answers Nack with the blocks',
     file: 'src/acceptor/voter.ts',
-    find: '      blocks,\n    });',
-    replace: '      blocks: [],\n    });',
+    find: '      blocks,\n    };',
+    replace: '      blocks: [],\n    };',
     killedBy: { file: scenarios, test: '06-heights' },
   },
   {
@@ -653,8 +693,8 @@ export const mutants = [
     name: 'a replacement that is sent a snapshot',
     rule: 'a replacement reads in the blocks which transfers its former disk has executed',
     file: 'src/consensus.ts',
-    find: 'new CatchUp(this.#chain, () => this.disk.waits)',
-    replace: 'new CatchUp(this.#chain, () => false)',
+    find: 'this.#pageTimeout, () => this.disk.waits)',
+    replace: 'this.#pageTimeout, () => false)',
     killedBy: { file: scenarios, test: '19-replacement' },
   },
   {

@@ -53,6 +53,7 @@ export function ledgerApplication(
       get replacement() {
         return replacement && !isRestored;
       },
+      partialBytesFrom: (peer) => members.partialBytesFrom(peer),
       allUpgraded: () => members.allSpeak(openingsVersion),
       wallClock: () => Date.now(),
       allReadTimes: () => members.allSpeak(timesVersion),

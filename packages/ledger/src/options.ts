@@ -67,6 +67,8 @@ export interface LedgerOptions {
   readonly onMember?: (server: NodeId, member: Member) => void;
   /** Called with this server's disk: at the start, after a block that replaces any server, and after a snapshot. */
   readonly onDisk?: (disk: OwnDisk) => void;
+  /** @internal The bytes that have arrived of a peer's incomplete message; 0 if there is none. */
+  readonly partialBytesFrom?: ((peer: NodeId) => number) | undefined;
 }
 
 /** Throws `SynodError` `config` for the first option that no ledger can run with; the message begins with its name. */

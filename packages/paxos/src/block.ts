@@ -67,12 +67,25 @@ export function sizeOf<T>(value: T, codec: ValueCodec<T>): number {
   return writer.length;
 }
 
-/** An entry takes about this much in a message, even if its codec gives its value no size. */
-const leastEntryBytes = 16;
+/** How many entries `sizeOfEntries` encodes, at most. */
+const sampledEntries = 8;
 
-/** About how many bytes these entries take in a message. */
+/**
+ * About how many bytes these entries take in a message. `ValueCodec.size` may leave out the short fields of a value, so
+ * their size is taken from a few entries that are spread over the list.
+ */
 export function sizeOfEntries<T>(entries: readonly Entry<T>[], codec: ValueCodec<T>): number {
-  return entries.reduce((bytes, { value }) => bytes + Math.max(leastEntryBytes, sizeOf(value, codec)), 0);
+  if (entries.length === 0) return 0;
+  const samples = Math.min(sampledEntries, entries.length);
+  const writer = new ByteWriter();
+  let sampledValueBytes = 0;
+  for (let sample = 0; sample < samples; sample++) {
+    const entry = entries[Math.floor((sample * entries.length) / samples)]!;
+    writeEntry(writer, entry, codec);
+    sampledValueBytes += sizeOf(entry.value, codec);
+  }
+  const extraPerEntry = (writer.length - sampledValueBytes) / samples;
+  return entries.reduce((bytes, { value }) => bytes + sizeOf(value, codec) + extraPerEntry, 0);
 }
 
 /**

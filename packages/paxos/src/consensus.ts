@@ -42,8 +42,10 @@ import { CatchUp } from './learner/catch-up.js';
 import { Chain, type MissingBlocks } from './log/chain.js';
 import { CatchUpResponder } from './learner/catch-up-responder.js';
 import { Learner } from './learner/learner.js';
+import { PageTimeout } from './learner/page-timeout.js';
 import { ReadBarrier } from './learner/read-barrier.js';
 import { LocalLog } from './log/local-log.js';
+import { LongMessages } from './long-messages.js';
 import type { Member } from './membership/member.js';
 import { Membership } from './membership/membership.js';
 import type { Acquainted, Nack, PaxosMessage } from './messages.js';
@@ -58,6 +60,7 @@ import {
 import { Proposer } from './proposer/proposer.js';
 import type { PaxosRecord } from './encoding/records.js';
 import { recoverRecord, type DurableState } from './encoding/recovery.js';
+import { Transits } from './transits.js';
 import { Voter } from './acceptor/voter.js';
 
 /**
@@ -82,6 +85,8 @@ export class Consensus<T> {
   readonly #responder: CatchUpResponder<T>;
   readonly #catchUp: CatchUp<T>;
   readonly #backfill: Backfill<T>;
+  readonly #pageTimeout: PageTimeout;
+  readonly #transits: Transits<T>;
   readonly #membership: Membership<T>;
   readonly #registration: DiskRegistration<T>;
   readonly #linked = new Set<NodeId>();
@@ -99,8 +104,11 @@ export class Consensus<T> {
     this.limits = { ...defaultLimits, ...options.limits };
     this.#chain = new Chain(options.genesis, options.codec, reader);
     this.#log = new LocalLog(options.self, options.codec);
-    this.#catchUp = new CatchUp(this.#chain, () => this.disk.waits);
-    this.#backfill = new Backfill(this.#chain, this.#timing, this.limits);
+    const longMessages = new LongMessages(options.partialBytesFrom);
+    this.#pageTimeout = new PageTimeout(this.#timing.statusMs, longMessages);
+    this.#transits = new Transits(options.self, options.codec, () => this.#responder.status());
+    this.#catchUp = new CatchUp(this.#chain, this.#pageTimeout, () => this.disk.waits);
+    this.#backfill = new Backfill(this.#chain, this.#pageTimeout, this.#timing, this.limits);
     this.#membership = new Membership(options.self, options.members);
     this.#registration = new DiskRegistration({ ...options, membership: this.#membership });
     this.#responsiveness = new PeerResponsiveness(options.self, options.members, this.#timing.gatherMs);
@@ -114,6 +122,8 @@ export class Consensus<T> {
       reconcile: (entries) => options.application.reconcile?.(entries) ?? entries,
       mayDate: () => options.application.mayDateBlocks?.() ?? false,
       linked: this.#linked,
+      transits: this.#transits,
+      longMessages,
       ended: (end, effects, at) => this.#learner.ended(end, effects, at),
     });
     this.#durable = {
@@ -124,7 +134,13 @@ export class Consensus<T> {
       membership: this.#membership,
       registration: this.#registration,
     };
-    const context = { ...this.#durable, options, limits: this.limits, catchUp: this.#catchUp };
+    const context = {
+      ...this.#durable,
+      options,
+      limits: this.limits,
+      catchUp: this.#catchUp,
+      transits: this.#transits,
+    };
     this.#voter = new Voter(context);
     this.#responder = new CatchUpResponder(context);
     const peers = { linked: this.#linked, status: () => this.#responder.status() };
@@ -284,6 +300,7 @@ export class Consensus<T> {
 
   link(peer: NodeId, up: boolean, effects: PaxosEffects<T>, now: Time): void {
     if (!this.#options.members.includes(peer)) return;
+    this.#transits.forget(peer);
     if (!up) {
       this.#linked.delete(peer);
       this.#voter.linkDown(peer);
@@ -295,7 +312,7 @@ export class Consensus<T> {
     this.#responsiveness.linked(peer);
     this.#registration.introduce([peer], effects);
     effects.to(peer, this.#responder.status());
-    this.#proposer.linked(peer, effects);
+    this.#proposer.linked(peer, effects, now);
     this.#barrier.linkUp(peer, effects);
   }
 
@@ -312,6 +329,7 @@ export class Consensus<T> {
   ): void {
     if (!this.#options.members.includes(from) || !this.#registration.hears(from, message)) return;
     this.#proposer.ballots.saw(message.ballot);
+    this.#pageTimeout.heard(from, now);
     if (isAnswer(message)) this.#responsiveness.heard(from, message.ballot, now);
     const { height } = this.#chain;
     if (message.type === 'acquainted') this.#acquainted(from, message, effects, now, unproven);
@@ -341,10 +359,11 @@ export class Consensus<T> {
       case 'withdraw':
         return this.#proposer.withdrawn(message, effects, now);
       case 'status':
+        this.#proposer.allowFor(this.#transits.heard(from, message, now));
         this.#barrier.heard(from, message, effects);
         return this.#responder.compare(from, message, effects, now);
       case 'fetch':
-        return this.#responder.answer(from, message, effects);
+        return this.#responder.answer(from, message, effects, now);
       case 'blocks':
         this.#learner.adopt(message.blocks, effects, now);
         return this.#catchUp.received(from, message, this.#acceptor.promised, effects, now);
@@ -352,7 +371,7 @@ export class Consensus<T> {
         this.#learner.skip(message, effects, now);
         return this.#catchUp.skipped(from);
       case 'backfill':
-        return this.#responder.recall(from, message.height, effects);
+        return this.#responder.recall(from, message.height, effects, now);
       case 'history':
         return this.#backfill.received(from, message, effects, now);
       case 'introduce':

@@ -74,8 +74,7 @@ export interface Limits {
   /**
    * The limit in bytes for the values in a Promise or a page of blocks, as `ValueCodec.size` counts them, and for one
    * value of a replicated log. A block can be several times as large, because it combines the Promises of all servers,
-   * and a page's first block is included even then. A message that takes longer to send than a round lasts may be
-   * resent again and again.
+   * and a page's first block is included even then.
    */
   readonly messageBytes: number;
   /**
@@ -206,4 +205,6 @@ export interface ConsensusOptions<T> {
    * may be unchanged.
    */
   readonly onDisk?: (disk: OwnDisk) => void;
+  /** @internal The bytes that have arrived of a peer's incomplete message; 0 if there is none. */
+  readonly partialBytesFrom?: ((peer: NodeId) => number) | undefined;
 }

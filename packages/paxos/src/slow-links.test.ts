@@ -1,5 +1,6 @@
 // Links that carry everything, but slowly: long logs and blocks take longer than a round waits for answers at first.
 import { describe, expect, test } from '@jest/globals';
+import { paxosKeys } from './encoding/records.js';
 import { defaultTiming } from './options.js';
 import { RoundTimeout } from './proposer/round-timeout.js';
 import { Cluster } from '../test/cluster.js';
@@ -40,16 +41,125 @@ test('the first large block crosses each link once at 20 Mbit/s', () => {
   expect(copies).toEqual(['accept', 'accept']);
 });
 
-test('a repeated Prepare gets no second large promise while the first may be in transit', () => {
-  const server = new LoneServer(members);
-  server.link('S2');
-  server.append('x'.repeat(900_000));
-  const promisesAfter = (ms: number): number => {
-    server.wait(ms);
+describe('a large promise', () => {
+  function setUp() {
+    const server = new LoneServer(members);
+    server.link('S2');
+    server.append('x'.repeat(900_000));
+    const promisesAfter = (ms: number, round = 1): number => {
+      server.wait(ms);
+      server.deliver('S2', { type: 'prepare', ballot: { round, server: 'S2' }, height: 1 });
+      return server.take('promise').length;
+    };
+    return { server, promisesAfter };
+  }
+
+  test('is not sent again, not even for a new ballot, until the proposer has answered the poll behind it', () => {
+    const { server, promisesAfter } = setUp();
+    expect([promisesAfter(0), promisesAfter(200), promisesAfter(5_000, 2)]).toEqual([1, 0, 0]);
+    const { message } = server.take('status').find(({ message }) => message.poll !== undefined)!;
+    server.deliver('S2', { ...message, poll: undefined, answer: { poll: message.poll!, hasAccepted: false } });
+    expect(promisesAfter(0, 2)).toBe(1);
+  });
+
+  test('is sent again to a proposer that answers no polls, once it has had time to cross a link of 1 Mbit/s', () => {
+    const { promisesAfter } = setUp();
+    expect([promisesAfter(0), promisesAfter(7_200), promisesAfter(2_000)]).toEqual([1, 0, 1]);
+  });
+
+  test('is sent again at once over a new connection', () => {
+    const { server, promisesAfter } = setUp();
+    promisesAfter(0);
+    server.link('S2', false);
+    server.link('S2');
+    expect(promisesAfter(0)).toBe(1);
+  });
+
+  test("gives the proposer's round as much more time as the promise took", () => {
+    const { server, promisesAfter } = setUp();
+    promisesAfter(0);
+    const { message } = server.take('status').find(({ message }) => message.poll !== undefined)!;
+    server.wait(3_000);
+    server.deliver('S2', { ...message, poll: undefined, answer: { poll: message.poll!, hasAccepted: false } });
+    promisesAfter(0, 2);
+    server.want();
+    server.wait(6_000);
+    expect(server.take('prepare')).toEqual([]);
+  });
+});
+
+describe('while a long message arrives', () => {
+  /** Lets time pass, in which a part arrives from S2 every quarter of a second. */
+  function receiveParts(server: LoneServer, forMs: number): void {
+    for (let ms = 0; ms < forMs; ms += 250) {
+      server.partialBytes.set('S2', (server.partialBytes.get('S2') ?? 0) + (256 << 10));
+      server.wait(250);
+    }
+  }
+
+  test('from a peer that owes its promise, the round does not fail, until the message stops growing', () => {
+    const server = new LoneServer(['S1', 'S2', 'S3']);
+    server.link('S2');
+    server.want();
+    receiveParts(server, 10_000);
+    expect(server.ends).toEqual([]);
+    server.wait(6_000);
+    expect(server.ends).toEqual([{ kind: 'no-quorum' }]);
+  });
+
+  test('from a rival, no higher ballot interrupts its round', () => {
+    const server = new LoneServer(['S1', 'S2', 'S3']);
+    server.link('S2');
     server.deliver('S2', { type: 'prepare', ballot: { round: 1, server: 'S2' }, height: 1 });
-    return server.take('promise').length;
-  };
-  expect([0, 200, 400, 800].map(promisesAfter)).toEqual([1, 0, 0, 1]);
+    server.want();
+    receiveParts(server, 10_000);
+    expect([server.take('prepare'), server.ends]).toEqual([[], []]);
+    server.wait(5_000);
+    expect(server.take('prepare')).not.toEqual([]);
+  });
+
+  test('from the peer that was asked for blocks, no other peer is asked', () => {
+    const server = new LoneServer(['S1', 'S2', 'S3']);
+    const ahead = { type: 'status', ballot: { round: 1, server: 'S2' }, height: 2, hash: 'f' } as const;
+    server.deliver('S2', ahead);
+    receiveParts(server, 10_000);
+    server.deliver('S3', ahead);
+    expect(server.take('fetch').map(({ to }) => to)).toEqual(['S2']);
+  });
+});
+
+describe.each([
+  ['pages', {}, 'blocks'],
+  ['a snapshot, and the skipped blocks', { snapshotEntries: 0 }, 'history'],
+])('a returning server that gets %s', (_, limits, type) => {
+  /** Four blocks of 900 kB. Returns how many blocks have crossed a link to the returning server. */
+  function copiesAt(mbit: number): number {
+    let isSlow = false;
+    let copies = 0;
+    const transitMs = (message: PaxosMessage<string>): number => {
+      if (!isSlow || message.type !== type || !('blocks' in message)) return 0;
+      copies += message.blocks.length;
+      return (message.blocks.length * 900_000) / (mbit * 125);
+    };
+    const cluster = new Cluster({ seed: 1, servers: 5, limits: { ...limits, messageBytes: 2_000_000 }, transitMs });
+    const { simulation } = cluster;
+    simulation.crash('S5');
+    for (let i = 0; i < 4; i++) cluster.ask('S1', { type: 'append', value: `${i}`.repeat(900_000) });
+    isSlow = true;
+    simulation.restart('S5');
+    const stored = () => [1, 2, 3, 4].filter((height) => simulation.durable('S5').has(paxosKeys.block(height)));
+    for (let ms = 0; ms < 60_000 && stored().length < 4; ms += 1_000) simulation.run({ for: 1_000 });
+    expect(stored()).toHaveLength(4);
+    return copies;
+  }
+
+  test('fetches each block once at 8 Mbit/s', () => {
+    expect(copiesAt(8)).toBe(4);
+  });
+
+  test('takes the page of a peer that it has given up at 1 Mbit/s, and then waits longer', () => {
+    expect(copiesAt(1)).toBeLessThanOrEqual(8);
+  });
 });
 
 test('the waits grow by twice what a quorum took, shrink by half, and are the usual ones where no quorum is in reach', () => {
@@ -62,7 +172,7 @@ test('the waits grow by twice what a quorum took, shrink by half, and are the us
     const { resendMs } = roundTimeout.timing;
     roundTimeout.heard('S3', { type: 'accepted', ballot, height: 1, asked: 0, more: false }, 1_000 + tookMs);
     expect(roundTimeout.timing.noQuorumMs - defaultTiming.noQuorumMs).toBe(
-      2 * (roundTimeout.timing.resendMs - defaultTiming.resendMs),
+      3 * (roundTimeout.timing.resendMs - defaultTiming.resendMs),
     );
     return roundTimeout.timing.resendMs - resendMs;
   };

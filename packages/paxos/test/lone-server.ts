@@ -18,6 +18,8 @@ export class LoneServer {
   /** The messages that the server has sent to its peers. */
   sent: { readonly to: NodeId; readonly message: Message }[] = [];
   readonly stored: Map<string, PaxosRecord<string>>;
+  /** The bytes that have arrived of each peer's incomplete message. */
+  readonly partialBytes = new Map<NodeId, number>();
   now: Time = 0;
 
   constructor(
@@ -40,6 +42,7 @@ export class LoneServer {
         random: () => 0.5,
         timing: options.timing,
         limits: options.limits,
+        partialBytesFrom: (peer) => this.partialBytes.get(peer) ?? 0,
         application: {
           apply: (block) => void this.applied.push(block),
           snapshot: () => Buffer.from(`state ${this.consensus.height}`),

@@ -12,10 +12,12 @@ import {
   type Timed,
 } from '@synod/simulator';
 import { countExcuse } from '@synod/simulator/internal/excuses';
+import { SlowLinks, withSlowLinks, type DrawLarge } from '@synod/simulator/internal/slow-links';
 import type { Account } from '../state/accounts.js';
 import type { LedgerProtocol } from '../protocol.js';
 import type { AccountId, Durability, ShortPolicy } from '../transfer.js';
 import { AccountClients } from './account-clients.js';
+import { bulkAccounts, bulkTransferMs, drawBulkPayment, payInBulk } from './bulk-payments.js';
 import { Clients } from './clients.js';
 import { demandService } from './demand-service.js';
 import { describeDisk } from './describe-disk.js';
@@ -24,6 +26,7 @@ import { ledgerCeilings, type Excuse } from './excuses.js';
 import { Readers } from './readers.js';
 import { settle } from './settle.js';
 import { SimulatedBank } from './simulated-bank.js';
+import { payloadsOf } from './traffic.js';
 
 /** An action of a simulated client or operator. A client repeats a `transfer` until it learns the outcome. */
 export type LedgerOperation =
@@ -36,6 +39,8 @@ export type LedgerOperation =
       readonly short: ShortPolicy;
       readonly durability: Durability;
       readonly memo?: string;
+      /** @internal This many large transfers between the same accounts are sent just before this one. */
+      readonly bulk?: number;
     }
   /** A client asks `server` to open an account, and then the other servers until it has an answer. */
   | { readonly type: 'open'; readonly account: AccountId; readonly home: NodeId; readonly server: NodeId }
@@ -59,6 +64,8 @@ export type LedgerOperation =
 const transfers = 200;
 const openings = 6;
 const reads = 12;
+/** The bursts of the runs with slow links are small, because each megabyte is thousands of transfers. */
+const burstBytes = 1_500_000;
 /** The interval, in virtual ms, between checks that each account's transfers were executed in order of arrival. */
 const judgeMs = 5000;
 
@@ -118,28 +125,35 @@ export const ledgerSystem: System<LedgerOperation> = {
     const pages: Record<string, number> = seed % 7 === 0 ? { gatherEntries: 3, pageEntries: 4 } : {};
     const snapshots: Record<string, number> = seed % 4 === 3 ? {} : { snapshotEntries: seed % 5 };
     const limits = { accountsPerServer: seed % 3 === 0 ? 2 : 1, ...pages, ...snapshots };
-    return drawSchedule(ledgerSystem, seed, options, limits, (draw) => [
+    const planned = drawSchedule(ledgerSystem, seed, options, limits, (draw) => [
       ...withWithdrawals(drawOperations(draw, accountsOf(draw, limits)), seed),
       ...drawReplacements(draw, seed),
       ...(seed % 11 < 4 ? [] : drawOpenings(draw)),
       ...drawReads(draw),
       ...(seed % 13 < 4 ? drawUpgrades(draw) : []),
     ]);
+    const drawLarge: DrawLarge<LedgerOperation> = (write, random) => drawBulkPayment(write, random, planned.nodes);
+    const schedule = withSlowLinks(planned, options, drawLarge, burstBytes);
+    if (schedule.network.bytesPerMs === undefined) return schedule;
+    // A run with slow links needs messages of the real sizes.
+    return { ...schedule, limits: { accountsPerServer: limits.accountsPerServer, ...snapshots } };
   },
-  start(
-    { seed, nodes, network, disk, limits: { accountsPerServer = 1, commitIntervalMs, ...limits }, forMs, operations },
-    probe,
-  ) {
-    const accounts = accountsOf({ nodes }, { accountsPerServer });
+  start(schedule, probe) {
+    const { seed, nodes, network, disk, forMs, operations } = schedule;
+    const { accountsPerServer = 1, commitIntervalMs, ...limits } = schedule.limits;
+    const onCongested = (until: number): void => bank.disturbances.congested(until);
+    const slowLinks = SlowLinks.of(schedule, { payloadsOf, onCongested });
+    const accounts = [...accountsOf({ nodes }, { accountsPerServer }), ...(slowLinks ? bulkAccounts(nodes) : [])];
     const replacements = operations.flatMap((operation) => (operation.type === 'replace' ? [operation.server] : []));
     const outdated = operations.flatMap((operation) => (operation.type === 'upgrade' ? [operation.server] : []));
-    const bank = new SimulatedBank({
+    const bank: SimulatedBank = new SimulatedBank({
       seed,
       servers: nodes,
       replacements,
       outdated,
       accounts,
       network,
+      slowLinks,
       disk,
       limits,
       probe,
@@ -173,15 +187,17 @@ export const ledgerSystem: System<LedgerOperation> = {
       settle() {
         if (abandoned !== undefined && bank.abandon(abandoned)) count('abandoned');
         simulation.run({ for: Math.max(0, lastOperationAt - simulation.now) });
-        simulation.runUntil(() => bank.allReplaced, { within: 20_000, goal: 'that every replacement is ready' });
-        simulation.runUntil(() => customers.allAnswered, { within: 20_000, goal: 'that every account is opened' });
-        simulation.runUntil(() => clients.allAnswered, { within: 20_000, goal: 'that every client has an answer' });
-        settle(bank, 60_000);
+        // A transfer crosses links in a promise, a proposal and a page, and again after each lost duel.
+        const within = 20_000 + 8 * bulkTransferMs(schedule);
+        simulation.runUntil(() => bank.allReplaced, { within, goal: 'that every replacement is ready' });
+        simulation.runUntil(() => customers.allAnswered, { within, goal: 'that every account is opened' });
+        simulation.runUntil(() => clients.allAnswered, { within, goal: 'that every client has an answer' });
+        settle(bank, 40_000 + within);
         clients.repeatAll();
         clients.checkOrder();
         readers.readAll([...nodes, ...customers.asked]);
         demandService(bank, excuse);
-        settle(bank, 60_000);
+        settle(bank, 40_000 + within);
         readers.checkIssued();
         bank.causes.checkAnswered();
       },
@@ -214,10 +230,11 @@ function operate(
     customers.open({ id: operation.account, home: operation.home }, operation.server);
     return true;
   }
-  const { id, to, amount, short, durability, memo } = operation;
+  const { id, to, amount, short, durability, memo, bulk } = operation;
   const from = bank.spelled(operation.from);
   if (bank.audit.homeOf(from) === undefined || !customers.expects(to)) return false;
   const transfer = { id, from, to, amount: BigInt(amount), ...(memo !== undefined && { memo }) };
+  if (bulk !== undefined) payInBulk(bank, transfer, bulk);
   clients.submit({ type: 'transfer', transfer, short, durability, gather: undefined });
   return true;
 }

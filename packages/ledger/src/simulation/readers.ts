@@ -4,6 +4,7 @@ import { clockToleranceMs } from '@synod/kernel/internal/time-of-day';
 import { drawIndex } from '@synod/simulator';
 import type { LedgerBlock, LedgerCommand, LedgerResult, Movement, StatementPage } from '../protocol.js';
 import type { AccountId } from '../transfer.js';
+import { withoutBulk } from './bulk-payments.js';
 import type { Payment, SimulatedBank } from './simulated-bank.js';
 
 /**
@@ -99,10 +100,10 @@ export class Readers {
     }
   }
 
-  #committed({ entries }: LedgerBlock): void {
+  #committed(block: LedgerBlock): void {
     if (this.#blocksToRead === 0) return;
     this.#blocksToRead--;
-    const payees = new Set(entries.map(({ value }) => value.to));
+    const payees = new Set(withoutBulk(block).map(({ value }) => value.to));
     this.#bank.simulation.after(0, () => payees.forEach((account) => this.read(account)));
   }
 
@@ -235,8 +236,9 @@ export class Readers {
   #history(account: AccountId): Movement[] {
     const movements: Movement[] = [];
     let balance = this.#initial(account);
-    for (const { height, time, entries } of this.#bank.audit.chain) {
-      for (const { value } of entries) {
+    for (const block of this.#bank.audit.chain) {
+      const { height, time } = block;
+      for (const { value } of withoutBulk(block)) {
         if (value.opensAt !== undefined || (value.from !== account && value.to !== account)) continue;
         const isDebit = value.from === account;
         const other = isDebit ? value.to : value.from;

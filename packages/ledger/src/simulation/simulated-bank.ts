@@ -28,6 +28,8 @@ export interface BankOptions
   readonly outdated?: readonly NodeId[];
   /** The configured accounts. By default each server has one, with the server's name and a balance of 100. */
   readonly accounts?: readonly Account[];
+  /** @internal */
+  readonly slowLinks?: SimulationOptions<LedgerProtocol>['slowLinks'];
 }
 
 export const genesis = '0'.repeat(64);
@@ -88,6 +90,7 @@ export class SimulatedBank {
     outdated = [],
     accounts,
     network,
+    slowLinks,
     disk,
     probe,
     ...ledger
@@ -105,6 +108,7 @@ export class SimulatedBank {
       spares: this.#spares,
       disturbances: this.disturbances,
       network,
+      slowLinks,
       disk,
       probe,
       definition: (node, random) => {
@@ -118,6 +122,7 @@ export class SimulatedBank {
           random,
           replacement: this.#spares.has(node),
           onMember: (server, { address }) => this.simulation.direct(node, server, address),
+          partialBytesFrom: (peer) => slowLinks?.partialBytes(this.nodeOf(peer), node) ?? 0,
         });
       },
       observer: (node) => ({
@@ -144,6 +149,7 @@ export class SimulatedBank {
     this.simulation.start();
     while (!this.states().every(({ ready }) => ready)) this.simulation.run({ for: 50 });
     for (const server of servers) this.#identities.set(server, this.#disk(server));
+    slowLinks?.begin(this.simulation);
   }
 
   #define(node: NodeId, options: LedgerOptions): MachineDefinition<LedgerProtocol> {

@@ -6,26 +6,17 @@
 // S2 could get a different block 5 chosen. S1 therefore refuses, and sends the committed block instead. The latest
 // request above the open height is kept while this server catches up.
 import { invariant, type NodeId, type Time } from '@synod/kernel';
-import { transferMs } from '@synod/kernel/internal/transfer-time';
-import { sameBallot } from '../ballot.js';
-import { sizeOfEntries, type Entry } from '../block.js';
 import type { CatchUp } from '../learner/catch-up.js';
-import type { Accept, Prepare } from '../messages.js';
+import type { Accept, Nack, Prepare } from '../messages.js';
 import type { ConsensusOptions, Limits, PaxosEffects } from '../options.js';
 import type { DurableState } from '../encoding/recovery.js';
+import type { Transits } from '../transits.js';
 
 interface VoterContext<T> extends DurableState<T> {
-  readonly options: Pick<ConsensusOptions<T>, 'self' | 'application' | 'codec'>;
+  readonly options: Pick<ConsensusOptions<T>, 'self' | 'application'>;
   readonly limits: Limits;
   readonly catchUp: CatchUp<T>;
-}
-
-/**
- * A Promise or Nack that was sent: the request that it answers, and when it should have arrived, judging by its size.
- */
-interface Answer {
-  readonly request: Pick<Prepare | Accept<unknown>, 'type' | 'ballot' | 'height'>;
-  readonly inTransitUntil: Time;
+  readonly transits: Transits<T>;
 }
 
 /** How long to wait for a Commit that the next round's request has overtaken, before fetching the committed block. */
@@ -42,17 +33,14 @@ export class Voter<T> {
    * the wait for the missing Commit began, or infinity if the missing blocks are left to `CatchUp`.
    */
   #early: { readonly from: NodeId; readonly message: Prepare | Accept<T>; readonly at: Time } | undefined;
-  /** The last promise or refusal that each proposer was sent. */
-  readonly #answers = new Map<NodeId, Answer>();
 
   constructor(context: VoterContext<T>) {
     this.#context = context;
   }
 
   prepare(from: NodeId, message: Prepare, effects: PaxosEffects<T>, now: Time): void {
-    const { options, limits, log: own, acceptor, proposer } = this.#context;
+    const { options, limits, log: own, acceptor, proposer, transits } = this.#context;
     const { ballot, height } = message;
-    if (this.#isAnswerInTransit(from, message, now)) return;
     if (!this.#isOpen(from, message, effects, now)) return;
     if (!acceptor.prepare(message, effects)) return this.#refuse(from, message, effects, now);
     proposer.yieldTo(ballot, height, now);
@@ -65,14 +53,12 @@ export class Voter<T> {
     const { log, more } = accepted ? { log: [], more: false } : own.page(limits);
     const time = options.application.timeOfDay?.();
     const rest = { ...proposer.shared.promising(), ...(time !== undefined && { time }) };
-    effects.to(from, { type: 'promise', ballot, height, accepted, log, more, ...rest });
-    this.#noteAnswer(from, message, accepted?.block.entries ?? log, now);
+    transits.send([from], { type: 'promise', ballot, height, accepted, log, more, ...rest }, effects, now);
   }
 
   accept(from: NodeId, message: Accept<T>, effects: PaxosEffects<T>, now: Time): void {
     const { chain, acceptor, proposer } = this.#context;
     const { ballot, height } = message;
-    if (this.#isAnswerInTransit(from, message, now)) return;
     if (!this.#isOpen(from, message, effects, now)) return;
     invariant(chain.fits(message.block), `${from} proposes a block that does not continue our chain`);
     if (!acceptor.accept(message, effects)) return this.#refuse(from, message, effects, now);
@@ -94,12 +80,8 @@ export class Voter<T> {
     else this.accept(from, message, effects, now);
   }
 
-  /**
-   * Forgets the last answer to a peer whose link is down, which may be lost. Also drops that peer's early request,
-   * because the peer can neither be answered nor asked for blocks.
-   */
+  /** Drops the early request of a peer whose link is down, because the peer can neither be answered nor asked for blocks. */
   linkDown(peer: NodeId): void {
-    this.#answers.delete(peer);
     if (this.#early?.from === peer) this.#early = undefined;
   }
 
@@ -144,29 +126,11 @@ export class Voter<T> {
     return true;
   }
 
-  /**
-   * Whether the answer to this same request may still be crossing the link. A proposer cannot know how large an answer
-   * is, so it may repeat its request before a large one has arrived. A second copy would only load the link further.
-   */
-  #isAnswerInTransit(to: NodeId, { type, ballot, height }: Answer['request'], now: Time): boolean {
-    const answer = this.#answers.get(to);
-    if (!answer || now >= answer.inTransitUntil) return false;
-    const { request } = answer;
-    return request.type === type && request.height === height && sameBallot(request.ballot, ballot);
-  }
-
-  #noteAnswer(to: NodeId, { type, ballot, height }: Answer['request'], entries: readonly Entry<T>[], now: Time): void {
-    const bytes = sizeOfEntries(entries, this.#context.options.codec);
-    this.#answers.set(to, { request: { type, ballot, height }, inTransitUntil: now + transferMs(bytes) });
-  }
-
   #refuse(to: NodeId, request: Prepare | Accept<T>, effects: PaxosEffects<T>, now: Time): void {
-    const { acceptor, chain, limits } = this.#context;
+    const { acceptor, chain, limits, transits } = this.#context;
     const { ballot, height } = request;
     const blocks = chain.page(height, limits);
-    const entries = blocks.flatMap((block) => block.entries);
-    this.#noteAnswer(to, request, entries, now);
-    effects.to(to, {
+    const nack: Nack<T> = {
       type: 'nack',
       ballot,
       height,
@@ -174,6 +138,7 @@ export class Voter<T> {
       promisedFor: acceptor.promisedFor,
       committed: chain.height,
       blocks,
-    });
+    };
+    transits.send([to], nack, effects, now);
   }
 }

@@ -1,9 +1,9 @@
 import type { NodeId, Time } from '@synod/kernel';
 import type { Ballot } from '../ballot.js';
-import { fetchTimeoutMs } from './catch-up.js';
 import type { Chain } from '../log/chain.js';
 import type { History } from '../messages.js';
 import type { PageLimits, PaxosEffects, Timing } from '../options.js';
+import { fetchTimeoutMs, type PageTimeout } from './page-timeout.js';
 
 /**
  * Fetches the blocks that this server has skipped with a snapshot, so that its whole chain can be read again. It works
@@ -14,14 +14,18 @@ export class Backfill<T> {
   readonly #chain: Chain<T>;
   readonly #pauseMs: number;
   readonly #limits: PageLimits;
-  #asked: { readonly from: NodeId; readonly height: number } | undefined;
-  /** When to request the next page, or to give up on the pending request. */
+  readonly #timeout: PageTimeout;
+  #asked: { readonly from: NodeId; readonly at: Time } | undefined;
+  /** When the pending page was first requested, from any peer. */
+  #firstAskedAt: Time | undefined;
+  /** When to request the next page, or to look at the pending request again. */
   #at: Time = 0;
   /** The peer that delivered the last page, or that will be asked next. */
   #source: NodeId | undefined;
 
-  constructor(chain: Chain<T>, timing: Pick<Timing, 'backfillMs'>, limits: PageLimits) {
+  constructor(chain: Chain<T>, timeout: PageTimeout, timing: Pick<Timing, 'backfillMs'>, limits: PageLimits) {
     this.#chain = chain;
+    this.#timeout = timeout;
     this.#pauseMs = timing.backfillMs;
     this.#limits = limits;
   }
@@ -35,29 +39,33 @@ export class Backfill<T> {
   wake(peers: ReadonlySet<NodeId>, ballot: Ballot, effects: PaxosEffects<T>, now: Time): void {
     const { missing } = this.#chain;
     if (!missing || now < this.#at) return;
-    if (this.#asked) this.#turnFrom(this.#asked.from, peers);
+    this.#at = now + fetchTimeoutMs;
+    const asked = this.#asked;
+    if (asked && peers.has(asked.from) && !this.#timeout.hasExpired(asked.from, asked.at, now)) return;
+    if (asked) this.#turnFrom(asked.from, peers);
     const own = this.#chain.fill(this.#chain.pageDown(missing.to, this.#limits), effects);
     if (own > 0) return this.#pause(now);
     const from = this.#source !== undefined && peers.has(this.#source) ? this.#source : [...peers][0];
-    this.#at = now + fetchTimeoutMs;
     if (from === undefined) return;
-    this.#asked = { from, height: missing.to };
+    this.#asked = { from, at: now };
+    this.#firstAskedAt ??= now;
     effects.to(from, { type: 'backfill', ballot, height: missing.to });
   }
 
   /**
-   * Stores the requested page. If the page fills in no block, the request is left to time out, and then another peer is
-   * asked.
+   * Stores a page from any peer, also from one that was given up as too slow, because the hashes prove the page right.
+   * If it fills in no block, the request is left to time out, and then another peer is asked.
    */
-  received(from: NodeId, { height, blocks }: History<T>, effects: PaxosEffects<T>, now: Time): void {
-    if (this.#asked?.from !== from || this.#asked.height !== height) return;
+  received(from: NodeId, { blocks }: History<T>, effects: PaxosEffects<T>, now: Time): void {
     if (this.#chain.fill(blocks, effects) === 0) return;
+    this.#timeout.arrived(now - (this.#firstAskedAt ?? now));
     this.#source = from;
     this.#asked = undefined;
     this.#pause(now);
   }
 
   #pause(now: Time): void {
+    this.#firstAskedAt = undefined;
     this.#at = now + this.#pauseMs;
   }
 

@@ -5,12 +5,14 @@ import type { CatchUp } from './catch-up.js';
 import type { Fetch, Status } from '../messages.js';
 import type { ConsensusOptions, Limits, PaxosEffects } from '../options.js';
 import type { DurableState } from '../encoding/recovery.js';
+import type { Transits } from '../transits.js';
 
 /** The state that the responder serves, and the `CatchUp` that fetches what this server lacks. */
 interface CatchUpResponderContext<T> extends DurableState<T> {
   readonly options: Pick<ConsensusOptions<T>, 'application'>;
   readonly limits: Limits;
   readonly catchUp: CatchUp<T>;
+  readonly transits: Transits<T>;
 }
 
 /** Serves this server's status and blocks to peers, and notices when a peer is ahead or behind. */
@@ -36,16 +38,17 @@ export class CatchUpResponder<T> {
     invariant(hash === chain.hash, `${from} holds another block at height ${height}: ${hash}, ours ${chain.hash}`);
   }
 
-  answer(from: NodeId, fetch: Fetch, effects: PaxosEffects<T>): void {
-    const { chain, membership, limits, options, acceptor } = this.#context;
+  answer(from: NodeId, fetch: Fetch, effects: PaxosEffects<T>, now: Time): void {
+    const { chain, membership, limits, options, acceptor, transits } = this.#context;
     const { application } = options;
-    effects.to(from, answerToFetch(fetch, { chain, membership, limits, application }, acceptor.promised));
+    const answer = answerToFetch(fetch, { chain, membership, limits, application }, acceptor.promised);
+    transits.send([from], answer, effects, now);
   }
 
   /** Sends old blocks to a peer that skipped them. */
-  recall(to: NodeId, height: number, effects: PaxosEffects<T>): void {
-    const { chain, limits, acceptor } = this.#context;
+  recall(to: NodeId, height: number, effects: PaxosEffects<T>, now: Time): void {
+    const { chain, limits, acceptor, transits } = this.#context;
     const blocks = chain.pageDown(height, limits);
-    effects.to(to, { type: 'history', ballot: acceptor.promised, height, blocks });
+    transits.send([to], { type: 'history', ballot: acceptor.promised, height, blocks }, effects, now);
   }
 }

@@ -3,15 +3,23 @@ import type { Ballot } from '../ballot.js';
 import type { Chain } from '../log/chain.js';
 import type { Blocks } from '../messages.js';
 import type { PaxosEffects } from '../options.js';
+import { fetchTimeoutMs, type PageTimeout } from './page-timeout.js';
 
-/** How long a page of blocks may take to arrive before another server is asked. */
-export const fetchTimeoutMs = 1000;
+/** A request for the page of blocks that begins at `height`. */
+interface Request {
+  readonly from: NodeId;
+  readonly height: number;
+  readonly at: Time;
+  /** When this page was first requested, from any peer. */
+  readonly firstAt: Time;
+}
 
 /** Fetches the blocks this server is missing, a page at a time, from one server at a time. */
 export class CatchUp<T> {
   readonly #chain: Chain<T>;
   readonly #needsAll: () => boolean;
-  #fetching: { readonly from: NodeId; readonly height: number; readonly until: Time } | undefined;
+  readonly #timeout: PageTimeout;
+  #fetching: Request | undefined;
   /**
    * The peers whose links have gone down. An earlier message from one may still be delivered, but a request to it would
    * be lost.
@@ -24,8 +32,9 @@ export class CatchUp<T> {
    * `needsAll` is called for each request. It returns true if this server needs every block, and so cannot use a
    * snapshot.
    */
-  constructor(chain: Chain<T>, needsAll: () => boolean) {
+  constructor(chain: Chain<T>, timeout: PageTimeout, needsAll: () => boolean) {
     this.#chain = chain;
+    this.#timeout = timeout;
     this.#needsAll = needsAll;
   }
 
@@ -41,21 +50,24 @@ export class CatchUp<T> {
   fetch(from: NodeId, theirs: number, ballot: Ballot, effects: PaxosEffects<T>, now: Time): void {
     this.#known = Math.max(this.#known, theirs);
     if (this.#unreachable.has(from)) return;
-    if (this.#fetching && now < this.#fetching.until) return;
+    const pending = this.#fetching;
+    if (pending && !this.#timeout.hasExpired(pending.from, pending.at, now)) return;
     // If this peer has left the last request unanswered, its link may work in one direction only. So give the other
     // peers one more timeout in which to offer the blocks, before asking it again.
-    if (this.#fetching?.from === from && now < this.#fetching.until + fetchTimeoutMs) return;
+    if (pending?.from === from && now < pending.at + 2 * fetchTimeoutMs) return;
     const height = this.#chain.height + 1;
-    this.#fetching = { from, height, until: now + fetchTimeoutMs };
+    const firstAt = pending?.height === height ? pending.firstAt : now;
+    this.#fetching = { from, height, at: now, firstAt };
     effects.to(from, { type: 'fetch', ballot, height, entries: this.#chain.entries, whole: this.#needsAll() });
   }
 
   /**
-   * Called after a page of blocks was applied. Requests the next page only if this one answers the pending request, so
-   * that a duplicate does not start a second series of requests.
+   * Called after a page of blocks was applied. Requests the next page only if this one is the pending page, so that a
+   * duplicate does not start a second series of requests. The page may come from a peer that was given up as too slow.
    */
   received(from: NodeId, page: Blocks<T>, ballot: Ballot, effects: PaxosEffects<T>, now: Time): void {
-    if (this.#fetching?.from !== from || page.blocks[0]?.height !== this.#fetching.height) return;
+    if (!this.#fetching || page.blocks[0]?.height !== this.#fetching.height) return;
+    this.#timeout.arrived(now - this.#fetching.firstAt);
     this.#fetching = undefined;
     if (page.height > this.#chain.height) this.fetch(from, page.height, ballot, effects, now);
   }

@@ -34,7 +34,7 @@ export class Attempt<T> {
   #resends = 0;
   readonly #resendMs: number;
   /** How long the message of the running phase may take to cross a link. */
-  #transferMs = 0;
+  transferMs = 0;
   /** The block that phase 2 proposes. Undefined in phase 1. */
   proposal: Proposal<T> | undefined;
   /**
@@ -109,13 +109,13 @@ export class Attempt<T> {
   /** Restarts the resend timer when the request of a phase is sent for the first time. */
   sent(now: Time): void {
     this.#resends = 0;
-    this.resendAt = now + this.#transferMs + this.#resendMs;
+    this.resendAt = now + this.transferMs + this.#resendMs;
   }
 
   /** Doubles the interval after a resend, because a large block takes time and more resends would only slow it down. */
   resent(now: Time): void {
     this.#resends = Math.min(this.#resends + 1, mostDoublings);
-    this.resendAt = now + this.#transferMs + this.#resendMs * 2 ** this.#resends;
+    this.resendAt = now + this.transferMs + this.#resendMs * 2 ** this.#resends;
   }
 
   /** Begins phase 2 by setting `proposal`. It stays in phase 1, and returns false, if there is nothing to propose. */
@@ -134,7 +134,7 @@ export class Attempt<T> {
     }
     this.heard = new Quorum(members);
     this.gatherUntil = undefined;
-    this.#transferMs = transferMs(sizeOfEntries(this.proposal.block.entries, codec));
+    this.transferMs = transferMs(sizeOfEntries(this.proposal.block.entries, codec));
     this.sent(now);
     return true;
   }

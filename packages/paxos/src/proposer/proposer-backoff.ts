@@ -1,5 +1,5 @@
 import type { NodeId, Random, Time } from '@synod/kernel';
-import { compareBallots, sameBallot, type Ballot } from '../ballot.js';
+import { compareBallots, noBallot, sameBallot, type Ballot } from '../ballot.js';
 import type { Commit } from '../messages.js';
 import type { Timing } from '../options.js';
 
@@ -14,6 +14,8 @@ export class ProposerBackoff {
   readonly #random: Random;
   /** The other server's round, or turn to lead, for which this proposer waits, and the deadline of that wait. */
   #rival: { readonly ballot: Ballot; readonly height: number; readonly until: Time } | undefined;
+  /** The ballot that was withdrawn last. A Nack that names it may still arrive, behind a large message. */
+  #withdrawn: Ballot = noBallot;
   #lostDuels = 0;
 
   constructor({ self, timing, random }: { self: NodeId; timing: Timing; random: Random }) {
@@ -56,9 +58,19 @@ export class ProposerBackoff {
    * that wait.
    */
   yieldTo(ballot: Ballot, height: number, now: Time): void {
-    if (ballot.server === this.#self) return;
+    if (ballot.server === this.#self || sameBallot(ballot, this.#withdrawn)) return;
     if (this.#rival && compareBallots(ballot, this.#rival.ballot) <= 0) return;
     this.#rival = { ballot, height, until: now + this.#timing.roundTimeoutMs };
+  }
+
+  /** The server whose round this proposer has last yielded to, unless that round is known to be over. */
+  get rival(): NodeId | undefined {
+    return this.#rival?.ballot.server;
+  }
+
+  /** Gives the rival's round another timeout, because it is visibly at work. */
+  prolong(now: Time): void {
+    if (this.#rival) this.#rival = { ...this.#rival, until: now + this.#timing.roundTimeoutMs };
   }
 
   /**
@@ -76,6 +88,7 @@ export class ProposerBackoff {
    * it.
    */
   withdrawn(ballot: Ballot): boolean {
+    this.#withdrawn = ballot;
     if (!this.#rival || !sameBallot(this.#rival.ballot, ballot)) return false;
     this.#rival = undefined;
     return true;

@@ -24,6 +24,7 @@ import type { Block, Entry, ValueCodec } from '../block.js';
 import type { Chain } from '../log/chain.js';
 import { RoundRequests } from './round-requests.js';
 import { Gathering } from './gathering.js';
+import type { LongMessages } from '../long-messages.js';
 import type { Membership } from '../membership/membership.js';
 import type { Accepted, Commit, Nack, PromiseMessage, RoundCoverage, Withdraw } from '../messages.js';
 import type { PaxosEffects, RoundEnd, Timing } from '../options.js';
@@ -31,6 +32,7 @@ import { RoundTimeout } from './round-timeout.js';
 import { ProposerBackoff } from './proposer-backoff.js';
 import { successors, type ProposerState } from './proposer-state.js';
 import { SharedRounds } from './shared-rounds.js';
+import type { Transits } from '../transits.js';
 
 /** What the proposer needs of the server it is part of. */
 export interface ProposerContext<T> {
@@ -50,6 +52,8 @@ export interface ProposerContext<T> {
   reconcile?(this: void, entries: readonly Entry<T>[]): readonly Entry<T>[];
   /** Peers whose links are up. */
   readonly linked: ReadonlySet<NodeId>;
+  readonly transits: Transits<T>;
+  readonly longMessages: LongMessages;
   ended(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void;
 }
 
@@ -109,15 +113,30 @@ export class Proposer<T> {
   /** Starts an attempt if a request waits for one. Also called when the server becomes ready. */
   startIfIdle(effects: PaxosEffects<T>, now: Time): void {
     if (this.#state.name !== 'idle' || !this.#requests.exists) return;
-    const { timing, members, chain } = this.#context;
+    const { members, chain } = this.#context;
     const { gather } = this.#requests;
     const namesMinority = gather !== undefined && new Set(gather).size < quorumSize(members.length);
     if (namesMinority) return this.#giveUp({ kind: 'no-quorum' }, effects, now);
     if (!this.#context.ready()) return;
-    const until = this.#backoff.endOfWaitForRival(now, this.#requests.since + timing.roundTimeoutMs);
+    const until = this.#endOfWaitForRival(now);
     if (until !== undefined) return this.#enter({ name: 'backingOff', until });
     const attempt = this.#sendPrepare(chain.height + 1, effects, now, gather);
     this.#enter({ name: 'preparing', attempt });
+  }
+
+  /** Until when a new attempt must wait for the round of another server. Undefined if it need not. */
+  #endOfWaitForRival(now: Time): Time | undefined {
+    const { rival } = this.#backoff;
+    // A long message from the rival is probably its block. If a higher ballot overtook that every time, a server with a
+    // long log would never get it committed.
+    if (rival !== undefined && this.#context.longMessages.isArrivingFrom(rival, now)) {
+      this.#backoff.prolong(now);
+      this.#requests.extend(now);
+    }
+    // A request normally waits for one round timeout in all, however many rivals follow each other. While rounds are slow,
+    // each rival gets its full time. Otherwise the servers that have waited together would interrupt each other in turn.
+    const latest = this.#roundTimeout.isSlow ? Infinity : this.#requests.since + this.#context.timing.roundTimeoutMs;
+    return this.#backoff.endOfWaitForRival(now, latest);
   }
 
   // Phase 1.
@@ -180,7 +199,7 @@ export class Proposer<T> {
     }
     this.#enter({ name: 'accepting', attempt });
     this.#roundTimeout.asked('accepted', attempt.ballot, now);
-    effects.toAll(members, attempt.request);
+    this.#context.transits.send(members, attempt.request, effects, now);
   }
 
   /** Counts a vote, if it answers the current Accept. */
@@ -342,6 +361,11 @@ export class Proposer<T> {
     this.#backoff.yieldTo(ballot, height, now);
   }
 
+  /** This server's promise has taken this long to reach a rival, so the rounds of rivals need more time. */
+  allowFor(promiseMs: number): void {
+    this.#roundTimeout.allowFor(promiseMs);
+  }
+
   /** A Nack ends the attempt. If it has brought the block for the attempt's height, `advanced` has done that already. */
   refused(message: Nack<T>, now: Time): void {
     const { chain, timing } = this.#context;
@@ -385,9 +409,9 @@ export class Proposer<T> {
   // Links and timers.
 
   /** Resends the current phase to a peer that has reconnected, because the first message may be lost. */
-  linked(peer: NodeId, effects: PaxosEffects<T>): void {
+  linked(peer: NodeId, effects: PaxosEffects<T>, now: Time): void {
     const attempt = this.#attempt;
-    if (attempt) effects.toAll(attempt.missing([peer]), attempt.request);
+    if (attempt) this.#context.transits.send(attempt.missing([peer]), attempt.request, effects, now);
   }
 
   /** Stops waiting for a peer whose link is down. */
@@ -415,6 +439,7 @@ export class Proposer<T> {
     if (!this.#hasTimers) return;
     const state = this.#state;
     const failure = this.#requests.failure(this.#attempt);
+    if (now >= failure.at && this.#isAnswerArriving(now)) return this.#requests.extend(now);
     if (now >= failure.at) return this.#giveUp(failure.end(now), effects, now);
     if ('attempt' in state) return this.#wakeAttempt(state.attempt, effects, now);
     if (state.name !== 'backingOff' || now < state.until) return;
@@ -422,11 +447,17 @@ export class Proposer<T> {
     this.startIfIdle(effects, now);
   }
 
+  /** Whether a peer that has not answered yet is sending a long message. That is its promise, or delays its answer. */
+  #isAnswerArriving(now: Time): boolean {
+    const awaited = this.#attempt?.missing(this.#context.linked) ?? [];
+    return awaited.some((peer) => this.#context.longMessages.isArrivingFrom(peer, now));
+  }
+
   #wakeAttempt(attempt: Attempt<T>, effects: PaxosEffects<T>, now: Time): void {
     if (this.#gathering.isOver(attempt, now)) return this.#propose(attempt, effects, now);
     if (now < attempt.resendAt) return;
     attempt.resent(now);
-    effects.toAll(attempt.missing(this.#context.members), attempt.request);
+    this.#context.transits.send(attempt.missing(this.#context.members), attempt.request, effects, now);
   }
 
   /** Only requests time out. A chosen block needs no timer, because a server's message to itself is never lost. */

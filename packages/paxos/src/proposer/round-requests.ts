@@ -3,7 +3,7 @@ import type { PeerResponsiveness } from './peer-responsiveness.js';
 import type { Attempt } from './attempt.js';
 import type { RoundEnd, Timing } from '../options.js';
 
-/** Extra milliseconds per entry that a quorum gets to accept a block, because each must be sent, checked and stored. */
+/** Extra milliseconds per entry that a quorum gets to accept a block, because each must be checked and stored. */
 const entryMs = 0.05;
 
 /** When the pending requests time out, and with which result. */
@@ -86,6 +86,12 @@ export class RoundRequests {
     if (this.gather?.every((node) => gathered.includes(node))) this.#namedSince = now;
   }
 
+  /** Restarts the timeouts, because a long message that a round waits for is still arriving. */
+  extend(now: Time): void {
+    this.#since = now;
+    if (this.#namedSince !== undefined) this.#namedSince = now;
+  }
+
   /** The servers whose logs a pending request needs; undefined if no request names any. */
   get gather(): readonly NodeId[] | undefined {
     return this.#want?.gather;
@@ -158,7 +164,8 @@ export class RoundRequests {
 
   failure(attempt: Attempt<unknown> | undefined): Failure {
     const gather = attempt ? attempt.gather : this.gather;
-    const timeoutMs = this.#timing.noQuorumMs + Math.floor(entryMs * (attempt?.proposal?.block.entries.length ?? 0));
+    const workMs = Math.floor(entryMs * (attempt?.proposal?.block.entries.length ?? 0));
+    const timeoutMs = this.#timing.noQuorumMs + workMs + (attempt?.transferMs ?? 0);
     const noQuorum: Failure = { at: this.since + timeoutMs, end: () => ({ kind: 'no-quorum' }) };
     if (!gather) return noQuorum;
     const silent = this.#silent(attempt?.missing(gather) ?? gather);

@@ -42,6 +42,11 @@ export class RoundTimeout {
     this.#members = members;
   }
 
+  /** Whether a round currently takes longer than servers usually wait for one. */
+  get isSlow(): boolean {
+    return this.#lateMs >= this.#usual.roundTimeoutMs;
+  }
+
   /** Starts to time a Prepare or Accept that was sent to all servers. `answer` is the type of the expected reply. */
   asked(answer: Answer, ballot: Ballot, now: Time): void {
     if (this.#questions.length === mostQuestions) this.#questions.shift();
@@ -59,6 +64,15 @@ export class RoundTimeout {
     this.#wait(Math.max(lateMs < this.#usual.resendMs ? 0 : lateMs, Math.floor(this.#lateMs / 2)));
   }
 
+  /**
+   * Lengthens the waits for a message that has taken this long. Without this, a server that never gets a quorum's answers,
+   * because it is outvoted each time, would go on interrupting the slow rounds of its rivals.
+   */
+  allowFor(tookMs: number): void {
+    const lateMs = 2 * tookMs;
+    if (lateMs >= this.#usual.resendMs && lateMs > this.#lateMs) this.#wait(lateMs);
+  }
+
   /** Resets the timeouts when too few servers are reachable, because waiting longer would not help. */
   forget(): void {
     this.#questions.length = 0;
@@ -74,9 +88,10 @@ export class RoundTimeout {
       resendMs: resendMs + lateMs,
       gatherMs: gatherMs + lateMs,
       turnMs: turnMs + lateMs,
-      // These timeouts span both phases of a round, so they get the extra time twice.
+      // A round has two phases, so it gets the extra time twice.
       roundTimeoutMs: roundTimeoutMs + 2 * lateMs,
-      noQuorumMs: noQuorumMs + 2 * lateMs,
+      // A proposer that has waited that long for a rival must still have time for its own attempt.
+      noQuorumMs: noQuorumMs + 3 * lateMs,
     });
   }
 }
