@@ -10,6 +10,7 @@ import {
   type StatusObject,
 } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
+import { restate } from '@synod/kernel/internal/error-fields';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { alreadyEncoded, encodeRequest } from '../encoding/encode-request.js';
 import { connectionErrors } from '../error-fields.js';
@@ -19,6 +20,7 @@ import { holderOf, whyNotServer } from '../tls/certificate.js';
 import { TlsCredentials, whyNotServerAt } from '../tls/tls-credentials.js';
 import { sourceOf, type TlsSource } from '../tls/tls-source.js';
 import { deadlineIn, enforceLongTimeout } from './deadlines.js';
+import { Delivery } from './delivery.js';
 import { GiveUp } from './give-up.js';
 import { resolveAgain, resolveEveryMs } from './resolve-again.js';
 import { clusterKey, serverKey, writeMeant } from './meant.js';
@@ -32,12 +34,20 @@ const channelOptions = {
   'grpc.max_reconnect_backoff_ms': 200,
   // A server may come back under its name with another IP address.
   'grpc.dns_min_time_between_resolutions_ms': resolveEveryMs,
-  // A TXT record must not make gRPC repeat calls, and looking for one delays the end of a process.
+  // grpc-js would repeat any call that gets `REFUSED_STREAM`, which a proxy also sends for a call that has run.
+  'grpc.enable_retries': 0,
+  // A TXT record must not configure calls, and looking for one delays the end of a process.
   'grpc.service_config_disable_resolution': 1,
   // A connection of its own, so that closing it closes nobody else's.
   'grpc.use_local_subchannel_pool': 1,
   'grpc.enable_channelz': 0, // no service exposes its counters
 };
+
+/**
+ * How often a call is sent at most, if its attempts are unread or refused. The limit leaves the caller time for another
+ * server.
+ */
+const maxAttempts = 3;
 
 /** Pings after two thirds of `lifeSignMs`, and waits the last third for the reply. */
 const keepalive = (lifeSignMs: number) => ({
@@ -54,15 +64,23 @@ export type Method<Request, Response> = Pick<
 export interface UnaryOptions extends CallOptions {
   /** The call changes nothing, so every error is definite. */
   readonly readOnly: boolean;
+  /** @internal The call takes effect once however often it arrives, for example because it has an id. */
+  readonly isIdempotent?: boolean;
   /** Sent in place of the connection's own metadata. */
   readonly metadata?: Metadata | undefined;
   /** The response has begun to arrive. */
   readonly onBegin?: (() => void) | undefined;
 }
 
+/** How one attempt of a unary call has ended. */
+type Attempt<Response> =
+  | { readonly response: Response }
+  | { readonly error: ServiceError; readonly delivery: Delivery };
+
 /**
  * One channel to one server. It never starts a call before the channel is connected: an error that comes earlier is
- * definite whatever the call would have done, because nothing was sent.
+ * definite whatever the call would have done, because nothing was sent. It sends a call again if no server has read it,
+ * and after `REFUSED_STREAM` only if the call does no harm when it runs twice.
  */
 export class Connection {
   readonly address: string;
@@ -109,37 +127,33 @@ export class Connection {
   async unary<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
-    { readOnly, timeoutMs = defaultTimeoutMs, signal, metadata = this.#metadata, onBegin }: UnaryOptions,
+    options: UnaryOptions,
   ): Promise<Response> {
+    const { readOnly, isIdempotent = false, timeoutMs = defaultTimeoutMs, signal } = options;
     const encoded = encodeRequest(method.requestSerialize, request);
     const deadline = deadlineIn(timeoutMs);
     const giveUp = new GiveUp(this.#closed.signal, signal);
-    await this.#connected(deadline, giveUp);
-    giveUp.check();
-    return new Promise((resolve, reject) => {
-      let isUnanswered = true;
-      const call = this.#client.makeUnaryRequest(
-        method.path,
-        alreadyEncoded,
-        method.responseDeserialize,
-        encoded,
-        metadata,
-        { deadline },
-        (error, response) => {
-          forget();
-          cancelTimer();
+    let mayHaveHadEffect = false;
+    try {
+      for (let attempts = 1; ; attempts++) {
+        await this.#connected(deadline, giveUp);
+        giveUp.check();
+        const attempt = await this.#sendUnary(method, encoded, options, deadline, giveUp);
+        if ('response' in attempt) return attempt.response;
+        const { error, delivery } = attempt;
+        const isUnread = delivery.isUnread(error);
+        const mayRepeat = isUnread || (delivery.wasRefused && (readOnly || isIdempotent));
+        if (!mayRepeat || attempts === maxAttempts) {
           this.#ended(error);
-          if (error) reject(fromServiceError(error, { readOnly, cancelled: giveUp.wished, isUnanswered }));
-          else resolve(response!);
-        },
-      );
-      const cancelTimer = enforceLongTimeout(call, timeoutMs);
-      call.once('metadata', () => {
-        isUnanswered = false;
-        onBegin?.();
-      });
-      const forget = giveUp.on(() => call.cancel());
-    });
+          throw fromServiceError(error, { readOnly, cancelled: giveUp.wished, isUnread });
+        }
+        if (!isUnread && !readOnly) mayHaveHadEffect = true;
+      }
+    } catch (error) {
+      // The failure of the last attempt says nothing about an earlier one that a server may have run.
+      const hidesEffect = mayHaveHadEffect && error instanceof SynodError && error.definite;
+      throw hidesEffect ? restate(error, error.code, { definite: false, cause: error }) : error;
+    }
   }
 
   /** Makes a call that changes state. If `read` rejects the response, the outcome is unknown. */
@@ -166,29 +180,37 @@ export class Connection {
     const encoded = encodeRequest(method.requestSerialize, request);
     const deadline = deadlineIn(timeoutMs);
     const giveUp = new GiveUp(this.#closed.signal, signal);
-    await this.#connected(deadline, giveUp);
-    giveUp.check();
-    const call = this.#client.makeServerStreamRequest(
-      method.path,
-      alreadyEncoded,
-      method.responseDeserialize,
-      encoded,
-      metadata,
-      { deadline },
-    );
-    const forget = giveUp.on(() => call.cancel());
-    const cancelTimer = enforceLongTimeout(call, timeoutMs);
-    // Cancelling the call emits an error, which would be unhandled once the loop below has ended.
-    call.on('error', () => undefined);
-    try {
-      for await (const page of call) yield page as Page;
-    } catch (error) {
-      this.#ended(error as ServiceError);
-      throw fromServiceError(error as ServiceError, { readOnly: true, cancelled: giveUp.wished });
-    } finally {
-      forget();
-      cancelTimer();
-      call.cancel();
+    for (let attempts = 1; ; attempts++) {
+      await this.#connected(deadline, giveUp);
+      giveUp.check();
+      const call = this.#client.makeServerStreamRequest(
+        method.path,
+        alreadyEncoded,
+        method.responseDeserialize,
+        encoded,
+        metadata,
+        { deadline },
+      );
+      const delivery = new Delivery(call);
+      const forget = giveUp.on(() => call.cancel());
+      const cancelTimer = enforceLongTimeout(call, timeoutMs);
+      // Cancelling the call emits an error, which would be unhandled once the loop below has ended.
+      call.on('error', () => undefined);
+      try {
+        for await (const page of call) yield page as Page;
+        return;
+      } catch (caught) {
+        const error = caught as ServiceError;
+        // In both cases no response has begun, so no page comes twice.
+        const isUnread = delivery.isUnread(error);
+        if ((isUnread || delivery.wasRefused) && attempts < maxAttempts) continue;
+        this.#ended(error);
+        throw fromServiceError(error, { readOnly: true, cancelled: giveUp.wished, isUnread });
+      } finally {
+        forget();
+        cancelTimer();
+        call.cancel();
+      }
     }
   }
 
@@ -240,9 +262,37 @@ export class Connection {
     this.#client.close();
   }
 
+  #sendUnary<Request, Response>(
+    method: Method<Request, Response>,
+    encoded: Buffer,
+    { timeoutMs = defaultTimeoutMs, metadata = this.#metadata, onBegin }: UnaryOptions,
+    deadline: number,
+    giveUp: GiveUp,
+  ): Promise<Attempt<Response>> {
+    return new Promise((resolve) => {
+      const call = this.#client.makeUnaryRequest(
+        method.path,
+        alreadyEncoded,
+        method.responseDeserialize,
+        encoded,
+        metadata,
+        { deadline },
+        (error, response) => {
+          forget();
+          cancelTimer();
+          resolve(error ? { error, delivery } : { response: response! });
+        },
+      );
+      const delivery = new Delivery(call);
+      const cancelTimer = enforceLongTimeout(call, timeoutMs);
+      if (onBegin) call.once('metadata', () => onBegin());
+      const forget = giveUp.on(() => call.cancel());
+    });
+  }
+
   /** Reports `UNAVAILABLE`: a server that is down, or that has another id, may have moved. */
-  #ended(end: Pick<StatusObject, 'code'> | null): void {
-    if (end?.code === status.UNAVAILABLE) this.#unreachable();
+  #ended(end: Pick<StatusObject, 'code'>): void {
+    if (end.code === status.UNAVAILABLE) this.#unreachable();
   }
 
   /**

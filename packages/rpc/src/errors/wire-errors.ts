@@ -99,8 +99,8 @@ export interface Failed {
   readonly readOnly: boolean;
   /** This side cancelled the call. */
   readonly cancelled: boolean;
-  /** @internal No response headers have arrived, so the server may never have accepted the call. */
-  readonly isUnanswered?: boolean;
+  /** @internal It is certain that no server has read the call; see `Delivery`. */
+  readonly isUnread?: boolean;
 }
 
 /** The error of a call that was sent. */
@@ -113,21 +113,17 @@ export function fromServiceError(error: ServiceError, failed: Failed): SynodErro
   return withFields(converted, outcomeIn(converted.message));
 }
 
-function convert(error: ServiceError, { readOnly, cancelled, isUnanswered }: Failed): SynodError {
+function convert(error: ServiceError, { readOnly, cancelled, isUnread }: Failed): SynodError {
   const code = codeIn(error.metadata);
   if (code !== undefined) {
     const definite = error.metadata.get(definiteKey)[0] === 'true';
     return new SynodError(code, error.details, { definite: definite || readOnly, cause: error });
   }
-  if (isUnanswered && wasNeverAccepted(error)) {
+  if (isUnread) {
     const message = `the server did not accept the call: ${error.details}`;
     return new SynodError('unavailable', message, { definite: true, cause: error });
   }
-  // gRPC reports a stream that either side reset as cancelled, and one whose server died as an internal error.
-  // Only the text tells the latter from other internal errors.
-  const wasReset = error.code === status.CANCELLED && !cancelled;
-  const justEnded = error.code === status.INTERNAL && error.details.endsWith('(Call ended without gRPC status)');
-  const meaning = wasReset || justEnded ? 'unavailable' : (codeOf[error.code] ?? 'internal');
+  const meaning = wasReset(error, cancelled) ? 'unavailable' : (codeOf[error.code] ?? 'internal');
   // A server that does not know the method has done nothing.
   const definite = readOnly || error.code === status.UNIMPLEMENTED;
   const lost = meaning === 'unavailable' ? 'the connection closed before the response arrived: ' : '';
@@ -135,17 +131,13 @@ function convert(error: ServiceError, { readOnly, cancelled, isUnanswered }: Fai
 }
 
 /**
- * Whether no server has read a call, because each attempt got HTTP/2's `REFUSED_STREAM` or found no connection. That
- * happens to a call that starts just as its server closes.
- *
- * grpc-js reports only the last attempt, and only its text tells these cases from a connection that broke later. The
- * last attempt is enough, because grpc-js repeats a call only after such an attempt.
+ * Whether the other end has reset the call's stream, or has died. grpc-js derives a status from the code of the reset,
+ * and only its text tells most of these from the statuses that a server sends. `ENHANCE_YOUR_CALM` is left out, because
+ * Synod's servers report an overload with it.
  */
-function wasNeverAccepted({ code, details, metadata }: ServiceError): boolean {
-  // A proxy may use the same words after it has passed the call on. Its status comes with HTTP headers.
-  const isFromOwnLibrary = Object.keys(metadata.getMap()).length === 0;
-  const saysSo = /^(Stream refused by server|No connection established|Name resolution failed)/.test(details);
-  return code === status.UNAVAILABLE && isFromOwnLibrary && saysSo;
+function wasReset({ code, details }: ServiceError, cancelled: boolean): boolean {
+  if (code === status.CANCELLED) return !cancelled;
+  return /^(Received RST_STREAM with code|Protocol not secure enough)/.test(details);
 }
 
 /** Explains the error when a client calls a service that this kind of server lacks, such as registers on a ledger. */

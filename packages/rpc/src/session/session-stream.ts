@@ -3,6 +3,7 @@ import { SequenceMap, SynodError } from '@synod/kernel';
 import { alreadyEncoded, unencodable } from '../encoding/encode-request.js';
 import { inPages } from '../encoding/pages.js';
 import type { Connection } from '../connection/connection.js';
+import { Delivery } from '../connection/delivery.js';
 import { asSynodError, fromServiceError } from '../errors/wire-errors.js';
 import { readFast, writeFast } from '../stream/fast-path.js';
 import type { SessionResponse, SessionWire } from './session-wire.js';
@@ -86,6 +87,7 @@ export class SessionStream<Command, Result, Request, Answer> implements Session<
 
   #listen(call: ClientDuplexStream<Buffer, SessionResponse<Answer>>): void {
     this.#call = call;
+    const delivery = new Delivery(call);
     call.on('metadata', () => {
       readFast(call, this.#wire.method.responseDeserialize);
       writeFast(call, alreadyEncoded);
@@ -98,7 +100,8 @@ export class SessionStream<Command, Result, Request, Answer> implements Session<
       if (this.#refusal) this.#flushSoon();
     });
     call.on('error', (error: ServiceError) => {
-      this.#finish(fromServiceError(error, { readOnly: false, cancelled: this.#connection.closed }));
+      const isUnread = delivery.isUnread(error);
+      this.#finish(fromServiceError(error, { readOnly: false, cancelled: this.#connection.closed, isUnread }));
     });
     call.on('end', () => this.#finish(new SynodError('unavailable', 'the server ended the session')));
   }

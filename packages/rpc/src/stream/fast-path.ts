@@ -42,8 +42,7 @@ export function readFast(call: Readable, deserialize: (bytes: Buffer) => unknown
 
 /**
  * Sends a client's writes straight to the lowest layer, uncompressed. Call it only after the server has responded and
- * has received all earlier writes. Until then grpc-js may retry on another stream, or hold a message that would be
- * overtaken.
+ * has received all earlier writes. Until then grpc-js may hold a message that would be overtaken.
  *
  * A write takes a turn of the event loop to complete. The next one does not wait for that, so that the HTTP/2 stream can
  * send them together, and a busy process does not fall ever further behind.

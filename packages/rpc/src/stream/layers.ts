@@ -14,7 +14,7 @@ interface Layer {
   readonly stream?: Http2Stream;
 }
 
-/** Finds the private layer of a call that holds its HTTP/2 stream. On a client, it is that of the latest attempt. */
+/** Finds the private layer of a call that holds its HTTP/2 stream. */
 export function lowestLayerOf(call: object): Layer {
   const layer: Layer = call;
   const below = layer.call ?? layer.nextCall ?? layer.child ?? layer.underlyingCalls?.at(-1);

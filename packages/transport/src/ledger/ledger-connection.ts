@@ -41,6 +41,8 @@ type ReadOptions = CallOptions & { readonly requireMajority?: boolean | undefine
 
 const read = { readOnly: true };
 const change = { readOnly: false };
+/** A change that names its transfers or accounts by their ids, so that a second copy finds them decided. */
+const changeWithId = { readOnly: false, isIdempotent: true };
 
 /**
  * The calls of one server, as they are: no retries, no failover. Every method rejects with `SynodError`.
@@ -49,13 +51,16 @@ const change = { readOnly: false };
 export class LedgerConnection extends ServiceConnection {
   async transfer(command: TransferCommand, options?: CallOptions): Promise<TransferOutcome> {
     const request = writeTransferRequest(command);
-    return this.connection.change(methods.transfer, request, ({ outcome }) => readOutcome(outcome), options);
+    return this.connection.change(methods.transfer, request, ({ outcome }) => readOutcome(outcome), {
+      ...options,
+      ...changeWithId,
+    });
   }
 
   /** One result for each, in order. At most 10,000, and 2 MiB together. */
   async transferBatch(commands: readonly TransferCommand[], options?: CallOptions): Promise<TransferResult[]> {
     const request = { transfers: commands.map(writeTransferRequest) };
-    const { results } = await this.connection.unary(methods.transferBatch, request, { ...options, ...change });
+    const { results } = await this.connection.unary(methods.transferBatch, request, { ...options, ...changeWithId });
     return commands.map((_, i) => readResult(results[i]));
   }
 
@@ -83,7 +88,7 @@ export class LedgerConnection extends ServiceConnection {
       accounts: accounts.map(({ id, home }) => ({ id: checkName(id, 'id'), home: checkName(home, 'home') })),
     };
     return this.connection
-      .change(methods.openAccounts, request, (opened) => opened.accounts, options)
+      .change(methods.openAccounts, request, (opened) => opened.accounts, { ...options, ...changeWithId })
       .catch(explainOldServer);
   }
 
@@ -138,7 +143,10 @@ export class LedgerConnection extends ServiceConnection {
   }
 
   withdraw(account: AccountId, id: string, options?: CallOptions): Promise<TransferOutcome> {
-    return this.connection.change(methods.withdraw, { account, id }, ({ outcome }) => readOutcome(outcome), options);
+    return this.connection.change(methods.withdraw, { account, id }, ({ outcome }) => readOutcome(outcome), {
+      ...options,
+      ...changeWithId,
+    });
   }
 
   /** One page of an account's queue. `after` is the `next` of the page before, or 0. */

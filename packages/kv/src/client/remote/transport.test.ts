@@ -13,10 +13,13 @@ const opened = cleanup(afterEach);
 const headers = { ':status': 200, 'content-type': 'application/grpc' };
 
 const refuse: Behaviour = (stream) => stream.close(constants.NGHTTP2_REFUSED_STREAM);
-const refuseAndClose: Behaviour = (stream, server) => {
+const leaveOutAndClose: Behaviour = (stream, server) => {
   server.close();
-  stream.session!.goaway();
-  refuse(stream, server);
+  stream.session!.goaway(constants.NGHTTP2_NO_ERROR, stream.id! - 2);
+};
+const goAwayAndRefuse: Behaviour = (stream, server) => {
+  stream.session!.goaway(constants.NGHTTP2_NO_ERROR, stream.id);
+  setImmediate(refuse, stream, server);
 };
 const readAndDie: Behaviour = (stream, server) => {
   server.close();
@@ -30,17 +33,19 @@ const answerAsProxy: Behaviour = (stream) => {
   stream.respond({ ...headers, 'grpc-status': 14, 'grpc-message': 'No connection established' }, { endStream: true });
 };
 
-/** The server treats its streams in this order. */
-async function transportTo(behaviours: readonly Behaviour[]) {
+/** The server treats its second stream in this way. Node cannot send a GOAWAY that leaves out the first one. */
+async function transportTo(behaviour: Behaviour) {
   const server = createServer();
-  const remaining = [...behaviours];
+  const remaining = [answerAsProxy, behaviour];
   server.on('stream', (stream) => {
     stream.on('error', () => {});
     remaining.shift()!(stream, server);
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   opened({ close: () => void server.close() });
-  return opened(new GrpcTransport(`127.0.0.1:${(server.address() as AddressInfo).port}`, undefined));
+  const transport = opened(new GrpcTransport(`127.0.0.1:${(server.address() as AddressInfo).port}`, undefined));
+  await failureOfCall(transport);
+  return transport;
 }
 
 function failureOfCall(transport: GrpcTransport) {
@@ -59,19 +64,17 @@ describe.each([
   ['in a call of its own', failureOfCall],
   ['in a stream', failureOfStream],
 ])('a write %s', (_, failureOf) => {
-  test.each([
-    ['is refused twice', [refuse, refuse]],
-    ['is refused, and then finds no server', [refuseAndClose]],
-  ])('has had no effect if it %s', async (_, behaviours) => {
-    expect(await failureOf(await transportTo(behaviours))).toMatchObject({ code: 'unavailable', definite: true });
+  test('has had no effect if a GOAWAY leaves it out', async () => {
+    expect(await failureOf(await transportTo(leaveOutAndClose))).toMatchObject({ code: 'unavailable', definite: true });
   });
 
   test.each([
-    ['is read by a server that dies', [readAndDie]],
-    ['is refused, and then read by a server that dies', [refuse, readAndDie]],
-    ['is refused after the response has begun', [answerAndRefuse]],
-    ['gets the words for a missing connection from a proxy', [answerAsProxy]],
-  ])('has an unknown outcome if it %s', async (_, behaviours) => {
-    expect(await failureOf(await transportTo(behaviours))).toMatchObject({ code: 'unavailable', definite: false });
+    ['is read by a server that dies', readAndDie],
+    ['is refused', refuse],
+    ['is refused after a GOAWAY that includes it', goAwayAndRefuse],
+    ['is refused after the response has begun', answerAndRefuse],
+    ['gets the words for a missing connection from a proxy', answerAsProxy],
+  ])('has an unknown outcome if it %s', async (_, behaviour) => {
+    expect(await failureOf(await transportTo(behaviour))).toMatchObject({ code: 'unavailable', definite: false });
   });
 });

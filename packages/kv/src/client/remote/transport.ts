@@ -1,7 +1,7 @@
 import { Metadata, status, type ServiceError, type StatusObject } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { restate } from '@synod/kernel/internal/error-fields';
-import { Connection, fromServiceError, takeFastPath } from '@synod/rpc/internal/etcd-connection';
+import { Connection, Delivery, fromServiceError, takeFastPath } from '@synod/rpc/internal/etcd-connection';
 import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { wireOf } from '../../protocol/wire.js';
 import { realClock } from '../../common/clock.js';
@@ -88,8 +88,7 @@ export class GrpcTransport implements Transport {
     if (login && path === pb.WatchService.watch.path)
       listener = checking(listener, (message) => login.watchExpiry(message, metadata));
     if (path === pb.BatchService.batch.path) takeFastPath(stream);
-    let isUnanswered = true;
-    stream.once('metadata', () => (isUnanswered = false));
+    const delivery = new Delivery(stream);
     stream.on('error', () => {}); // the `status` event below reports the failure
     stream.on('data', (message: Buffer) => listener.received(message));
     stream.once('status', (end: StatusObject) => {
@@ -97,7 +96,7 @@ export class GrpcTransport implements Transport {
       const expiry = login?.expiry(end.details, metadata);
       if (expiry) return listener.ended(expiry);
       if (end.code === status.OK) return listener.ended(undefined);
-      listener.ended(errorOf(end, false, { cancelled: this.#connection.closed, isUnanswered }));
+      listener.ended(errorOf(end, false, { cancelled: this.#connection.closed, isUnread: delivery.isUnread(end) }));
     });
     return stream;
   }
@@ -159,7 +158,7 @@ function checking(
 export function errorOf(
   end: Pick<StatusObject, 'code' | 'details'>,
   readOnly: boolean,
-  stream = { cancelled: false, isUnanswered: false },
+  stream = { cancelled: false, isUnread: false },
 ): SynodError {
   const error = Object.assign(new Error(end.details), { metadata: new Metadata() }, end);
   return translated(fromServiceError(error, { readOnly, ...stream }));
