@@ -13,6 +13,7 @@ const exclusion = (test) => ({ file: 'src/client/locks/exclusion.slow.test.ts', 
 const rights = (test) => ({ file: 'src/server/rights.test.ts', test });
 const access = (test) => ({ file: 'src/server/access.test.ts', test });
 const streams = (test) => ({ file: 'src/client/remote/streams.slow.test.ts', test });
+const newStreams = (test) => ({ file: 'src/client/remote/new-streams.test.ts', test });
 const badDay = (test) => ({ file: 'src/client/bad-day.slow.test.ts', test });
 const coordination = (test) => ({ file: 'src/client/locks/coordination.slow.test.ts', test });
 const waiters = (test) => ({ file: 'src/client/locks/waiters.slow.test.ts', test });
@@ -54,6 +55,46 @@ export const mutants = [
     find: 'this.#inFlight.size > 0 && way !== this.#way',
     replace: 'this.#inFlight.size < 0 && way !== this.#way',
     killedBy: { file: 'src/protocol/write-order.slow.test.ts', test: 'writes of any size keep their order' },
+  },
+  {
+    name: 'a write that is sent into a stream on which the server has not answered',
+    rule: 'a call takes effect once if it succeeds',
+    file: 'src/client/remote/batch-stream.ts',
+    find: '(isHarmless || this.#hasAnswer)',
+    replace: '(isHarmless || this.#offer.isConfirmed)',
+    killedBy: newStreams('a quiet caller pays two round trips'),
+  },
+  {
+    name: 'a lost stream that withdraws a confirmed offer of batches',
+    rule: 'only a refusal of the method withdraws a confirmed offer',
+    file: 'src/client/remote/batch-stream.ts',
+    find: 'this.lacksAnswer && (isRefused || !this.#offer.isConfirmed)',
+    replace: 'this.lacksAnswer',
+    killedBy: newStreams('leave a confirmed offer of batches standing'),
+  },
+  {
+    name: 'a next stream that is opened only when a write needs it',
+    rule: 'a steady caller pays one round trip for each write',
+    file: 'src/client/remote/call-queue.ts',
+    find: "this.#kind === 'writes' && way.isHalfSpent",
+    replace: 'false',
+    killedBy: newStreams('a steady caller pays one round trip'),
+  },
+  {
+    name: 'an unused stream whose failure fails the waiting writes',
+    rule: "a client's writes keep their order",
+    file: 'src/client/remote/call-queue.ts',
+    find: 'if (stream === this.#nextStream) return;',
+    replace: '',
+    killedBy: newStreams('fails without disturbing any write'),
+  },
+  {
+    name: 'writes that leave a healthy server because one new stream is lost',
+    rule: "a client's writes keep their order",
+    file: 'src/client/remote/call-queue.ts',
+    find: 'stream === this.#stream && deservesSecondTry',
+    replace: 'deservesSecondTry && calls.length > 0',
+    killedBy: newStreams('writes keep their order if a new stream is lost'),
   },
   {
     name: 'watchers that share a stream on which the server picks the ids',

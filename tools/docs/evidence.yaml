@@ -149,6 +149,10 @@
       name: 'an unknown outcome rejects all calls of its write, and is not repeated'
     - file: packages/kv/src/updates/updates.slow.test.ts
       name: 'a server shares writes among its clients'
+    - file: packages/rpc/src/connection/delivery.test.ts
+      name: 'a write that a server may have read is sent once, and has an unknown outcome'
+    - file: packages/kv/src/client/remote/new-streams.test.ts
+      name: 'a write waits for an answer on its new stream'
 - guarantee: 'Leases.'
   tests:
     - file: packages/kv/src/store/kv-machine.slow.test.ts

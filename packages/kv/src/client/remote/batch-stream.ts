@@ -11,9 +11,10 @@ import { errorOf } from './transport.js';
 /**
  * The size and age at which a stream is replaced. To a proxy a stream is one request, and it resets one that is too
  * large or too long: nginx at 1 MiB or a quiet minute, others after some seconds. The writes in flight would then have
- * an unknown outcome, so a stream stays below both.
+ * an unknown outcome, so a stream stays below both. It takes calls for `ms` from its first one, and waits `unusedMs` for
+ * that. The wait is longer, because a first write needs the server's answer, however slow the link is.
  */
-const streamLimits = { bytes: 1_000_000, ms: 2_000 };
+const streamLimits = { bytes: 1_000_000, ms: 2_000, unusedMs: 5_000 };
 /** The most that a call adds to its request on the wire. */
 const callOverheadBytes = 32;
 /** A larger request gets a message of its own, and a larger read a gRPC call of its own. */
@@ -92,17 +93,18 @@ export interface BatchListener {
    * each is a read, a lease renewal, or a write that the server has not run.
    */
   returned(calls: readonly PendingCall[]): void;
-  /** The stream has failed, and so have its calls. */
-  failed(error: SynodError): void;
+  /** The stream has failed while it took calls, or had these in flight. */
+  failed(stream: BatchStream, calls: readonly PendingCall[], error: SynodError): void;
 }
 
 /**
  * A gRPC stream that carries many calls in each message. It sends only reads and renewals until the server has answered
- * a batch, so a server without batches cannot leave the outcome of a write unknown.
+ * on it. So no outcome of a write is left unknown by a server without batches, or by a proxy that refuses a new stream.
  */
 export class BatchStream extends ClientStream {
   readonly #offer: BatchOffer;
   readonly #listener: BatchListener;
+  readonly #isForWrites: boolean;
   /**
    * The calls that were sent and have no answer, by id. A call that was given up stays, because it still takes room at
    * the server.
@@ -115,13 +117,25 @@ export class BatchStream extends ClientStream {
   #writtenBytes = 0;
   #retiresAt = Infinity;
   #cancelRetirement = (): void => {};
-  #isAsking = false;
+  #hasAnswer = false;
   #isRetired = false;
 
-  constructor(context: StreamContext, offer: BatchOffer, listener: BatchListener) {
+  constructor(context: StreamContext, offer: BatchOffer, listener: BatchListener, isForWrites: boolean) {
     super(context, pb.BatchService.batch.path);
     this.#offer = offer;
     this.#listener = listener;
+    this.#isForWrites = isForWrites;
+  }
+
+  /** Whether the stream was opened, and the server has sent nothing on it. */
+  get lacksAnswer(): boolean {
+    return this.#wasOpened && !this.#hasAnswer;
+  }
+
+  /** Whether the stream has used half of its bytes, or half of its time since the first call. */
+  get isHalfSpent(): boolean {
+    if (this.#lastId === 0) return false;
+    return this.#writtenBytes >= streamLimits.bytes / 2 || this.clock.now() >= this.#retiresAt - streamLimits.ms / 2;
   }
 
   /** Whether this stream is too full or too old for the call, which then needs a new stream. */
@@ -136,12 +150,13 @@ export class BatchStream extends ClientStream {
   isReadyFor(call: PendingCall): boolean {
     const isHarmless = call.readOnly || call.method === 'leaseKeepAlive';
     const hasRoom = this.#unanswered.size < batchLimits.openCalls;
-    return this.isWritable && hasRoom && (isHarmless || !this.#isAsking);
+    return this.isWritable && hasRoom && (isHarmless || this.#hasAnswer);
   }
 
   /** Adds the call to the next message. `flush` sends what is left. */
   add(call: PendingCall): void {
     if (isLarge(call)) this.flush();
+    if (this.#lastId === 0) this.#retireAfter(streamLimits.ms);
     const id = ++this.#lastId;
     call.state = 'streamed';
     this.#unanswered.set(id, call);
@@ -172,20 +187,16 @@ export class BatchStream extends ClientStream {
   }
 
   protected opened(): void {
-    const expire = (): void => {
-      this.retire();
-      this.#listener.wake();
-    };
-    this.#retiresAt = this.clock.now() + streamLimits.ms;
-    this.#cancelRetirement = after(this.clock, streamLimits.ms, expire, { background: true });
-    this.#isAsking = !this.#offer.isConfirmed;
-    if (this.#isAsking) this.write(pb.BatchService.batch.requestSerialize({ calls: [] }));
+    this.#retireAfter(streamLimits.unusedMs);
+    // The server answers an empty batch at once, which confirms the offer and opens the stream to writes.
+    const needsAnswer = this.#isForWrites || !this.#offer.isConfirmed;
+    if (needsAnswer) this.write(pb.BatchService.batch.requestSerialize({ calls: [] }));
     this.#listener.wake();
   }
 
   protected received(message: Buffer): void {
     const { answers, lockCalls, increment } = pb.BatchService.batch.responseDeserialize(message);
-    this.#isAsking = false;
+    this.#hasAnswer = true;
     this.#offer.confirm({ lockCalls, increment });
     for (const answer of answers) this.#answered(answer);
     this.#listener.wake();
@@ -197,19 +208,33 @@ export class BatchStream extends ClientStream {
     // Release 0.3.0 answers all calls before a large one, and then ends the stream without looking at any further.
     const isTooLarge = error.code === 'invalid_argument' && calls.length > 0 && isLarge(calls[0]!);
     const wasInUse = !this.#isRetired || calls.some((call) => !call.hasEnded);
-    const wasOpened = this.#retiresAt < Infinity;
+    // Once the offer is confirmed, only a refusal of the method speaks against it. Any other failure is an outage.
+    const mayLackBatches = this.lacksAnswer && (isRefused || !this.#offer.isConfirmed);
     this.#isRetired = true;
     this.#cancelRetirement();
-    if (this.#isAsking || (wasOpened && isRefused)) {
+    if (mayLackBatches) {
       this.#offer.withdraw(isRefused ? askAgainMs.afterRefusal : askAgainMs.afterFailure);
       this.#listener.returned(calls);
     } else if (isTooLarge) {
       this.#offer.withdrawLargeCalls();
       this.#listener.returned(calls);
     } else if (wasInUse) {
-      for (const call of calls) call.fail(error);
-      this.#listener.failed(error);
+      this.#listener.failed(this, calls, error);
     }
+  }
+
+  get #wasOpened(): boolean {
+    return this.#retiresAt < Infinity;
+  }
+
+  #retireAfter(ms: number): void {
+    const expire = (): void => {
+      this.retire();
+      this.#listener.wake();
+    };
+    this.#cancelRetirement();
+    this.#retiresAt = this.clock.now() + ms;
+    this.#cancelRetirement = after(this.clock, ms, expire, { background: true });
   }
 
   #answered({ id, response, code, details }: pb.BatchResponse['answers'][number]): void {

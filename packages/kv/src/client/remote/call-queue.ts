@@ -32,6 +32,10 @@ export class CallQueue {
   readonly #inFlight = new Set<PendingCall>();
   #way: Way | undefined;
   #stream: BatchStream | undefined;
+  /** The successor of `#stream`. It is opened ahead of need, so that a steady writer never waits for a first answer. */
+  #nextStream: BatchStream | undefined;
+  /** Whether `#stream` replaces one on which the server never answered. */
+  #isSecondTry = false;
   #isFlushDue = false;
 
   constructor(kind: CallKind, context: StreamContext, offer: BatchOffer) {
@@ -83,16 +87,22 @@ export class CallQueue {
   }
 
   /**
-   * Chooses the route for a call, and opens a new stream if the current one is spent. The new stream connects while the
-   * old one is still answering.
+   * Chooses the route for a call, and turns to another stream if the current one is spent. The old one goes on
+   * answering.
    */
   #wayFor(call: PendingCall): Way {
     if (!this.#offer.covers(call)) return call;
-    if (!this.#stream || this.#stream.isSpentFor(call)) {
-      this.#stream?.retire();
-      this.#stream = new BatchStream(this.#context, this.#offer, this.#listener);
-    }
+    if (this.#stream && !this.#stream.isSpentFor(call)) return this.#stream;
+    this.#stream?.retire();
+    this.#isSecondTry = this.#stream?.lacksAnswer ?? false;
+    const next = this.#nextStream;
+    this.#nextStream = undefined;
+    this.#stream = next && !next.isSpentFor(call) ? next : this.#openStream();
     return this.#stream;
+  }
+
+  #openStream(): BatchStream {
+    return new BatchStream(this.#context, this.#offer, this.#listener, this.#kind === 'writes');
   }
 
   #send(call: PendingCall, way: Way): void {
@@ -101,8 +111,9 @@ export class CallQueue {
       this.#inFlight.add(call);
       this.#way = way;
     }
-    if (way instanceof BatchStream) way.add(call);
-    else this.#sendAsUnary(call);
+    if (!(way instanceof BatchStream)) return this.#sendAsUnary(call);
+    way.add(call);
+    if (this.#kind === 'writes' && way.isHalfSpent) this.#nextStream ??= this.#openStream();
   }
 
   #stopWaiting(call: PendingCall): void {
@@ -120,6 +131,28 @@ export class CallQueue {
     else call.fail(new SynodError('deadline', 'no answer in time', { definite: false }));
   }
 
+  #queueAgain(calls: readonly PendingCall[]): void {
+    const open = calls.filter((call) => !call.hasEnded);
+    for (const call of open) {
+      call.state = 'waiting';
+      this.#waitingBytes += call.encoded.length;
+      this.#inFlight.delete(call);
+    }
+    this.#waiting = new Set([...open, ...this.#waiting]);
+    this.#flush();
+  }
+
+  #streamFailed(stream: BatchStream, calls: readonly PendingCall[], error: SynodError): void {
+    // No call waits for the successor yet, and `#wayFor` will pass it over.
+    if (stream === this.#nextStream) return;
+    // A stream without an answer has carried no write. A proxy also loses one before a healthy server, as nginx does
+    // when it ends a connection. So the calls get one more stream here, where they keep their order.
+    const deservesSecondTry = stream.lacksAnswer && error.code === 'unavailable' && !this.#isSecondTry;
+    if (stream === this.#stream && deservesSecondTry) return this.#queueAgain(calls);
+    // Fail the unsent calls too, so that they move to the next endpoint together with those of the stream.
+    for (const call of [...calls, ...this.#waiting]) call.fail(error);
+  }
+
   readonly #ended = (call: PendingCall): void => {
     this.#deadlines.delete(call);
     this.#stopWaiting(call);
@@ -130,19 +163,7 @@ export class CallQueue {
   readonly #listener: BatchListener = {
     wake: () => this.#flush(),
     redirected: (call) => this.#sendAsUnary(call),
-    returned: (calls) => {
-      const open = calls.filter((call) => !call.hasEnded);
-      for (const call of open) {
-        call.state = 'waiting';
-        this.#waitingBytes += call.encoded.length;
-        this.#inFlight.delete(call);
-      }
-      this.#waiting = new Set([...open, ...this.#waiting]);
-      this.#flush();
-    },
-    // Fail the unsent calls too, so that they move to the next endpoint together with those of the stream.
-    failed: (error) => {
-      for (const call of [...this.#waiting]) call.fail(error);
-    },
+    returned: (calls) => this.#queueAgain(calls),
+    failed: (stream, calls, error) => this.#streamFailed(stream, calls, error),
   };
 }

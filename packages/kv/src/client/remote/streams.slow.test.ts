@@ -204,7 +204,9 @@ test.each([
   await a.revoke(leases[4]!.id);
   await clock.advance(1_000);
   await until(() => leases[4]!.signal.aborted);
-  expect(streams.slice(1).map(({ name }) => name)).toEqual(names);
+  // A stream for writes that is opened ahead of need carries only an empty message.
+  const withCalls = streams.slice(1).filter(({ bytes }) => bytes > 5);
+  expect(withCalls.map(({ name }) => name)).toEqual(names);
   await clock.advance(1_900);
   expect(leases.map(({ signal }) => signal.aborted)).toEqual([false, false, false, false, true]);
 });
