@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { machine, tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
 import { freePorts } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
 import { repository } from '../../tools/build/shipped.mjs';
@@ -23,6 +23,8 @@ export class Deployment {
   #children = [];
   /** @type {Server[]} */
   #relays = [];
+  /** @type {Map<string, ChildProcess>} the servers of the store, by their client addresses */
+  #servers = new Map();
 
   /** The programs that have ended by themselves. */
   get crashed() {
@@ -80,6 +82,52 @@ export class Deployment {
     return untilListening(address);
   }
 
+  /**
+   * Sends all calls to the first of the servers that accepts connections.
+   *
+   * @param {string} program as unpacked from Debian's packages, with its libraries
+   * @param {'http' | 'tcp'} mode
+   * @param {string[]} servers
+   */
+  async startHaproxy(program, mode, servers) {
+    const [address = ''] = await freeAddresses(1);
+    const protocol = mode === 'http' ? 'proto h2' : '';
+    const config = [
+      'listen store',
+      `mode ${mode}`,
+      `bind ${address} ${protocol}`,
+      'timeout connect 5s',
+      'timeout client 60s',
+      'timeout server 60s',
+      'option redispatch 1',
+      'balance first',
+      ...servers.map((server, i) => `server S${i} ${server} ${protocol} check`),
+    ];
+    writeFileSync(join(this.#folder, 'haproxy.cfg'), `${config.join('\n')}\n`);
+    const libraries = join(dirname(program), '..', 'lib', `${machine()}-linux-gnu`);
+    this.#start(program, ['-db', '-f', 'haproxy.cfg'], { ...process.env, LD_LIBRARY_PATH: libraries });
+    return untilListening(address);
+  }
+
+  /**
+   * @param {string} server its client address
+   * @param {NodeJS.Signals} signal
+   */
+  signal(server, signal) {
+    this.#servers.get(server)?.kill(signal);
+  }
+
+  /**
+   * Kills a server of the store, which does not count as a crash.
+   *
+   * @param {string} server its client address
+   */
+  async kill(server) {
+    const child = this.#servers.get(server);
+    this.#children = this.#children.filter((other) => other !== child);
+    if (child?.kill('SIGKILL')) await once(child, 'exit');
+  }
+
   /** @param {string[]} servers */
   async startGrpcProxy(servers) {
     const [address = ''] = await freeAddresses(1);
@@ -100,7 +148,8 @@ export class Deployment {
     writeFileSync(join(this.#folder, 'cluster.yaml'), JSON.stringify({ cluster: 'kv', servers }));
     for (const [i, { client, peer }] of members.entries()) {
       const flags = ['--config=cluster.yaml', `--id=S${i}`, `--data=S${i}`, `--client=${client}`, `--listen=${peer}`];
-      this.#start(process.execPath, [join(repository, 'bin', 'synod-kv-server.js'), ...flags]);
+      const child = this.#start(process.execPath, [join(repository, 'bin', 'synod-kv-server.js'), ...flags]);
+      this.#servers.set(client, child);
     }
   }
 
@@ -108,7 +157,7 @@ export class Deployment {
   #startEtcd(members) {
     const cluster = members.map(({ advertised }, i) => `S${i}=http://${advertised}`);
     for (const [i, { client, peer, advertised }] of members.entries()) {
-      this.#start('etcd', [
+      const child = this.#start('etcd', [
         `--name=S${i}`,
         `--data-dir=S${i}`,
         `--initial-cluster=${cluster}`,
@@ -118,6 +167,7 @@ export class Deployment {
         `--listen-peer-urls=http://${peer}`,
         `--initial-advertise-peer-urls=http://${advertised}`,
       ]);
+      this.#servers.set(client, child);
     }
   }
 
@@ -125,8 +175,10 @@ export class Deployment {
    * @param {string} program
    * @param {string[]} args
    */
-  #start(program, args) {
-    this.#children.push(spawn(program, args, { cwd: this.#folder, stdio: 'ignore' }));
+  #start(program, args, env = process.env) {
+    const child = spawn(program, args, { cwd: this.#folder, env, stdio: 'ignore' });
+    this.#children.push(child);
+    return child;
   }
 
   /**

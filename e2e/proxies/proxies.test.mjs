@@ -1,10 +1,13 @@
 // The client's workload on Synod and on etcd: directly, behind proxies, and with members that are far apart.
 import { execFile, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
+import { openKv } from '@synod/kv';
 import { debianPackages, unpack } from '../support/debian.mjs';
 import { Deployment } from '../proxies/deployment.mjs';
 import { repository } from '../../tools/build/shipped.mjs';
@@ -12,21 +15,70 @@ import { repository } from '../../tools/build/shipped.mjs';
 const timeoutMs = 5 * 60_000;
 const hasEtcd = spawnSync('etcd', ['--version']).status === 0;
 const nginxPackages = debianPackages(['nginx']);
-const downloads = mkdtempSync(join(tmpdir(), 'synod-nginx-'));
-/** @type {string | undefined} */
-let nginx;
+const haproxyPackages = debianPackages(['haproxy']);
+const downloads = mkdtempSync(join(tmpdir(), 'synod-proxy-programs-'));
+/** @type {import('@synod/kv').Kv[]} */
+const clients = [];
 /** @type {Deployment} */
 let deployment;
 
 beforeEach(() => {
   deployment = new Deployment();
 });
-afterEach(() => deployment.close(), timeoutMs);
+afterEach(async () => {
+  await Promise.all(clients.splice(0).map((client) => client.close()));
+  await deployment.close();
+}, timeoutMs);
 afterAll(() => rmSync(downloads, { recursive: true }));
 
-function unpackNginx() {
-  unpack(nginxPackages ?? [], join(downloads, 'root'));
-  return join(downloads, 'root', 'usr', 'sbin', 'nginx');
+/**
+ * Unpacks a proxy at its first use, and returns the path of its program.
+ *
+ * @param {string} name
+ * @param {string[] | undefined} packages
+ */
+function programOf(name, packages = []) {
+  const root = join(downloads, name);
+  if (!existsSync(root)) unpack(packages, root);
+  return join(root, 'usr', 'sbin', name);
+}
+
+/** @param {string} endpoints */
+async function connect(endpoints) {
+  const client = await openKv({ endpoints, timeoutMs: 60_000 });
+  clients.push(client);
+  return client;
+}
+
+/** A client that increments one key, and counts what it was told. */
+class Counter {
+  succeeded = 0;
+  unknown = 0;
+
+  /**
+   * @param {import('@synod/kv').Kv} kv
+   * @param {string} key
+   */
+  constructor(kv, key) {
+    this.kv = kv;
+    this.key = key;
+  }
+
+  async increment() {
+    try {
+      await this.kv.increment(this.key, 1);
+      this.succeeded++;
+    } catch (error) {
+      if (!(/** @type {{ definite?: boolean }} */ (error).definite)) this.unknown++;
+    }
+  }
+
+  /** Checks that each increment has counted once if it succeeded, and at most once if its outcome is unknown. */
+  async expectRightCount() {
+    const stored = Number((await this.kv.get(this.key))?.value);
+    expect(stored).toBeGreaterThanOrEqual(this.succeeded);
+    expect(stored).toBeLessThanOrEqual(this.succeeded + this.unknown);
+  }
 }
 
 /**
@@ -59,7 +111,7 @@ describe.each(/** @type {const} */ (['Synod', 'etcd']))('locks, watches and writ
   (hasStore && nginxPackages ? test : test.skip)(
     'through nginx, for longer than its timeouts of a minute (needs apt-get)',
     async () => {
-      nginx ??= unpackNginx();
+      const nginx = programOf('nginx', nginxPackages);
       const address = await deployment.startNginx(nginx, await deployment.startStore(store, 0));
       await expectNoProblems([address], { seconds: 75, isOrdered });
     },
@@ -71,6 +123,58 @@ describe.each(/** @type {const} */ (['Synod', 'etcd']))('locks, watches and writ
     async () => {
       const address = await deployment.startGrpcProxy(await deployment.startStore(store, 0));
       await expectNoProblems([address], { isOrdered: false });
+    },
+    timeoutMs,
+  );
+});
+
+describe.each(/** @type {const} */ (['Synod', 'etcd']))('each write takes effect once on %s', (store) => {
+  const hasStore = store === 'Synod' || hasEtcd;
+
+  (hasStore && nginxPackages ? test : test.skip)(
+    'if 3,200 concurrent puts pass nginx, which ends a connection after 1,000 requests (needs apt-get)',
+    async () => {
+      const nginx = programOf('nginx', nginxPackages);
+      const kv = await connect(await deployment.startNginx(nginx, await deployment.startStore(store, 0)));
+      const before = await kv.put('first', '');
+      const results = await Promise.allSettled(Array.from({ length: 3_200 }, (_, i) => kv.put(`key/${i}`, '')));
+      expect(results.filter(({ status }) => status === 'rejected')).toEqual([]);
+      expect(await kv.put('last', '')).toBe(before + 3_201);
+    },
+    timeoutMs,
+  );
+
+  (hasStore && haproxyPackages ? test : test.skip).each(/** @type {const} */ (['http', 'tcp']))(
+    'if a server behind HAProxy in mode %s is killed under increments (needs apt-get)',
+    async (mode) => {
+      const servers = await deployment.startStore(store, 0);
+      const [victim = '', ...peers] = servers.toReversed();
+      const address = await deployment.startHaproxy(programOf('haproxy', haproxyPackages), mode, [victim, ...peers]);
+      const quiet = new Counter(await connect(address), 'quiet');
+      const keys = Array.from({ length: 8 }, (_, i) => `steady/${i}`);
+      const steady = await Promise.all(keys.map(async (key) => new Counter(await connect(address), key)));
+      for (let count = 0; count < 3; count++) await quiet.increment();
+      let isRunning = true;
+      const loops = steady.map(async (counter) => {
+        while (isRunning) await counter.increment();
+      });
+      try {
+        await sleep(3_000); // the quiet caller's stream is retired after two seconds
+        // While its peers are paused, the leader passes writes on, and cannot answer them.
+        for (const peer of peers) deployment.signal(peer, 'SIGSTOP');
+        loops.push(quiet.increment());
+        await sleep(400);
+        await deployment.kill(victim);
+        for (const peer of peers) deployment.signal(peer, 'SIGCONT');
+        const counts = steady.map(({ succeeded }) => succeeded);
+        const haveResumed = () => steady.every(({ succeeded }, i) => succeeded > (counts[i] ?? 0) + 10);
+        await until(haveResumed, 'increments succeed again', { timeoutMs: 120_000 });
+      } finally {
+        isRunning = false;
+      }
+      await Promise.all(loops);
+      for (const counter of [quiet, ...steady]) await counter.expectRightCount();
+      expect(deployment.crashed).toEqual([]);
     },
     timeoutMs,
   );
