@@ -112,12 +112,13 @@ describe('a write that no server has read is sent again', () => {
   );
 
   test('if it still waited in the client at a GOAWAY with the highest id', async () => {
-    const drain: Behaviour = (stream, server) => {
+    const drain: Behaviour = (stream) => {
       stream.session!.goaway(constants.NGHTTP2_NO_ERROR, highestId);
-      setImmediate(answer, stream, server);
+      // The call ends in the same write, so the client turns to the waiting ones before a second GOAWAY can arrive.
+      stream.respond({ ...headers, 'grpc-status': 14 }, { endStream: true });
     };
     const { call, copies } = await setUp([drain], { maxConcurrentStreams: 1 });
-    expect(await Promise.all([call(write), call(write), call(write)])).toEqual(['answered', 'answered', 'answered']);
+    expect(await Promise.all([call(write), call(write), call(write)])).toEqual(['unavailable, unknown outcome', 'answered', 'answered']);
     expect(copies()).toBe(3);
   });
 

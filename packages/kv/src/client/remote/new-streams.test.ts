@@ -125,13 +125,15 @@ test('a stream that was opened ahead of need fails without disturbing any write'
   await roundTripsOfPut('first');
   await clock.advance(1_500);
   failures.push(refusal);
-  // The second write is too large for a stream, so it waits in the client while the unused stream fails.
-  const writes = [kv.put('small', ''), kv.put('large', Buffer.alloc(1_100_000))];
-  await clock.advance(40);
+  const writes = [kv.put('opener', '')];
+  await clock.advance(15);
+  // A write that is too large for a stream waits for the small one, and meanwhile the unused stream fails.
+  writes.push(kv.put('small', ''), kv.put('large', Buffer.alloc(1_100_000)));
+  await clock.advance(20);
   await clock.advanceUntil(Promise.all([...writes, kv.put('late', '')]));
   await clock.advance(1_000);
   await roundTripsOfPut('last');
-  expect(seen).toMatchObject({ written: ['first', 'small', 'large', 'late', 'last'], streams: 3 });
+  expect(seen).toMatchObject({ written: ['first', 'opener', 'small', 'large', 'late', 'last'], streams: 3 });
 });
 
 test('a write gets through although the first answer takes longer than a stream takes calls', async () => {
