@@ -118,7 +118,11 @@ describe('a write that no server has read is sent again', () => {
       stream.respond({ ...headers, 'grpc-status': 14 }, { endStream: true });
     };
     const { call, copies } = await setUp([drain], { maxConcurrentStreams: 1 });
-    expect(await Promise.all([call(write), call(write), call(write)])).toEqual(['unavailable, unknown outcome', 'answered', 'answered']);
+    expect(await Promise.all([call(write), call(write), call(write)])).toEqual([
+      'unavailable, unknown outcome',
+      'answered',
+      'answered',
+    ]);
     expect(copies()).toBe(3);
   });
 
