@@ -101,6 +101,8 @@ export class Moves {
     const up = by.filter((other) => other !== node && simulation.isUp(this.placeOf(other)));
     const stored = simulation.durable(place).get(registerKeys.node);
     const record = stored && registerRecordCodec.decode(registerKeys.node, stored);
+    // The command first asks the new server for its disk. A waiting disk has no links, so this may be its first step.
+    if (!record && simulation.isUp(place)) simulation.invoke(place, { type: 'status' });
     let next = asked + 1;
     if (record?.kind === 'node' && up.length > 0) {
       const other = up[Math.floor(asked / triesPerNode) % up.length]!;

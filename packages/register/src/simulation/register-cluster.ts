@@ -22,6 +22,7 @@ import { RegisterHistory, type Recorded } from './register-history.js';
 import { InvariantChecker } from './invariant-checker.js';
 import { chainOf, fullSetsOf, membersAround, replicationOf, type Shape } from './shapes.js';
 import { startInStages } from './staged-start.js';
+import { WaitingDisks } from './waiting-disks.js';
 
 type Answer = (typeof registerAnswers)[number] | RareAnswer;
 
@@ -101,13 +102,21 @@ export class RegisterCluster {
           count: (answer) => this.#countAs(answer),
         })
       : undefined;
+    let reviewLinks: (place: Place) => void;
+    const waitingDisks = new WaitingDisks((place) => reviewLinks(place));
     this.simulation = new Simulation({
       ...conditions,
       seed,
       disturbances: this.disturbances,
       nodes: [...nodes, ...spares.map(sparePlace)],
+      topology: {
+        start: (network) => (reviewLinks = (place) => network.reviewLinks(place)),
+        accepts: (place, peer) => waitingDisks.accepts(place, peer),
+        distanceMs: () => 0,
+      },
       definition: (place, random) => {
         const self = nodeAt(place);
+        waitingDisks.restart(place);
         const neighbourhood = new Neighbourhood(place, nodes, spares.map(sparePlace), !founders.includes(self));
         return neighbourhood.house(
           registerMachine({
@@ -120,7 +129,14 @@ export class RegisterCluster {
             random,
             limits,
             onConfirmed: onConfirmed?.(self),
-            onReplacements: neighbourhood.learn,
+            onDisk: (disk) => {
+              // A new node waits too, but its links stand in for the layout that it fetches (see `Neighbourhood`).
+              if (this.#moves.isNew(place)) waitingDisks.onDisk(place, disk);
+            },
+            onReplacements: (replacements) => {
+              neighbourhood.learn(replacements);
+              waitingDisks.onReplacements(place, replacements);
+            },
           }),
         );
       },

@@ -8,6 +8,7 @@ import { nodesIn, patternsIn, type Layout } from '../../src/layout/layout.js';
 import type { Polls } from '../../src/layout/polls.js';
 import { registerMachine } from '../../src/machine.js';
 import type { LayoutCommand, LayoutReport, RegisterProtocol } from '../../src/protocol.js';
+import { WaitingDisks } from '../../src/simulation/waiting-disks.js';
 import { fileOf } from './files.js';
 import { foundingIn, key, latestLayoutIn, membersOf, nodeIn } from './stored-disk.js';
 
@@ -31,18 +32,20 @@ export interface Starts {
  * The register servers of one step, with what the real ones do around their machines: they fetch the layout before they
  * start, link only under one fingerprint, and open sealed layouts.
  *
- * A change is the name of its file. With ` slowly` after that, the command pauses once its layout is chosen, and the change
- * `resume` lets it go on. With ` losing A`, the command no longer reaches A once the vote begins.
+ * A change is the name of its file. With ` slowly` after that, the command stalls once its layout is chosen, and the change
+ * `resume` lets it go on with that layout. With ` losing A`, the command no longer reaches A once the vote begins.
  */
 export class RegisterServers implements Servers<RegisterProtocol> {
   readonly #world: World<RegisterProtocol>;
   readonly #starts: Starts;
   /** The layouts of the running machines. */
   readonly #layouts = new Map<NodeId, Layout>();
+  readonly #waitingDisks: WaitingDisks;
 
   constructor(world: World<RegisterProtocol>, starts: Starts) {
     this.#world = world;
     this.#starts = starts;
+    this.#waitingDisks = new WaitingDisks(world.reviewLinks);
   }
 
   define(self: NodeId, random: Random): MachineDefinition<RegisterProtocol> {
@@ -58,7 +61,9 @@ export class RegisterServers implements Servers<RegisterProtocol> {
       members: [...new Set([self, ...ownSets.flat()])].sort(),
       replicaSetOf: patternsIn(first),
       replicaSets: first.registers,
-      replacement: this.#world.mounted.get(self)!.kind === 'replacement',
+      replacement: this.#world.mounted.get(self)!.kind === 'replacement' || this.#world.replacing === self,
+      onDisk: (disk) => this.#waitingDisks.onDisk(self, disk),
+      onReplacements: (replacements) => this.#waitingDisks.onReplacements(self, replacements),
       layouts: { first, fetched: this.#fetch(self), isNewNode: this.#isNewNode(self), onLayout },
       random,
     });
@@ -80,7 +85,7 @@ export class RegisterServers implements Servers<RegisterProtocol> {
   }
 
   mayLink(node: NodeId, peer: NodeId): boolean {
-    return this.#fingerprintOf(node) === this.#fingerprintOf(peer);
+    return this.#haveOneFingerprint(node, peer) && this.#waitingDisks.accepts(node, peer);
   }
 
   read(node: NodeId, done: (value: number) => void): void {
@@ -109,19 +114,22 @@ export class RegisterServers implements Servers<RegisterProtocol> {
     this.#world.simulation.invoke(by, { type: 'replace', node, disk, address: node });
   }
 
-  /** `synod cluster apply --allow-missing` */
-  change(change: string): void {
-    const { simulation } = this.#world;
+  /** `synod cluster apply --allow-missing`. Returns the chosen layout, as JSON, if the command stalls. */
+  change(change: string): string | undefined {
+    const { simulation, stalled } = this.#world;
     const [file = '', trouble, lost] = change.split(' ');
+    if (change === 'resume' && stalled === undefined) return undefined;
     const polls =
-      change === 'resume' ? this.#resumed() : applying(fileOf(this.#firstFile), file, String(simulation.seed));
+      change === 'resume'
+        ? openLayout(JSON.parse(stalled!) as Layout)
+        : applying(fileOf(this.#firstFile), file, String(simulation.seed));
     let failures = 0;
     let unreachable: NodeId | undefined;
     try {
       for (let next = polls.next([]); !next.done;) {
         const { nodes, request, problem } = next.value;
-        if (trouble === 'slowly' && request.learn?.previous) return;
-        if (problem !== undefined && ++failures > attempts) return;
+        if (trouble === 'slowly' && request.learn?.previous) return JSON.stringify(request.learn);
+        if (problem !== undefined && ++failures > attempts) return undefined;
         if (problem !== undefined) simulation.run({ for: pauseMs });
         if (request.ballot !== undefined) unreachable = lost;
         const reached = membersOf({ nodes }).filter((node) => node !== unreachable);
@@ -130,16 +138,13 @@ export class RegisterServers implements Servers<RegisterProtocol> {
     } catch (error) {
       if (!(error instanceof SynodError && error.code === 'refused')) throw error;
     }
-  }
-
-  /** The rest of a command that has paused. The layout that it has in memory is the one that the nodes have accepted. */
-  #resumed(): Polls<Layout> {
-    const [chosen] = this.#poll(this.#running, {}).flatMap(({ accepted }) => accepted ?? []);
-    return openLayout(chosen!.layout);
+    return undefined;
   }
 
   tend(): void {
     for (const node of this.#running) {
+      // A server asks its machine for a report when it starts. A waiting disk has no links, so that is its first step.
+      if (!nodeIn(this.#world.simulation.durable(node))) this.#poll([node], {});
       const layout = this.#layouts.get(node);
       if (!layout) this.#followLayout(node);
       else if (layout.previous) this.#openLayout(node, layout);
@@ -148,7 +153,7 @@ export class RegisterServers implements Servers<RegisterProtocol> {
 
   /** A server that is refused for its fingerprint asks for the layout again. */
   #followLayout(node: NodeId): void {
-    const isRefused = this.#running.some((peer) => !this.mayLink(node, peer));
+    const isRefused = this.#running.some((peer) => !this.#haveOneFingerprint(node, peer));
     const learn = isRefused ? this.#fetch(node) : undefined;
     if (learn) this.#poll([node], { learn });
   }
@@ -212,6 +217,10 @@ export class RegisterServers implements Servers<RegisterProtocol> {
     return historyRecord.differ(this.#foundingOf(node), firstDisks);
   }
 
+  #haveOneFingerprint(node: NodeId, peer: NodeId): boolean {
+    return this.#fingerprintOf(node) === this.#fingerprintOf(peer);
+  }
+
   #fingerprintOf(node: NodeId): string {
     const layout = this.#layouts.get(node) ?? this.#fileOf(node);
     return layout.fingerprints[0]!;
@@ -222,7 +231,9 @@ export class RegisterServers implements Servers<RegisterProtocol> {
     const isFounder = bound.founders.includes(node);
     const isFirstDisk = mounted.get(node)!.name === `${node}0`;
     const hasFirstFile = isFounder && (isFirstDisk || this.#starts.laterFile !== 'last');
-    return fileOf(hasFirstFile ? this.#firstFile : bound.changes!.findLast((change) => change.includes(node))!);
+    if (hasFirstFile) return fileOf(this.#firstFile);
+    const files = bound.changes!.map((change) => change.split(' ')[0]!);
+    return fileOf(files.findLast((file) => file.includes(node))!);
   }
 
   get #firstFile(): string {

@@ -99,7 +99,7 @@ export class DiskSearch<P extends Protocol> {
       const allowed = Math.floor(bound.ceilings![reason]! * runs);
       if (count > allowed) throw new Error(`"${reason}" excuses ${count} runs, of at most ${allowed}`);
     }
-    const hasReplacement = disks.some(({ kind }) => kind === 'replacement');
+    const hasReplacement = disks.some(({ kind }) => kind === 'replacement' || kind === 'reused');
     if (hasReplacement && admitted === 0) throw new Error('no replacement is ever admitted');
     if (bound.changes?.length && changed === 0) throw new Error('no change is ever applied');
   }
@@ -179,12 +179,13 @@ export class DiskSearch<P extends Protocol> {
   }
 
   #successor(before: State, step: Step, outcome: Outcome, label: string): Successor {
-    const { value, admitted, refused, hasChanged, isCut } = outcome;
+    const { value, admitted, refused, stalled, hasChanged, isCut } = outcome;
     const hasSnapshot = before.outline.snapshotOf !== undefined;
     const snapshot = hasSnapshot ? before.images.get(this.#snapshot!.name) : undefined;
     const disks = this.#outlinesOf(outcome.images, value, snapshot);
     const hasBrokenLink = step.brokenLink !== undefined;
-    const effect = { disks, admitted, refused, hasWritten: value > before.value, hasChanged, isCut, hasBrokenLink };
+    const hasWritten = value > before.value;
+    const effect = { disks, admitted, refused, stalled, hasWritten, hasChanged, isCut, hasBrokenLink };
     const outline = outlineAfter(before.outline, effect);
     const images = new Map([...before.images, ...outcome.images]);
     return { state: { outline, images, value, path: [...before.path, label] }, effect };
@@ -229,7 +230,7 @@ export class DiskSearch<P extends Protocol> {
     const latest = new Map(bound.founders.map((node) => [node, disks.find((disk) => disk.node === node)!]));
     const outlines = this.#outlinesOf(images, 0);
     const used = { changes: 0, cuts: 0, brokenLinks: 0 };
-    const outline = { disks: outlines, latest, ranks: new Map(), snapshotOf: undefined, ...used };
+    const outline = { disks: outlines, latest, ranks: new Map(), snapshotOf: undefined, stalled: undefined, ...used };
     return { outline, images, value: 0, path: [] };
   }
 

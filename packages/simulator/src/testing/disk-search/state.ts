@@ -24,6 +24,8 @@ export interface Outline {
   readonly ranks: ReadonlyMap<NodeId, string>;
   /** The disk of which the snapshot was taken, once it is. */
   readonly snapshotOf: string | undefined;
+  /** See `World.stalled`. */
+  readonly stalled: string | undefined;
   /** How many changes, cuts and broken links of the bound are used. */
   readonly changes: number;
   readonly cuts: number;
@@ -57,6 +59,8 @@ export interface Effect {
   readonly admitted: readonly Admission[];
   /** The disks whose servers have stopped because they were refused. */
   readonly refused: readonly SearchDisk[];
+  /** The memory of a command that has stalled in this step. */
+  readonly stalled: string | undefined;
   readonly hasWritten: boolean;
   readonly hasChanged: boolean;
   readonly isCut: boolean;
@@ -83,7 +87,9 @@ export function outlineAfter(before: Outline, effect: Effect): Outline {
   const changes = before.changes + Number(effect.hasChanged);
   const cuts = before.cuts + Number(effect.isCut);
   const brokenLinks = before.brokenLinks + Number(effect.hasBrokenLink);
-  return { disks, ...latestAfter(before, effect.admitted), snapshotOf: before.snapshotOf, changes, cuts, brokenLinks };
+  const stalled = effect.stalled ?? before.stalled;
+  const { snapshotOf } = before;
+  return { disks, ...latestAfter(before, effect.admitted), snapshotOf, stalled, changes, cuts, brokenLinks };
 }
 
 export function latestAfter(before: Outline, admitted: readonly Admission[]): Pick<Outline, 'latest' | 'ranks'> {
@@ -100,8 +106,8 @@ export function latestAfter(before: Outline, admitted: readonly Admission[]): Pi
 }
 
 /** Equal for equal outlines. */
-export function keyOf({ disks, latest, snapshotOf, changes, cuts, brokenLinks }: Outline): string {
-  const parts = [snapshotOf, changes, cuts, brokenLinks];
+export function keyOf({ disks, latest, snapshotOf, stalled, changes, cuts, brokenLinks }: Outline): string {
+  const parts = [snapshotOf, stalled, changes, cuts, brokenLinks];
   parts.push(...[...latest.values()].map(({ name }) => name).sort());
   for (const disk of disks.values()) parts.push(keyOfDisk(disk));
   return parts.join();

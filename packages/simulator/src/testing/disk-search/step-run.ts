@@ -30,6 +30,8 @@ export interface Outcome {
   readonly refused: readonly SearchDisk[];
   /** The last acknowledged write. */
   readonly value: number;
+  /** The memory of a command that has stalled. */
+  readonly stalled: string | undefined;
   readonly hasChanged: boolean;
   readonly isCut: boolean;
 }
@@ -56,6 +58,7 @@ export class StepRun<P extends Protocol> {
   #network: Parameters<Topology['start']>[0] | undefined;
   #phase: 'starting' | 'changing' | 'in use' = 'starting';
   #hasChanged = false;
+  #stalled: string | undefined;
   #value: number;
   #writtenAt = 0;
 
@@ -86,6 +89,8 @@ export class StepRun<P extends Protocol> {
       bound,
       simulation: this.#simulation,
       mounted: this.#mounted,
+      replacing: step.replacement?.node,
+      stalled: state.outline.stalled,
       admit: (identity, rank) => this.#admitted.push({ disk: this.#diskWith(identity), isFirst: false, rank }),
       admitFirst: (identity) => this.#admitted.push({ disk: this.#diskWith(identity), isFirst: true }),
       reviewLinks: (node) => this.#network!.reviewLinks(node),
@@ -193,7 +198,7 @@ export class StepRun<P extends Protocol> {
   /** A change counts as used as soon as any disk has been written during it. */
   #change(change: string): void {
     this.#phase = 'changing';
-    this.#servers.change!(change);
+    this.#stalled = this.#servers.change!(change) ?? undefined;
     this.#settle();
   }
 
@@ -251,6 +256,14 @@ export class StepRun<P extends Protocol> {
     const images = new Map(this.#step.mounted.map(({ name, node }) => [name, this.#simulation.disk(node).image()]));
     const admitted = [...this.#admitted];
     const refused = [...this.#refused];
-    return { images, admitted, refused, value: this.#value, hasChanged: this.#hasChanged, isCut };
+    return {
+      images,
+      admitted,
+      refused,
+      value: this.#value,
+      stalled: this.#stalled,
+      hasChanged: this.#hasChanged,
+      isCut,
+    };
   }
 }

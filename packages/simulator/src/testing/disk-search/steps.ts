@@ -34,15 +34,15 @@ export function* stepsFrom(
   const { changes = [], cuts = 0, brokenLinks = 0 } = bound;
   const mayBeCut = outline.cuts < cuts;
   const change = changes[outline.changes];
-  for (const mounted of selectionsOf(disks.filter((disk) => canStart(disk, outline, disks)))) {
+  const startable = disks.filter((disk) => canStart(disk, outline, disks) && !isGone(disk, outline, bound));
+  for (const mounted of selectionsOf(startable)) {
     // A server that runs alone learns nothing.
     if (mounted.length < 2 || !isSnapshotDetectable(mounted, outline)) continue;
     const plain: Step = { mounted, mustServe: false, mayBeCut };
     const steps = [plain];
     if (change !== undefined) steps.push({ ...plain, change });
     for (const disk of mounted) {
-      const isWaiting = disk.kind === 'replacement' && outline.latest.get(disk.node) !== disk;
-      if (isWaiting) steps.push({ ...plain, replacement: disk });
+      if (mayReplaceWith(disk, outline)) steps.push({ ...plain, replacement: disk });
     }
     yield* steps;
     if (outline.brokenLinks >= brokenLinks) continue;
@@ -55,6 +55,16 @@ export function* stepsFrom(
     const mounted = latest.map((disk) => (disk.node === empty.node ? empty : disk));
     yield { mounted, mustServe: true, mayBeCut: false };
   }
+}
+
+function isGone(disk: SearchDisk, { latest }: Outline, { losesFirstDisk = [] }: Bound): boolean {
+  const { name, node } = disk;
+  return losesFirstDisk.includes(node) && name === `${node}0` && latest.get(node) !== disk;
+}
+
+function mayReplaceWith(disk: SearchDisk, { latest }: Outline): boolean {
+  const mayWait = disk.kind === 'replacement' || disk.kind === 'reused';
+  return mayWait && latest.get(disk.node) !== disk;
 }
 
 function waysToBreakLink(mounted: readonly SearchDisk[]): BrokenLink[] {
@@ -81,7 +91,8 @@ export function labelOf({ mounted, brokenLink, replacement, change, mustServe }:
 /** Equal for steps that have the same effects. */
 export function keyOfStep(step: Step, outline: Outline): string {
   const disks = step.mounted.map(({ name }) => keyOfDisk(outline.disks.get(name)!));
-  return [labelOf(step), step.mayBeCut, outline.snapshotOf, ...disks].join();
+  const stalled = step.change === undefined ? undefined : outline.stalled;
+  return [labelOf(step), step.mayBeCut, outline.snapshotOf, stalled, ...disks].join();
 }
 
 /** A node that has never been admitted runs on its first disk. */
@@ -91,7 +102,8 @@ function isDiskToHealOn({ name, node }: SearchDisk, { latest }: Outline): boolea
 
 function mayRecoverOn({ name, node, kind }: SearchDisk, { disks, latest }: Outline): boolean {
   const isEmpty = kind === 'empty' && disks.get(name)!.condition === 'blank';
-  return isEmpty && latest.get(node)?.kind !== 'replacement';
+  const { kind: latestKind } = latest.get(node) ?? {};
+  return isEmpty && latestKind !== 'replacement' && latestKind !== 'reused';
 }
 
 function canStart(disk: SearchDisk, outline: Outline, disks: readonly SearchDisk[]): boolean {

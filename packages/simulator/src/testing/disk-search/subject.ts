@@ -7,10 +7,11 @@ import type { Simulation } from '../../simulation.js';
  *
  * - `empty`: the server starts on an empty directory, with its usual options.
  * - `replacement`: the same, with the option that makes it wait for the operator.
+ * - `reused`: it starts like an `empty` one, and the operator may later restart it as a replacement, on the same directory.
  * - `restored`: it is restored from a backup of the founded cluster.
  * - `snapshot`: it is a copy of the server's volume, taken at any time.
  */
-export type DiskKind = 'empty' | 'replacement' | 'restored' | 'snapshot';
+export type DiskKind = 'empty' | 'replacement' | 'reused' | 'restored' | 'snapshot';
 
 export interface SearchDisk {
   /** Its node and its number there: `A0` is the first disk of A, and `A1` the second. */
@@ -39,6 +40,8 @@ export interface Bound {
   readonly after?: readonly string[];
   /** The nodes that never start again after those steps. */
   readonly retired?: readonly NodeId[];
+  /** The founders whose first disk never starts again once another has been admitted in its place. */
+  readonly losesFirstDisk?: readonly NodeId[];
   /** Selects the order of messages within each step. Default 0. */
   readonly seed?: number;
   /** The greatest share of the runs that may leave out a check, by the reason. Any other reason fails the search. */
@@ -51,6 +54,10 @@ export interface World<P extends Protocol> {
   readonly simulation: Simulation<P>;
   /** The disks that run in this step. */
   readonly mounted: ReadonlyMap<NodeId, SearchDisk>;
+  /** The node that the operator replaces in this step, if any. */
+  readonly replacing: NodeId | undefined;
+  /** What a command that has stalled in an earlier step still has in its memory. See `Servers.change`. */
+  readonly stalled: string | undefined;
   /**
    * Reports that the disk with this identity has durably taken the place of its node's other disks. If servers may learn of
    * admissions in any order, `rank` orders those of one node, as text.
@@ -71,8 +78,11 @@ export interface Servers<P extends Protocol> {
   write(node: NodeId, value: number, done: () => void): void;
   /** Asks the node `by` to give a node's name to the disk with this identity. */
   replace(by: NodeId, node: NodeId, identity: string): void;
-  /** Runs the operator's command for one of `Bound.changes`. It may advance the simulation. */
-  change?(change: string): void;
+  /**
+   * Runs the operator's command for one of `Bound.changes`. It may advance the simulation. A command that stalls returns
+   * what it has in its memory, which later steps find in `World.stalled`.
+   */
+  change?(change: string): string | void;
   /** Does the work that real servers do in the background, outside their machines. It may advance the simulation. */
   tend?(): void;
   mayLink?(node: NodeId, peer: NodeId): boolean;
