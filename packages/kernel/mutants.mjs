@@ -98,6 +98,14 @@ export const mutants = [
     killedBy: { file: quorum, test: 'a membership that names a node twice has it once' },
   },
   {
+    name: 'the word of a blank disk under a later cluster id',
+    rule: 'a message leaves under the claim with which it was prepared',
+    file: 'src/loop.ts',
+    find: 'else if (!isOutdated) outgoing.push(item);',
+    replace: 'else outgoing.push(item);',
+    killedBy: { file: loop, test: 'is dropped if a later step of the same turn' },
+  },
+  {
     name: 'names in alphabetical order',
     rule: 'natural order, S2 before S10',
     file: 'src/natural-order.ts',

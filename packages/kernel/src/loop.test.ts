@@ -47,6 +47,51 @@ describe('an invocation that tells nobody anything yet', () => {
   });
 });
 
+describe('a message that a blank disk has prepared', () => {
+  async function blank(): Promise<ScriptedNode> {
+    const node = new ScriptedNode();
+    node.hasHistory = false;
+    return node.open();
+  }
+  const sent = (node: ScriptedNode) => node.log.filter((line) => line.startsWith('send'));
+  const bind = (node: ScriptedNode) =>
+    node.ask('bind', (effects) => {
+      node.hasHistory = true;
+      effects.to('S2', 'as a member');
+    });
+
+  test('leaves while the disk is still blank', async () => {
+    const node = await blank();
+    node.ask('first', send('as a blank disk'));
+    node.settle();
+    expect(sent(node)).toEqual(['send S2 as a blank disk']);
+  });
+
+  test('is dropped if a later step of the same turn gives the disk a cluster id', async () => {
+    const node = await blank();
+    node.ask('first', send('as a blank disk'));
+    bind(node);
+    node.settle();
+    expect(sent(node)).toEqual(['send S2 as a member']);
+    expect(node.log).toContain('answer first');
+  });
+
+  test('is dropped if the disk gets a cluster id during its write, unless it is for the node itself', async () => {
+    const node = await blank();
+    const received: unknown[] = [];
+    node.react = (input) => input.kind === 'deliver' && received.push(input.message);
+    node.ask('first', (effects) => {
+      effects.put('a', '1');
+      effects.toAll(['S1', 'S2'], 'as a blank disk');
+    });
+    node.clock.turn();
+    bind(node);
+    node.settle();
+    expect(sent(node)).toEqual(['send S2 as a member']);
+    expect(received).toEqual(['as a blank disk']);
+  });
+});
+
 describe('group commit', () => {
   test('all steps of one turn are one durable write, each key once with its last value', async () => {
     const node = await new ScriptedNode().open();

@@ -107,6 +107,8 @@ export class NodeLoop<P extends Protocol> {
   readonly #announcement: Alarm;
   readonly #peerDisks: PeerDisks;
   readonly #history: ClusterGuard | undefined;
+  /** The unreleased steps after which the disk still belonged to no cluster. */
+  readonly #blankSteps = new Set<Stepped<P>>();
 
   /**
    * The number of the last write of the machine, which is what peers hear. Writes that only remember peers are left out, or two
@@ -312,7 +314,9 @@ export class NodeLoop<P extends Protocol> {
   #step(input: Input<P>, now: Time): void {
     const output = this.#machine.step(input, now);
     for (const put of output.persist) this.#unwritten.set(put.key, put.value);
-    this.#group.push({ input, output });
+    const stepped = { input, output };
+    this.#group.push(stepped);
+    if (this.#history?.isBlank && !this.#machine.hasHistory) this.#blankSteps.add(stepped);
     this.#groupIsQuiet &&= input.kind === 'invoke' && output.send.length + output.complete.length === 0;
     this.#observer?.stepped?.(input, output, now);
   }
@@ -350,10 +354,14 @@ export class NodeLoop<P extends Protocol> {
 
   #release(group: readonly Stepped<P>[]): void {
     const outgoing: Outgoing<P['message']>[] = [];
-    for (const { output } of group) {
-      for (const item of output.send) {
+    for (const stepped of group) {
+      // A peer judges a message by the cluster id under which it arrives. The word of a blank disk would then pass for
+      // that of a member, so it is dropped like a lost message if the disk has got an id since.
+      const wasBlank = this.#blankSteps.delete(stepped);
+      const isOutdated = wasBlank && !this.#history!.isBlank;
+      for (const item of stepped.output.send) {
         if (item.to === this.#self) this.#take({ kind: 'deliver', from: this.#self, message: item.message });
-        else outgoing.push(item);
+        else if (!isOutdated) outgoing.push(item);
       }
     }
     if (outgoing.length > 0) this.#transport.send(outgoing, this.#number);

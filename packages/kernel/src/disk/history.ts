@@ -8,6 +8,7 @@
 // 2. A blank disk may have links to several clusters, and takes the id of the one that first gives it data. So the messages of
 //    those links keep their claim (`arrived`), and are judged again just before their step (`guard`).
 // 3. The id is stored in the same write as that first data (`addTo`), so a restart finds both or neither.
+// 4. A message that the machine has prepared while the disk was blank is not sent under that id (`NodeLoop`).
 import { SynodError } from '../errors.js';
 import type { ClusterIdSource, Input, Machine, NodeId, Protocol, Time } from '../machine.js';
 import type { Clock, HistoryClaim, HistoryGate, Storage, StorageWrite } from '../ports.js';
@@ -162,6 +163,11 @@ export class ClusterGuard implements HistoryGate, ClusterIdSource {
     }
     // An empty disk conflicts with no cluster, but the machine must be told not to rely on its word.
     if (!link.isCleared || isEmpty(link.claim)) this.#doubtfulMessages.set(input, link.claim);
+  }
+
+  /** Whether this disk has yet to get the id of a cluster. */
+  get isBlank(): boolean {
+    return this.#state === 'blank';
   }
 
   /** Whether {@link ClusterGuard.guard} has anything to do. */

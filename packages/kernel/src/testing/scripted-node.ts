@@ -109,6 +109,8 @@ export class ScriptedNode {
   wakeAt: Time | undefined;
   /** The machine wants a `turn`. */
   hasGathered = false;
+  /** If set before `open`, the machine has a view of a cluster, and this says whether it is tied to one. */
+  hasHistory: boolean | undefined;
   /** The machine's answer to whatever is not a command. */
   react: (input: Input<Scripted>, effects: Effects<Scripted>, now: Time) => void = () => {};
   /** The machine's window on its records. */
@@ -175,9 +177,13 @@ export class ScriptedNode {
       else this.react(input, effects, now);
       return effects;
     };
+    const clusterView: Machine<Scripted>['clusterView'] = () => {
+      return { role: 'voter', members: ['S1', 'S2'], voters: ['S1', 'S2'], vacant: [], admittedBy: [] };
+    };
     return Object.defineProperties(
-      { step, wakeAt: undefined },
+      { step, wakeAt: undefined, ...(this.hasHistory !== undefined && { clusterView }) },
       {
+        hasHistory: { get: () => this.hasHistory },
         wakeAt: { get: () => this.wakeAt },
         hasGathered: { get: () => this.hasGathered },
       },
