@@ -171,6 +171,7 @@ describe('giving up', () => {
     given.abort();
     expect(await Promise.all(two)).toEqual(['cancelled', 'cancelled']);
     await expect(calls.read('owned')).rejects.toMatchObject({ code: 'resource_exhausted' });
+    await until(() => s1.heldAnswers === 2);
     s1.release();
     expect(await calls.read('owned')).toMatchObject({ tag: undefined });
   });
