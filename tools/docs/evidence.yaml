@@ -491,6 +491,20 @@
   tests:
     - file: packages/register/src/atomicity.test.ts
       name: 'of two, neither recovers from the other'
+    - file: packages/register/src/two-lost-disks.slow.test.ts
+      name: 'two empty disks do not recover from each other'
+- guarantee: 'A former register disk.'
+  tests:
+    - file: packages/register/src/two-lost-disks.slow.test.ts
+      name: 'an empty disk copies old data from the superseded disk'
+- guarantee: 'A disk lost during a first start.'
+  tests:
+    - file: packages/register/src/two-lost-disks.slow.test.ts
+      name: 'a chain gets two cluster ids if it loses a disk'
+- guarantee: 'A forgotten vote.'
+  tests:
+    - file: packages/register/src/layout/layouts.slow.test.ts
+      name: 'every change is refused once a majority may have forgotten'
 - guarantee: 'A single initial member.'
   tests:
     - file: packages/replica/test/membership.test.ts

@@ -108,6 +108,26 @@ const searchesOfShapes: [string, Search & { readonly firstFile: string }][] = [
     },
   ],
   [
+    'a command that stalls with its choice, and two lost disks at any time',
+    {
+      firstFile: 'ABC',
+      disks: { A: ['empty'], B: ['empty'] },
+      changes: ['CAB slowly', 'BCA', 'resume'],
+      after: ['A0 B0 apply CAB slowly'],
+      ceilings: twoLost,
+    },
+  ],
+  [
+    'two replacements on directories that have run, in a set of two',
+    {
+      firstFile: 'CD/ABC',
+      disks: { C: ['reused'], D: ['reused'] },
+      losesFirstDisk: ['C', 'D'],
+      cuts: 1,
+      ceilings: twoLost,
+    },
+  ],
+  [
     'a recovery and a replacement while a link fails',
     { firstFile: 'ABC', disks: { A: ['empty', 'replacement'] }, brokenLinks: 1, ceilings: twoLost },
   ],

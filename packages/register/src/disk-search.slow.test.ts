@@ -6,6 +6,7 @@ import { fileOf } from '../test/disk-search/files.js';
 import { bootstrapSubject, registerSubject } from '../test/disk-search/register-subject.js';
 
 const foundersOf = (firstFile: string) => fileOf(firstFile).nodes.map(({ id }) => id);
+const twoLost = { 'two nodes have no filled disk': 0.05 };
 
 test('no sequence of starts of two nodes with further empty disks loses a write, refuses the latest disk or stops for good', () => {
   const bound: Bound = { founders: ['A', 'B', 'C'], disks: { A: ['empty', 'empty'], B: ['empty'] } };
@@ -40,7 +41,29 @@ const searchesOfShapes: [string, Omit<Bound, 'founders'> & { readonly firstFile:
       firstFile: 'AB/C',
       disks: { A: ['empty'], D: ['empty'] },
       changes: ['ABD/C'],
-      ceilings: { 'two nodes have no filled disk': 0.05 },
+      ceilings: twoLost,
+    },
+  ],
+  [
+    'a command that stalls with its choice while both nodes that have accepted it lose their disks',
+    {
+      firstFile: 'ABC',
+      disks: { A: ['empty'], B: ['empty'] },
+      changes: ['CAB slowly', 'BCA', 'resume'],
+      after: ['A0 B0 apply CAB slowly', 'A1 B0 C0', 'A1 B1 C0'],
+    },
+  ],
+  [
+    'two lost disks in a set of two, and a replacement on a directory that has run',
+    { firstFile: 'CD/ABC', disks: { C: ['reused'], D: ['empty'] }, losesFirstDisk: ['C', 'D'], ceilings: twoLost },
+  ],
+  [
+    'two lost disks in a set of two, after a recovery in the other set',
+    {
+      firstFile: 'CD/ABC',
+      disks: { A: ['empty'], C: ['empty'], D: ['empty'] },
+      after: ['A1 B0 C0 D0'],
+      losesFirstDisk: ['A', 'C', 'D'],
     },
   ],
 ];

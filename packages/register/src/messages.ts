@@ -1,4 +1,5 @@
 import type { NodeId } from '@synod/kernel';
+import type { VoteState } from './layout/vote.js';
 import type { Cell, KeyedCell } from './replica/cell.js';
 import type { ConfigId, ConfigurationMessage } from './membership/configuration.js';
 import type { Incarnation } from './membership/incarnation.js';
@@ -142,6 +143,12 @@ export interface Page {
   readonly next: number | undefined;
   /** The sender knows that the vote on the next layout may have begun. */
   readonly isVoting?: boolean | undefined;
+  /**
+   * The sender's state in that vote, if it has begun. Releases up to 0.9.0 send only `isVoting`.
+   *
+   * @internal
+   */
+  readonly vote?: VoteState | undefined;
 }
 
 /**

@@ -17,6 +17,8 @@ export function placement(replicas: string, nodes = 'ABCDE'): Placement {
 
 /** Nodes whose messages arrive only within the group that the test names. */
 export class LayoutNodes {
+  /** Whether pages leave out the vote, as those of releases up to 0.9.0 do. */
+  hasEarlierPages = false;
   readonly #first: Layout;
   readonly #nodes = new Map<NodeId, LoneNode>();
   #disks = 0;
@@ -77,7 +79,9 @@ export class LayoutNodes {
       for (const [from, node] of this.#nodes) {
         node.wait(20);
         for (const { to, message } of node.sent.splice(0)) {
-          if (group.includes(from) && group.includes(to)) this.#nodes.get(to)!.deliver(from, message);
+          if (!group.includes(from) || !group.includes(to)) continue;
+          const isEarlierPage = message.type === 'page' && this.hasEarlierPages;
+          this.#nodes.get(to)!.deliver(from, isEarlierPage ? { ...message, vote: undefined } : message);
         }
       }
     }

@@ -6,4 +6,5 @@ export { readdressed, successorOf, tokenPrefix, validateLayout } from '../layout
 export type { Layout, LayoutNode, LayoutPattern, Placement } from '../layout/layout.js';
 export type { CopyProgress, Poll, Polls } from '../layout/polls.js';
 export { locateScheme } from '../layout/scheme-addresses.js';
+export type { VoteState } from '../layout/vote.js';
 export type { LayoutCommand, LayoutReport } from '../protocol.js';

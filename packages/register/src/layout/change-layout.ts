@@ -100,6 +100,7 @@ function* choose(learn: Layout, target: Target, nonce: string): Polls<Layout> {
     if (later) return later;
     refuseOtherLineages(learn, reports);
     refuseJoiningLineages(learn, target, reports);
+    refuseForgottenVote(learn, voters(reports));
     // A node that has no keys in the current layout has no data to lose. So it need not be ready, and may run on a new
     // disk, with the old or the new cluster file.
     const newcomers = reports.filter(({ node }) => !holdsKeys(learn, node));
@@ -131,8 +132,12 @@ function* choose(learn: Layout, target: Target, nonce: string): Polls<Layout> {
     const proposal = highest?.layout ?? successorOf(learn, withDisks(learn, target, usable), target.fingerprint);
 
     const nodes = learn.nodes.filter(({ id }) => promises.some(({ node }) => node === id));
-    const votes = voters(yield { nodes, request: { learn, ballot, proposal } }).filter(
-      ({ accepted, disk }) => accepted?.ballot === ballot && promises.some((promise) => promise.disk === disk),
+    const answers = voters(yield { nodes, request: { learn, ballot, proposal } });
+    // A disk that copies from its peers inherits their accepted layout, even after it has promised a higher ballot. That
+    // is no vote, so the promise is checked too.
+    const votes = answers.filter(
+      ({ promised, accepted, disk }) =>
+        promised === ballot && accepted?.ballot === ballot && promises.some((promise) => promise.disk === disk),
     );
     if (isQuorum(learn, votes)) return { ...proposal, replaced: replacedIn(votes) };
   }
@@ -159,16 +164,41 @@ function lackOfMajority(
 /**
  * Whether these promises or votes are a quorum. Unless all nodes agree, that takes a majority of all nodes and of every
  * replica set, not counting new disks that may have forgotten a vote. A majority of all nodes alone would not do,
- * because only a node's peers notice that it has lost its disk. If all nodes agree, new disks count too. Such a quorum
- * finds an earlier choice only if some node that accepted it still has its disk.
+ * because only a node's peers notice that it has lost its disk. If all nodes agree, those disks count too, as long as
+ * the others are sure to know of an earlier choice.
  */
 function isQuorum(layout: Layout, votes: readonly LayoutReport[]): boolean {
-  if (votes.length === layout.nodes.length) return true;
+  if (votes.length === layout.nodes.length) return !mayHaveLostChoice(layout, votes);
   const remembering = new Set(votes.filter(({ mayHaveForgotten }) => !mayHaveForgotten).map(({ node }) => node));
   // A proposer of release 0.7.0 or earlier needs only a majority of all nodes, and this quorum must overlap with that
   // one too.
   const isMajorityOfNodes = remembering.size >= quorumSize(layout.nodes.length);
   return isMajorityOfNodes && setsIn(layout).every((set) => hasMajority(set, (node) => remembering.has(node)));
+}
+
+/**
+ * Whether an earlier choice could be unknown to all nodes. It was accepted by a majority of every replica set, so that
+ * takes a majority of every set that may have forgotten its vote.
+ */
+function mayHaveLostChoice(layout: Layout, reports: readonly LayoutReport[]): boolean {
+  const forgetful = forgetfulAmong(reports);
+  if (forgetful.length === 0) return false;
+  return setsIn(layout).every((set) => hasMajority(set, (node) => forgetful.includes(node)));
+}
+
+function forgetfulAmong(reports: readonly LayoutReport[]): NodeId[] {
+  return reports.filter(({ mayHaveForgotten }) => mayHaveForgotten).map(({ node }) => node);
+}
+
+/** No quorum can come about any more, and a new disk inherits the doubt, so waiting or replacing would not help. */
+function refuseForgottenVote(layout: Layout, reports: readonly LayoutReport[]): void {
+  if (!mayHaveLostChoice(layout, reports)) return;
+  const nodes = forgetfulAmong(reports).join(', ');
+  const cause = `${nodes} got new disks during an unfinished change, and may have forgotten that it chose a layout`;
+  const advice =
+    'The cluster keeps serving, and replacing disks does not help. To make the change, stop the clients, run ' +
+    '`synod backup`, stop all servers, and run `synod restore` with this file for each of them';
+  throw new SynodError('refused', `layout ${numberOf(layout) + 1} cannot be chosen safely: ${cause}. ${advice}`);
 }
 
 /**

@@ -179,21 +179,103 @@ describe('the choice of a layout', () => {
     expect(nodes.drive(command, 'AB', isSeal, promises)).toMatch(/no majority of A, B, C, D, E/);
   });
 
-  test('does not count a disk whose predecessor may have voted, unless all nodes agree', () => {
-    const nodes = new LayoutNodes(placement('ABC', 'ABC'));
-    nodes.drive(nodes.command(placement('BAC', 'ABC'), 'killed'), 'AB', isSeal);
-    nodes.startEmpty('A');
-    nodes.run(nodes.all, 2000);
-    const next = () => nodes.command(placement('CAB', 'ABC'), 'next');
-    expect(nodes.drive(next(), 'AC')).toMatch(/no majority of A, B, C has agreed/);
-    expect(() => nodes.drive(next(), nodes.all)).toThrow('another change');
-  });
-
   test('counts a refilled disk if no vote had begun', () => {
     const nodes = new LayoutNodes(placement('ABC', 'ABC'));
     nodes.startEmpty('A');
     nodes.run(nodes.all, 2000);
     expect(nodes.drive(nodes.command(placement('CAB', 'ABC'), 'next'), 'AC')).toMatchObject(applied('next'));
+  });
+});
+
+describe('after A and B have accepted a layout, and its command has stalled', () => {
+  function afterStalledCommand(first = placement('ABC', 'ABC')) {
+    const nodes = new LayoutNodes(first);
+    nodes.drive(nodes.command(first, 'stalled'), nodes.all.replace('C', ''), isSeal);
+    return nodes;
+  }
+  function recover(nodes: LayoutNodes, node: string) {
+    nodes.startEmpty(node);
+    nodes.run(nodes.all, 2000);
+  }
+  const next = (nodes: LayoutNodes) => nodes.command(placement('CAB', 'ABC'), 'next');
+  const reportOf = (nodes: LayoutNodes, id: string) =>
+    nodes.poll({ nodes: [{ id, address: id }], request: {} }, id)[0]!;
+
+  test.each(['ABC', 'AC', 'BC'])('their new disks inherit that layout, and %s choose no other', (group) => {
+    const nodes = afterStalledCommand();
+    for (const node of 'AB') recover(nodes, node);
+    expect(() => nodes.drive(next(nodes), group)).toThrow('another change became layout 1');
+    expect(nodes.layoutAt('C')).toMatchObject(applied('stalled'));
+  });
+
+  test('a new disk keeps the highest promise and the latest layout of its suppliers', () => {
+    const nodes = afterStalledCommand();
+    const learn = nodes.layoutAt('C');
+    const proposal = successorOf(learn, placement('CAB', 'ABC'), 'later');
+    const atC = (request: Poll['request']) => nodes.poll({ nodes: learn.nodes, request: { learn, ...request } }, 'C');
+    atC({ ballot: '000000002-later' });
+    atC({ ballot: '000000002-later', proposal });
+    nodes.poll({ nodes: learn.nodes, request: { learn, ballot: '000000003-last' } }, 'B');
+    recover(nodes, 'A');
+    expect(reportOf(nodes, 'A')).toMatchObject({
+      promised: '000000003-last',
+      accepted: { ballot: '000000002-later', layout: proposal },
+      mayHaveForgotten: false,
+    });
+  });
+
+  test('an inherited layout is no vote of a disk that has promised a higher ballot', () => {
+    const nodes = afterStalledCommand();
+    const command = next(nodes);
+    const accept = nodes.drive(command, 'AC', isAccept) as Poll;
+    const [atA, atC] = nodes.poll(accept, 'AC');
+    const { value } = command.next([atA!, { ...atC!, promised: '000000009-other' }]);
+    expect(isSeal(value as Poll)).toBe(false);
+  });
+
+  test('the pages of an earlier release make a disk that counts only if all nodes agree', () => {
+    const nodes = afterStalledCommand();
+    nodes.hasEarlierPages = true;
+    recover(nodes, 'A');
+    expect(nodes.drive(next(nodes), 'AC')).toMatch(/no majority of A, B, C has agreed/);
+    expect(() => nodes.drive(next(nodes), nodes.all)).toThrow('another change');
+  });
+
+  test.each([
+    ['both copy from an earlier release', true],
+    ['the second inherits the doubt of the first', false],
+  ])('every change is refused once a majority may have forgotten, if %s', (_, isSecondEarlier) => {
+    const nodes = afterStalledCommand();
+    nodes.write('A', 'x', 'kept', 'ABC');
+    nodes.hasEarlierPages = true;
+    recover(nodes, 'A');
+    nodes.hasEarlierPages = isSecondEarlier;
+    recover(nodes, 'B');
+    const refusal = /^layout 1 cannot be chosen safely: A, B got new disks.*`synod backup`.*`synod restore`/;
+    for (const group of ['ABC', 'AB']) expect(() => nodes.drive(next(nodes), group)).toThrow(refusal);
+    nodes.hasEarlierPages = false;
+    recover(nodes, 'A');
+    expect(() => nodes.drive(next(nodes), 'ABC')).toThrow(refusal);
+    expect(nodes.read('A', 'x', 'AB')).toBe('kept');
+  });
+
+  test('all nodes agree in vain if the second disk that may have forgotten shows only in the promises', () => {
+    const nodes = afterStalledCommand();
+    nodes.hasEarlierPages = true;
+    for (const node of 'AB') recover(nodes, node);
+    const command = next(nodes);
+    const prepare = nodes.drive(command, 'AC', ({ request }) => request.ballot !== undefined) as Poll;
+    const { value } = command.next(nodes.poll(prepare, 'ABC'));
+    expect(isAccept(value as Poll)).toBe(false);
+  });
+
+  test('one replica set whose majority remembers is enough for all nodes to finish that layout', () => {
+    const { registers, ...first } = placement('ABC');
+    const twoSets = { ...first, registers: [...registers, { key: 'y', writer: 'C', replicas: [...'CDE'] }] };
+    const nodes = afterStalledCommand(twoSets);
+    nodes.hasEarlierPages = true;
+    for (const node of 'AB') recover(nodes, node);
+    expect(() => nodes.drive(nodes.command(twoSets, 'next'), nodes.all)).toThrow('another change became layout 1');
   });
 });
 

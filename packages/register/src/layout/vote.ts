@@ -10,8 +10,9 @@ export interface VoteState {
   readonly promised: string;
   readonly accepted: { readonly ballot: string; readonly layout: Layout } | undefined;
   /**
-   * Whether a former disk of this node may have voted in this instance. If so, this disk's vote counts only when all
-   * nodes agree.
+   * Whether a former disk of this node may have cast a vote in this instance that this disk does not know. That comes
+   * about when a disk is recovered by or from a release up to 0.9.0, whose pages do not carry the vote. This disk's vote
+   * then counts only when all nodes agree (see `isQuorum` in `change-layout.ts`).
    */
   readonly mayHaveForgotten: boolean;
 }
@@ -47,17 +48,25 @@ export class Vote {
     if (proposal && ballot === promised) this.#change(number, { accepted: { ballot, layout: proposal } });
   }
 
-  /**
-   * Whether a new disk that copies from this one must assume that the vote on the successor of layout `number` has
-   * begun.
-   */
+  /** Whether this disk has anything to pass on about the vote on the successor of layout `number`. */
   hasBegun(number: number): boolean {
     const { promised, mayHaveForgotten } = this.after(number);
     return promised !== '' || mayHaveForgotten;
   }
 
-  forget(number: number): void {
-    this.#change(number, { mayHaveForgotten: true });
+  /**
+   * Merges the state of a peer from which this disk has copied. The suppliers of a complete copy overlap every quorum
+   * that the former disk was part of, so together they hold every promise and accepted layout that such a quorum has
+   * relied on. If one of them may have forgotten a vote, so may this disk.
+   */
+  inherit(number: number, theirs: VoteState): void {
+    const own = this.after(number);
+    const hasLaterProposal = (theirs.accepted?.ballot ?? '') > (own.accepted?.ballot ?? '');
+    this.#change(number, {
+      promised: theirs.promised > own.promised ? theirs.promised : own.promised,
+      accepted: hasLaterProposal ? theirs.accepted : own.accepted,
+      mayHaveForgotten: own.mayHaveForgotten || theirs.mayHaveForgotten,
+    });
   }
 
   #change(number: number, change: Partial<VoteState>): void {

@@ -207,10 +207,10 @@ export class Membership {
     // have lost that record with its former disk.
     else if (recorded === undefined && !standing.isReady) return false;
     // Say that S1 (this node) and S2 both start empty, and S1 records the disk of S2. S1 then learns that it is lost,
-    // and gets the existing cluster's id. If S1 confirmed S2, then S2 would take that id, although neither has the
-    // data.
+    // or is replaced on the same disk, and gets the existing cluster's id. If S1 confirmed S2, then S2 would take that
+    // id, although neither has the data, and S1 would copy from it.
     const isInitialMember = recorded === identity && !this.#configuration.layout && !this.#configuration.of(from);
-    if (isInitialMember && standing.state === 'lost' && standing.hasHistory) return false;
+    if (isInitialMember && standing.state !== 'member' && standing.hasHistory) return false;
     // A lost disk that runs a release up to 0.4.0 claims its place by naming the recorded disk in `replaces`. This node
     // creates the replacement on its behalf.
     const isClaim = replaces === (recorded ?? noDisk) && standing.isReady && !this.#configuration.of(from);
@@ -395,7 +395,7 @@ export class Membership {
 
   #endCopying(effects: Effects<RegisterProtocol>): void {
     const { layout, layoutNumber } = this.#configuration;
-    if (!this.#refill.rulesOutFormerVote) this.#options.vote.forget(layoutNumber);
+    for (const theirs of this.#refill.votes) this.#options.vote.inherit(layoutNumber, theirs);
     // While a change of layout is in progress (`previous` is set), the peers may still lack the keys that are moving.
     // This copy may then lack them too, so the layout does not count as copied.
     if (!layout?.previous) this.#configuration.copiedLayout = layoutNumber;

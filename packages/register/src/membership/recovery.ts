@@ -1,6 +1,6 @@
 import type { Effects, NodeId, Time } from '@synod/kernel';
 import type { Configuration } from './configuration.js';
-import type { Vote } from '../layout/vote.js';
+import type { Vote, VoteState } from '../layout/vote.js';
 import type { Copy, Page, Peer, RequestId } from '../messages.js';
 import type { Limits } from '../options.js';
 import type { RegisterProtocol } from '../protocol.js';
@@ -36,6 +36,9 @@ interface Source {
  */
 const maxTimeoutMs = 10_000;
 
+/** Stands for the vote of a peer of a release up to 0.9.0, whose pages say only that the vote has begun. */
+const unknownVote: VoteState = { promised: '', accepted: undefined, mayHaveForgotten: true };
+
 /**
  * Requests the peers' cells page by page, for a new disk (`Refill`) or for a new layout (`Handover`). All pages must
  * come from one configuration, so copying restarts when that changes. It also restarts with the node, because its
@@ -51,7 +54,7 @@ export class Recovery {
   readonly #sources = new Map<NodeId, Source>();
   readonly #copied = new Set<NodeId>();
   /** Holds each peer's report on its own disk and those of the others, from its most recent page. */
-  readonly #disks = new Map<NodeId, Pick<Page, 'identity' | 'peers' | 'isVoting'>>();
+  readonly #disks = new Map<NodeId, Pick<Page, 'identity' | 'peers' | 'isVoting' | 'vote'>>();
 
   constructor({ self, members, nextRequest, configuration, resendMs, onlySealed }: RecoveryOptions) {
     this.#scope = onlySealed ? { onlySealed } : {};
@@ -92,19 +95,20 @@ export class Recovery {
     return named.some(({ node, identity }) => (this.#disks.get(node)?.identity ?? identity) !== identity);
   }
 
-  /** Whether a peer has said that the vote on the next layout may have begun. */
-  get isVoting(): boolean {
-    return [...this.#disks.values()].some(({ isVoting }) => isVoting);
+  /** The states of the peers that have said that the vote on the next layout has begun. */
+  get votes(): VoteState[] {
+    const voting = [...this.#disks.values()].filter(({ isVoting }) => isVoting);
+    return voting.map(({ vote }) => vote ?? unknownVote);
   }
 
   /**
    * Returns whether the page answers the outstanding request to its sender. If so, notes which disks the page names.
    */
-  answered(from: NodeId, { request, identity, peers, isVoting }: Page): boolean {
+  answered(from: NodeId, { request, identity, peers, isVoting, vote }: Page): boolean {
     const source = this.#sources.get(from);
     if (!source || source.request.number !== request.number) return false;
     if (source.request.incarnation !== request.incarnation) return false;
-    this.#disks.set(from, { identity, peers, isVoting });
+    this.#disks.set(from, { identity, peers, isVoting, vote });
     return true;
   }
 
@@ -197,6 +201,7 @@ export function pageFor(peer: NodeId, { request, from, onlySealed }: Copy, suppl
   const page = registers.page(from, limits, ({ replicas, isSealed = false }) =>
     onlySealed ? isSealed && replicas.includes(peer) : isSealed || replicas.includes(peer),
   );
-  const voting = vote.hasBegun(configuration.layoutNumber) && { isVoting: true };
+  const { layoutNumber } = configuration;
+  const voting = vote.hasBegun(layoutNumber) && { isVoting: true, vote: vote.after(layoutNumber) };
   return { type: 'page', request, incarnation, identity, peers, ...page, ...voting };
 }

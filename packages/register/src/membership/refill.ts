@@ -1,4 +1,5 @@
 import type { Effects, NodeId, Time } from '@synod/kernel';
+import type { VoteState } from '../layout/vote.js';
 import type { Copy, Page } from '../messages.js';
 import type { RegisterProtocol } from '../protocol.js';
 import { copiesNeeded } from './copies-needed.js';
@@ -103,13 +104,9 @@ export class Refill {
     return this.#areEnough((peer) => this.#recovery.copied.has(peer));
   }
 
-  /**
-   * Whether no peer has reported in its pages that the vote on the next layout may have begun. If this node has peers
-   * and the copy is complete, this shows that its former disk has not helped to choose that layout. A choice needs
-   * promises from a majority of each replica set, so one of the peers that supplied pages would have known of the vote.
-   */
-  get rulesOutFormerVote(): boolean {
-    return !this.#recovery.isVoting;
+  /** See `Recovery.votes`. */
+  get votes(): readonly VoteState[] {
+    return this.#recovery.votes;
   }
 
   get #isCopying(): boolean {

@@ -81,6 +81,8 @@ export async function replaceServer(order: ReplaceOrder): Promise<ReplaceOutcome
   if (next.waits) await refuseAlive(next, address, asked);
   if (next.services.includes('synod.replica.v1.ReplicaService')) await refuseBeforeFirstStart(asked);
   const whyNotReplaced = async (): Promise<string> => {
+    const whyNotCopied = await emptyPeersOf(address);
+    if (whyNotCopied !== undefined) return whyNotCopied;
     const obstacles = await obstaclesTo(server, asked);
     return [`waiting for a majority to accept the new ${server}`, ...obstacles].join('; ');
   };
@@ -182,7 +184,7 @@ async function untilReplaced(
       if (!passing.includes(error.code)) throw new SynodError(error.code, error.message, details);
       if (left() <= pauseMs) {
         const code = mayHaveHappened ? 'no_quorum' : error.code;
-        throw new SynodError(code, await whyTimeRanOut(replacement.server, asked, error), details);
+        throw new SynodError(code, await whyTimeRanOut(replacement, asked, error), details);
       }
     }
     if (turn % asked.length === asked.length - 1) await sleep(pauseMs);
@@ -190,13 +192,43 @@ async function untilReplaced(
 }
 
 /** The last error often comes from a healthy server, which has only waited for the others. */
-async function whyTimeRanOut(server: string, asked: readonly string[], last: SynodError): Promise<string> {
+async function whyTimeRanOut(
+  { server, address }: Pick<ReplaceOrder, 'server' | 'address'>,
+  asked: readonly string[],
+  last: SynodError,
+): Promise<string> {
+  const whyNotCopied = await emptyPeersOf(address);
+  if (whyNotCopied !== undefined) return whyNotCopied;
   const problem = `no majority has accepted the new ${server} in time`;
   const obstacles = await obstaclesTo(server, asked);
   if (obstacles.length === 0) return `${problem}: ${last.message}`;
   const advice = 'Follow what `synod status` says of the other servers, and repeat the command';
   const lastResort = 'Only if half of the disks or more are lost, use `synod recover` (docs/operating/backups.md)';
   return `${problem}: ${obstacles.join('; ')}. ${advice}. ${lastResort}`;
+}
+
+/**
+ * Explains that the accepted register server at this address cannot finish its copy, because peers of it run without a
+ * cluster id. Undefined if that is not so.
+ */
+async function emptyPeersOf(address: string): Promise<string | undefined> {
+  const next = await describe(address, waitLimitMs).catch(() => undefined);
+  const isAccepted = next !== undefined && next.since > 0;
+  if (!isAccepted || !next.services.includes('synod.register.v1.RegisterService')) return undefined;
+  const { problem, peers = [] } = await statusOf(address);
+  if (problem === undefined) return undefined;
+  const others = next.servers.filter(({ id }) => peers.some(({ peer }) => peer === id));
+  const statuses = await Promise.all(others.map((other) => statusOf(other.address)));
+  // A server that does not answer has no `peers` either.
+  const isEmpty = ({ peers: theirs, founding }: Partial<NodeStatus>): boolean => theirs !== undefined && !founding;
+  const empty = others.filter((_, i) => isEmpty(statuses[i]!)).map(({ id }) => id);
+  if (empty.length === 0) return undefined;
+  const [has, it] = empty.length === 1 ? ['has', 'it'] : ['have', 'each'];
+  const cause = `${empty.join(', ')} ${has} no data of this cluster, and nobody can tell whether ${it} is new or has lost its disk`;
+  const advice =
+    `If ${it} has a former data directory, start it on that, and repeat the command. Otherwise stop all servers, and run ` +
+    '`synod recover` with the data directories of the others (docs/operating/backups.md#a-lost-majority)';
+  return `the new ${next.server} is accepted, but cannot copy its keys: ${cause}. ${advice}`;
 }
 
 /** What keeps the other members from voting on the replacement of `server`, one phrase each. */

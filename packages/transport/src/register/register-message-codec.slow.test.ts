@@ -264,3 +264,18 @@ test('many incarnations, known and forgotten, come back as they were', () => {
     }
   }
 });
+
+test('a page carries the vote of its sender', () => {
+  const incarnation = '0123456789abcdef';
+  const request = { incarnation, number: 1 };
+  const page = { type: 'page', request, incarnation, identity: incarnation, peers: [], cells: [], next: 7 } as const;
+  const layout = { nodes: [{ id: 'A', address: 'a:1' }], registers: [], tokens: [], fingerprints: ['first', 'next'] };
+  const votes = [
+    { promised: '', accepted: undefined, mayHaveForgotten: true },
+    { promised: '000000002-b', accepted: { ballot: '000000001-a', layout }, mayHaveForgotten: false },
+  ];
+  for (const vote of votes) {
+    const message = { ...page, isVoting: true, vote };
+    expect(registerMessageCodec.decode(registerMessageCodec.encode(message))).toEqual(message);
+  }
+});

@@ -5,6 +5,7 @@ import {
   type Replacement,
   type RequestId,
 } from '@synod/register';
+import type { VoteState } from '@synod/register/internal/layouts';
 import * as wire from '@synod/rpc/internal/gen/synod/register/v1/messages';
 import type { MessageCodec } from '@synod/rpc/internal/encoding/message-codec';
 import { parseMessage } from '@synod/rpc/internal/encoding/parse-message';
@@ -61,7 +62,7 @@ function toContent(message: Exclude<RegisterMessage, PackedMessage>): Content {
       return { $case: type, value };
     }
     case 'page': {
-      const { request, incarnation, identity, peers, cells, next, isVoting } = message;
+      const { request, incarnation, identity, peers, cells, next, isVoting, vote } = message;
       return {
         $case: type,
         value: {
@@ -72,6 +73,7 @@ function toContent(message: Exclude<RegisterMessage, PackedMessage>): Content {
           cells: cells.map(writeKeyedCell),
           next: next ?? 0,
           isVoting,
+          vote: vote && writeVote(vote),
         },
       };
     }
@@ -108,7 +110,7 @@ function fromContent({ $case: type, value }: Content): RegisterMessage {
       };
     }
     case 'page': {
-      const { request, incarnation, identity, peers, cells, next, isVoting } = value;
+      const { request, incarnation, identity, peers, cells, next, isVoting, vote } = value;
       return {
         type,
         request: readRequest(request),
@@ -121,6 +123,7 @@ function fromContent({ $case: type, value }: Content): RegisterMessage {
         cells: cells.map((cell) => readKeyedCell(cell, 'cells')),
         next: next === 0 ? undefined : next,
         ...(isVoting && { isVoting }),
+        ...(vote && { vote: readVote(vote) }),
       };
     }
     case 'configuration':
@@ -160,4 +163,14 @@ function writeRequest({ incarnation, number }: RequestId): wire.RequestId {
 function readRequest(request: wire.RequestId | undefined): RequestId {
   const { incarnation, number } = required(request, 'request');
   return { incarnation: readIncarnation(incarnation), number: positive(number, 'request.number') };
+}
+
+function writeVote({ promised, accepted, mayHaveForgotten }: VoteState): wire.Vote {
+  const acceptedBallot = accepted?.ballot ?? '';
+  return { promised, acceptedBallot, accepted: writeNumbered(accepted?.layout), mayHaveForgotten };
+}
+
+function readVote({ promised, acceptedBallot, accepted, mayHaveForgotten }: wire.Vote): VoteState {
+  const layout = readNumbered(accepted);
+  return { promised, accepted: layout && { ballot: acceptedBallot, layout }, mayHaveForgotten };
 }
