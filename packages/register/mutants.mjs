@@ -10,6 +10,7 @@ const diskSearch = 'src/disk-search.slow.test.ts';
 const longDiskSearch = 'src/disk-search.disks.test.ts';
 const earlierRecovery = 'src/earlier-recovery.test.ts';
 const groups = 'src/layout/groups.test.ts';
+const largeValues = 'src/large-values.slow.test.ts';
 const layouts = 'src/layout/layouts.slow.test.ts';
 const lifecycle = 'src/lifecycle-simulation.slow.test.ts';
 const machine = 'src/machine.test.ts';
@@ -89,7 +90,7 @@ const directed = [
     file: 'src/replica/replica.ts',
     find: 'if (replyBytes > maxReplyBytes) break;',
     replace: '',
-    killedBy: { file: slowLinks, test: 'a node that has missed many large values' },
+    killedBy: { file: largeValues, test: 'at most five of the largest values' },
   },
   {
     name: 'a stranger counted',
@@ -1071,8 +1072,8 @@ const directed = [
     name: 'calls that are given up too soon',
     rule: 'a call fails only for a cause among the faults',
     file: 'src/coordinator/coordinator.ts',
-    find: 'this.#failOverdue(lane, now - noQuorumMs, effects);',
-    replace: 'this.#failOverdue(lane, now - noQuorumMs / 100, effects);',
+    find: 'const since = now - timing.noQuorumMs;',
+    replace: 'const since = now - timing.noQuorumMs / 100;',
     killedBy: { file: scenarios, test: '06-no-quorum' },
   },
   {
@@ -1139,6 +1140,78 @@ const directed = [
     replace: '(followsAnother ? leapsSoFar + 1 : 0)',
     killedBy: { file: layouts, test: 'none of its writes was seen' },
   },
+  {
+    name: 'a large write that is resent in transit',
+    rule: 'no value is sent while a copy is in transit',
+    file: 'src/transfers.ts',
+    find: 'const copy = this.#copyOf(peer, item);\n        if (copy) {',
+    replace: 'const copy = this.#copyOf(peer, { ...item, cell: undefined });\n        if (copy) {',
+    killedBy: { file: largeValues, test: 'eight large writes at once' },
+  },
+  {
+    name: 'a large reply that is resent in transit',
+    rule: 'no value is sent while a copy is in transit',
+    file: 'src/replica/replica.ts',
+    find: 'if (this.#transfers.withholds(from, message, item))',
+    replace: 'if (!cell && this.#transfers.withholds(from, message, item))',
+    killedBy: { file: largeValues, test: 'reads them at its first try' },
+  },
+  {
+    name: 'a page that is requested again in transit',
+    rule: 'no value is sent while a copy is in transit',
+    file: 'src/membership/recovery.ts',
+    find: 'else this.#probe(peer, source, effects, now);',
+    replace: 'else this.#request(peer, source, effects, now);',
+    killedBy: { file: largeValues, test: 'with one copy of each page' },
+  },
+  {
+    name: 'a lost page that is never requested again',
+    rule: 'a probe that is answered first shows a loss',
+    file: 'src/membership/recovery.ts',
+    find: '    if (source.probe?.number === request.number) source.isLost = true;\n',
+    replace: '',
+    killedBy: { file: largeValues, test: 'a large page that is lost' },
+  },
+  {
+    name: 'a lost write that is withheld forever',
+    rule: 'a probe that is answered first shows a loss',
+    file: 'src/transfers.ts',
+    find: '      if (withheldKey !== undefined) this.probe(peer, withheldKey, effects);\n',
+    replace: '',
+    killedBy: { file: largeValues, test: 'a large write that is lost' },
+  },
+  {
+    name: 'a call that fails behind arriving values',
+    rule: 'a peer is not silent while large values cross its link',
+    file: 'src/transfers.ts',
+    find: '    if (link) link.progressAt = now;\n',
+    replace: '',
+    killedBy: { file: largeValues, test: 'a small call at S2 waits' },
+  },
+  {
+    name: 'a missed value whose size is never learned',
+    rule: 'reads make progress at 1 Mbit/s',
+    file: 'src/coordinator/reader.ts',
+    find: 'missed && isNewer(missed, own) ?',
+    replace: 'missed && !isNewer(missed, own) ?',
+    killedBy: { file: largeValues, test: 'once a late reply has shown its size' },
+  },
+  {
+    name: 'a small call that waits as long as a large one',
+    rule: 'a silent majority fails small calls after `noQuorumMs`',
+    file: 'src/coordinator/coordinator.ts',
+    find: 'isRoundHeldUp && patience.expectsQuorum(lane.set, undefined, 0, now);',
+    replace: 'isRoundHeldUp;',
+    killedBy: { file: largeValues, test: 'a silent majority fails small calls' },
+  },
+  {
+    name: 'a call that waits for as long as large values arrive',
+    rule: 'every call is answered',
+    file: 'src/coordinator/patience.ts',
+    find: 'const maxSilences = 15;',
+    replace: 'const maxSilences = Infinity;',
+    killedBy: { file: largeValues, test: 'a call fails in the end' },
+  },
 ];
 
 export const mutants = [
@@ -1151,6 +1224,7 @@ export const mutants = [
   byLongSearch('a missing node that is admitted by a first meeting', 'a missing node, and two replacements'),
   bySearch('an id from the disks of the peers alone', 'with the sets AB/BC/CD'),
   byChance('an id from the disks of the peers alone', 'starts in stages'),
+  byChance('a large write that is resent in transit', '3 nodes'),
   byChance('a deletion that is always refused', '3 nodes'),
   byChance('a read phase that never asks beyond its first quorum', '3 nodes'),
   byChance('calls without a quorum that are never answered', '3 nodes'),

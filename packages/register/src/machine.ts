@@ -16,9 +16,10 @@ import { Configuration } from './membership/configuration.js';
 import { newIncarnation, type Incarnation } from './membership/incarnation.js';
 import { Membership } from './membership/membership.js';
 import type { ClusterIdSource, AdmissionState } from './membership/admission-state.js';
-import type { RegisterMessage, RequestId } from './messages.js';
+import type { AckMessage, RegisterMessage, RequestId, ValueMessage } from './messages.js';
 import { checkOptions, defaultLimits, defaultTiming, type RegisterOptions, type Timing } from './options.js';
 import type { RegisterProtocol } from './protocol.js';
+import { Patience } from './coordinator/patience.js';
 import { Questions } from './coordinator/questions.js';
 import { Reach } from './coordinator/reach.js';
 import { Reader } from './coordinator/reader.js';
@@ -27,6 +28,7 @@ import { Registers } from './replica/registers.js';
 import { Replica } from './replica/replica.js';
 import { recordOfNode, recoverParts, stateAtStart, type StoredRecord } from './stored-state.js';
 import { isNewer, type Timestamp } from './timestamp.js';
+import { Transfers } from './transfers.js';
 import { Writer } from './coordinator/writer.js';
 
 type Delivery = Extract<Input<RegisterProtocol>, { kind: 'deliver' }>;
@@ -67,6 +69,7 @@ class RegisterMachine implements Machine<RegisterProtocol> {
   readonly #membership: Membership;
   readonly #keeper: LayoutKeeper;
   readonly #reach = new Reach();
+  readonly #transfers: Transfers;
   readonly #questions: Questions;
   readonly #replica: Replica;
   readonly #reader: Reader;
@@ -85,7 +88,6 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     this.#incarnation = newIncarnation(random);
     this.#onConfirmed = onConfirmed;
     const identity = recordOfNode(records)?.identity ?? this.#incarnation;
-    this.#questions = new Questions(self, this.#incarnation, limits);
     const nextNumber = (): number => ++this.#requests;
     const shared = {
       registers,
@@ -93,6 +95,13 @@ class RegisterMachine implements Machine<RegisterProtocol> {
       vote: new Vote(),
       nextRequest: (): RequestId => ({ incarnation: this.#incarnation, number: nextNumber() }),
     };
+    this.#transfers = new Transfers({
+      incarnation: this.#incarnation,
+      configuration: shared.configuration,
+      lastNumber: () => this.#requests,
+      nextNumber,
+    });
+    this.#questions = new Questions(self, this.#incarnation, limits, this.#transfers);
     this.#membership = new Membership({
       ...options,
       ...shared,
@@ -111,12 +120,13 @@ class RegisterMachine implements Machine<RegisterProtocol> {
       registers,
       membership: this.#membership,
       reach: this.#reach,
+      patience: new Patience(self, this.#timing.noQuorumMs, this.#transfers),
       nextNumber,
       questions: this.#questions,
       witness: options.witness,
       confirmed: (key: string, cell: Cell) => this.#confirm(key, cell),
     };
-    this.#replica = new Replica(self, registers, this.#membership, limits);
+    this.#replica = new Replica(self, registers, this.#membership, limits, this.#transfers);
     this.#reader = new Reader(parts);
     this.#writer = new Writer(parts, this.#incarnation);
     this.#commands = new Commands({
@@ -193,6 +203,7 @@ class RegisterMachine implements Machine<RegisterProtocol> {
 
   #link(peer: NodeId, up: boolean, effects: Effects<RegisterProtocol>): void {
     this.#reach.link(peer, up);
+    this.#transfers.link(peer, up);
     this.#keeper.link(peer, up, effects);
     this.#membership.link(peer, up, effects);
     if (up) {
@@ -238,6 +249,7 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     if (isOfQuorum(message) && !standing.counts(from, disk)) return;
     // Only an answer shows that the peer hears this node, too.
     if (message.type === 'value' || message.type === 'ack') this.#reach.heard(from);
+    this.#transfers.received(from, message, now);
     // A layout is handled before the check for peers below, because it may make its sender a peer.
     if (message.type === 'configuration') {
       const hasNewLayout = this.#keeper.heard(from, message, effects);
@@ -260,11 +272,13 @@ class RegisterMachine implements Machine<RegisterProtocol> {
         // Request numbers begin again at each start, so an answer to an earlier incarnation must not count.
         if (message.incarnation !== this.#incarnation) return;
         this.#reader.values(from, message.items, effects, now);
-        return this.#writer.values(from, message.items, effects, now);
+        this.#writer.values(from, message.items, effects, now);
+        return this.#resumeWithheld(from, message, effects, now);
       case 'ack':
         if (message.incarnation !== this.#incarnation) return;
         this.#reader.acks(from, message.items, effects, now);
-        return this.#writer.acks(from, message.items, effects, now);
+        this.#writer.acks(from, message.items, effects, now);
+        return this.#resumeWithheld(from, message, effects, now);
       case 'introduce': {
         const hasNewDisks = this.#membership.introduced(from, message, effects);
         if (hasNewDisks) this.#restart(effects, now);
@@ -282,6 +296,18 @@ class RegisterMachine implements Machine<RegisterProtocol> {
       case 'configuration': {
         const hasNewDisks = this.#membership.configured(from, message, effects);
         if (hasNewDisks) this.#restart(effects, now);
+      }
+    }
+  }
+
+  /** Continues the requests that have waited for a large value to leave the link, as far as this reply shows that. */
+  #resumeWithheld(peer: NodeId, reply: ValueMessage | AckMessage, effects: Effects<RegisterProtocol>, now: Time): void {
+    for (const withheld of this.#transfers.answered(peer, reply, now)) {
+      if (withheld.type === 'read') {
+        this.#replica.read(peer, withheld, effects);
+      } else {
+        this.#reader.askWithheld(peer, withheld.number);
+        this.#writer.askWithheld(peer, withheld.number);
       }
     }
   }

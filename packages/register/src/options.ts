@@ -17,7 +17,8 @@ export interface Timing {
   readonly resendMs: number;
   /**
    * An operation that found no quorum for this long fails with `no_quorum`. The error is `not_ready` instead if the
-   * operation has not begun, and this node is not ready or the key is moving to a new layout.
+   * operation has not begun, and this node is not ready or the key is moving to a new layout. An operation waits longer
+   * while large values are crossing the links to a quorum.
    */
   readonly noQuorumMs: number;
   /**

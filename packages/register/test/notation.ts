@@ -1,3 +1,4 @@
+import { pastTheEnd } from '../src/membership/recovery.js';
 import { invariant } from '@synod/kernel';
 import type { Cell, KeyedCell } from '../src/replica/cell.js';
 import { initialConfigId, type ConfigId, type Replacement } from '../src/membership/configuration.js';
@@ -27,7 +28,7 @@ export function showMessage(message: RegisterMessage): string {
     case 'acquainted':
       return `acquainted ${showIncarnation(message.identity)}`;
     case 'copy':
-      return `copy ${showQuestion(message)} from ${message.from} ${message.members.join(' ')}`;
+      return `copy ${showQuestion(message)} from ${message.from === pastTheEnd ? 'end' : message.from} ${message.members.join(' ')}`;
     case 'page': {
       const { request, incarnation, identity, peers, next, cells } = message;
       const known = peers.map((peer) => ` ${peer.node}=${showIncarnation(peer.identity)}`).join('');

@@ -5,6 +5,7 @@ import { Lane } from './lane.js';
 import type { Membership } from '../membership/membership.js';
 import type { Item, ValueItem } from '../messages.js';
 import type { Timing } from '../options.js';
+import type { Patience } from './patience.js';
 import { RetransmitTimeout } from './retransmit-timeout.js';
 import type { RegisterProtocol } from '../protocol.js';
 import type { Questions } from './questions.js';
@@ -21,6 +22,7 @@ export interface CoordinatorParts {
   readonly registers: Registers;
   readonly membership: Membership;
   readonly reach: Reach;
+  readonly patience: Patience;
   readonly nextNumber: () => number;
   /** Collects requests to peers, which are sent at the end of the turn. */
   readonly questions: Questions;
@@ -103,9 +105,8 @@ export abstract class Coordinator<O extends Operation> {
 
   /** Fails overdue operations, resends slow phases, and starts the rounds that waited for this node to be ready. */
   tick(effects: Effects<RegisterProtocol>, now: Time): void {
-    const { noQuorumMs } = this.parts.timing;
     for (const lane of this.#lanes.values()) {
-      this.#failOverdue(lane, now - noQuorumMs, effects);
+      this.#failOverdue(lane, effects, now);
       const { running } = lane;
       if (running && running.operations.length === 0) this.end(running);
       else if (running?.phase && this.#isSlow(running.phase, running, now)) this.#resend(running, effects, now);
@@ -120,6 +121,12 @@ export abstract class Coordinator<O extends Operation> {
       const { asked, heard } = round.phase!;
       if (asked.includes(peer) && !heard.has(peer)) this.#ask(group, round);
     }
+  }
+
+  /** Sends a request that `Transfers` has withheld from a peer, if its phase still lacks that peer's answer. */
+  askWithheld(peer: NodeId, number: number): void {
+    const round = this.#rounds.get(number);
+    if (round && !round.phase!.heard.has(peer)) this.#ask(this.parts.questions.group([peer]), round);
   }
 
   /**
@@ -157,6 +164,8 @@ export abstract class Coordinator<O extends Operation> {
 
   /** Returns an error if this node may not coordinate this kind of operation (read or write) on the key. */
   protected abstract validate(key: string, set: ReplicaSet): SynodError | undefined;
+  /** The size of the value that a reply to the read phase is expected to carry. */
+  protected abstract expectedBytes(key: string): number;
   /** Whether the read phase needs only timestamps, and no values. */
   protected abstract readonly needsTimestampOnly: boolean;
   /** Starts the first phase of a round, by calling `consult` or `impose`. */
@@ -292,11 +301,9 @@ export abstract class Coordinator<O extends Operation> {
     return waitedMs >= timeout.msFor(this.#valueBytesIn(phase, key));
   }
 
-  /** The size of the value that crosses a link in this phase. A read expects one like this node's own. */
+  /** The size of the value that crosses a link in this phase. */
   #valueBytesIn({ imposed }: Phase, key: string): number {
-    if (imposed) return imposed.value?.length ?? 0;
-    if (this.needsTimestampOnly) return 0;
-    return this.parts.registers.cell(key)?.value?.length ?? 0;
+    return imposed ? (imposed.value?.length ?? 0) : this.expectedBytes(key);
   }
 
   #timeoutFor({ imposed }: Phase): RetransmitTimeout {
@@ -321,12 +328,22 @@ export abstract class Coordinator<O extends Operation> {
     this.#hearSelf(round, effects, now);
   }
 
-  #failOverdue(lane: Lane<O>, since: Time, effects: Effects<RegisterProtocol>): void {
+  /** Fails the operations that have waited for `noQuorumMs`, unless large values on slow links explain the wait. */
+  #failOverdue(lane: Lane<O>, effects: Effects<RegisterProtocol>, now: Time): void {
+    const { timing, patience, membership } = this.parts;
+    const since = now - timing.noQuorumMs;
     if (lane.oldest > since) return;
-    const { waiting, running } = lane.takeOverdue(since);
+    const phase = lane.running?.phase;
+    const valueBytes = phase ? this.#valueBytesIn(phase, lane.key) : 0;
+    const isRoundHeldUp =
+      membership.standing.mayServe(lane.set) && patience.expectsQuorum(lane.set, phase, valueBytes, now);
+    // A waiting operation gets no time for the round's value, so that it fails promptly if the replicas are silent.
+    const isQueueHeldUp = isRoundHeldUp && patience.expectsQuorum(lane.set, undefined, 0, now);
+    const running = isRoundHeldUp ? [] : lane.takeOverdueRunning(since);
+    const waiting = isQueueHeldUp ? [] : lane.takeOverdueWaiting(since);
     for (const { id } of running) effects.answer(id, { type: 'error', error: this.noQuorum(lane.running, lane.key) });
     for (const { id } of waiting) {
-      const error = this.parts.membership.standing.validate(lane.set) ?? this.noQuorum(undefined, lane.key);
+      const error = membership.standing.validate(lane.set) ?? this.noQuorum(undefined, lane.key);
       effects.answer(id, { type: 'error', error });
     }
   }

@@ -53,10 +53,14 @@ export class Lane<O extends Operation> {
     return all;
   }
 
-  /** Removes and returns the operations that arrived at or before `since`. */
-  takeOverdue(since: Time): { readonly waiting: readonly O[]; readonly running: readonly O[] } {
-    const running = this.running ? takeUntil(this.running.operations, since) : [];
-    return { waiting: takeUntil(this.#waiting, since), running };
+  /** Removes and returns the operations of the running round that arrived at or before `since`. */
+  takeOverdueRunning(since: Time): O[] {
+    return this.running ? takeUntil(this.running.operations, since) : [];
+  }
+
+  /** Removes and returns the waiting operations that arrived at or before `since`. */
+  takeOverdueWaiting(since: Time): O[] {
+    return takeUntil(this.#waiting, since);
   }
 }
 

@@ -5,6 +5,7 @@ import { Lists } from '../lists.js';
 import type { Item, WriteItem } from '../messages.js';
 import type { Limits } from '../options.js';
 import type { RegisterProtocol } from '../protocol.js';
+import type { Transfers } from '../transfers.js';
 
 /**
  * The recipients of a request. Requests are batched by the identity of this array, so callers reuse it for the same
@@ -20,16 +21,18 @@ export class Questions {
   readonly #self: NodeId;
   readonly #incarnation: Incarnation;
   readonly #limits: Limits;
+  readonly #transfers: Transfers;
   readonly #reads = new ChurnMap<Asked, Lists<Item>>();
   /** The reads that need only timestamps. */
   readonly #timestamps = new ChurnMap<Asked, Lists<Item>>();
   readonly #writes = new ChurnMap<Asked, Lists<WriteItem>>();
   readonly #groups = new Map<string, Asked>();
 
-  constructor(self: NodeId, incarnation: Incarnation, limits: Limits) {
+  constructor(self: NodeId, incarnation: Incarnation, limits: Limits, transfers: Transfers) {
     this.#self = self;
     this.#incarnation = incarnation;
     this.#limits = limits;
+    this.#transfers = transfers;
   }
 
   get isEmpty(): boolean {
@@ -53,7 +56,8 @@ export class Questions {
     this.#askReads(this.#reads, mark, effects);
     this.#askReads(this.#timestamps, mark, effects);
     for (const [asked, lists] of this.#writes)
-      for (const items of lists.all) effects.toAll(this.#others(asked), { type: 'write', incarnation, mark, items });
+      for (const items of lists.all)
+        this.#transfers.write(this.#others(asked), { type: 'write', incarnation, mark, items }, effects);
     this.#writes.clear();
   }
 

@@ -1,11 +1,13 @@
-import { SynodError, type Effects, type Time } from '@synod/kernel';
+import { SynodError, type Effects, type NodeId, type Time } from '@synod/kernel';
 import type { Cell } from '../replica/cell.js';
 import { validateReader } from '../checks.js';
 import type { ReplicaSet } from '../replica-set.js';
 import { Coordinator } from './coordinator.js';
 import type { ReadResult, RegisterProtocol } from '../protocol.js';
 import type { Operation, Round } from './round.js';
-import { tagOf } from '../timestamp.js';
+import type { ValueItem } from '../messages.js';
+import { isNewer, tagOf, type Timestamp } from '../timestamp.js';
+import { isLarge } from '../transfers.js';
 
 /**
  * Reads registers. It takes the newest cell among a quorum's replies, and makes sure that a quorum holds it before
@@ -13,6 +15,23 @@ import { tagOf } from '../timestamp.js';
  */
 export class Reader extends Coordinator<Operation> {
   protected readonly needsTimestampOnly = false;
+  /**
+   * The large values that peers have sent, and that are newer than this node's. On a very slow link, the first read of
+   * such a value fails before the reply arrives. The reply's size then tells the next read how long to wait.
+   */
+  readonly #missed = new Map<string, Timestamp & { readonly bytes: number }>();
+
+  override values(from: NodeId, items: readonly ValueItem[], effects: Effects<RegisterProtocol>, now: Time): void {
+    super.values(from, items, effects, now);
+    for (const item of items) if (isLarge(item)) this.#noteSize(item.key, item.cell!);
+  }
+
+  /** A read expects a value like this node's own, unless it knows of a newer one. */
+  protected expectedBytes(key: string): number {
+    const own = this.parts.registers.cell(key);
+    const missed = this.#missed.get(key);
+    return missed && isNewer(missed, own) ? missed.bytes : (own?.value?.length ?? 0);
+  }
 
   protected start(round: Round<Operation>, effects: Effects<RegisterProtocol>, now: Time): void {
     this.consult(round, effects, now);
@@ -43,6 +62,13 @@ export class Reader extends Coordinator<Operation> {
 
   protected runsAlone(): boolean {
     return false;
+  }
+
+  #noteSize(key: string, cell: Cell): void {
+    const { counter, writer, incarnation, value } = cell;
+    const isMissed = isNewer(cell, this.parts.registers.timestamp(key));
+    if (isMissed) this.#missed.set(key, { counter, writer, incarnation, bytes: value!.length });
+    else this.#missed.delete(key);
   }
 
   #answer(round: Round<Operation>, cell: Cell | undefined, effects: Effects<RegisterProtocol>): void {

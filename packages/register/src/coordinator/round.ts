@@ -25,6 +25,8 @@ export interface Phase {
   readonly heard: Quorum;
   /** The replicas that the request was sent to. */
   asked: readonly NodeId[];
+  readonly beganAt: Time;
+  /** When the request was last sent. */
   sentAt: Time;
   /** Whether a timeout has caused the request to be resent, or to be sent to more replicas. */
   isRepeated: boolean;
@@ -57,7 +59,8 @@ export class Round<O extends Operation> {
       this.#replies = this.#agreeing = 0;
       this.#highest = undefined;
     }
-    this.phase = { number, imposed, heard: new Quorum(this.set.replicas), asked, sentAt: now, isRepeated: false };
+    const heard = new Quorum(this.set.replicas);
+    this.phase = { number, imposed, heard, asked, beganAt: now, sentAt: now, isRepeated: false };
   }
 
   /** Counts one reply to the read phase, and keeps its cell if that is the newest so far. */

@@ -48,6 +48,10 @@ export class Writer extends Coordinator<WriteOperation> {
     this.end(round);
   }
 
+  protected expectedBytes(): number {
+    return 0;
+  }
+
   protected validate(key: string, set: ReplicaSet): SynodError | undefined {
     return validateWriter(this.parts.self, key, set);
   }

@@ -7,7 +7,7 @@
 //    peers have confirmed it, and introduces itself to them (`link`).
 // 2. A peer answers with the disk that it has on record for S2 (`introduced`). That is another one, so S2 becomes
 //    `lost` (`acquainted`).
-// 3. S2 asks each peer for a page of its data, only to learn whether the peer can supply a copy (`Refill.mayClaim`).
+// 3. S2 asks each peer for an empty page, only to learn whether the peer can supply a copy (`Refill.mayClaim`).
 //    It waits for every peer that is known to have a disk. The cluster has not changed yet, so the former disk could
 //    still return.
 // 4. S2 sends its peers a *claim*: a replacement record that names the new disk under the next version of S2

@@ -1,4 +1,4 @@
-import type { Effects, NodeId, Time } from '@synod/kernel';
+import { invariant, type Effects, type NodeId, type Time } from '@synod/kernel';
 import type { Configuration } from './configuration.js';
 import type { Vote, VoteState } from '../layout/vote.js';
 import type { Copy, Page, Peer, RequestId } from '../messages.js';
@@ -26,9 +26,16 @@ interface Source {
   incarnation: string | undefined;
   from: number;
   askedAt: Time;
-  /** How long to wait for the page before the request is sent again. */
+  /** How long to wait for an answer before the peer is asked again. */
   timeoutMs: number;
+  /** The request for an empty page that was sent behind `request`, if its answer is outstanding (see `ask`). */
+  probe: RequestId | undefined;
+  /** Whether `request` or its page is known to be lost. */
+  isLost: boolean;
 }
+
+/** A position beyond every list of keys. The page that begins there is empty. */
+export const pastTheEnd = 2 ** 32 - 1;
 
 /**
  * The limit of the backoff between requests. A peer may stay silent for long, for example while it is recovering
@@ -103,11 +110,13 @@ export class Recovery {
 
   /**
    * Returns whether the page answers the outstanding request to its sender. If so, notes which disks the page names.
+   * If it answers the probe instead, the next `ask` repeats that request.
    */
   answered(from: NodeId, { request, identity, peers, isVoting, vote }: Page): boolean {
     const source = this.#sources.get(from);
-    if (!source || source.request.number !== request.number) return false;
-    if (source.request.incarnation !== request.incarnation) return false;
+    if (!source || source.request.incarnation !== request.incarnation) return false;
+    if (source.probe?.number === request.number) source.isLost = true;
+    if (source.request.number !== request.number) return false;
     this.#disks.set(from, { identity, peers, isVoting, vote });
     return true;
   }
@@ -125,23 +134,29 @@ export class Recovery {
    */
   linked(peer: NodeId): void {
     const source = this.#sources.get(peer);
-    if (source) source.askedAt = Number.NEGATIVE_INFINITY;
+    if (source) source.isLost = true;
   }
 
   /**
-   * Requests the first page from each linked peer that has not been asked yet, and repeats the requests that have timed
-   * out. A repeated request keeps its id, so that a slow page still counts. The timeout doubles each time, up to
-   * `maxTimeoutMs`, because every repetition puts another page on a link that may already be slow.
+   * Requests the page at `first` from each linked peer that has not been asked yet, and repeats the lost requests.
+   *
+   * A page that is late may still be crossing a slow link, so a timeout only sends a *probe*: a request for an empty
+   * page. A link delivers in order, so the page is lost if the probe is answered first. The timeout doubles each time,
+   * up to `maxTimeoutMs`. A repeated request keeps its id, so that a late page still counts.
    */
-  ask(linked: ReadonlySet<NodeId>, effects: Effects<RegisterProtocol>, now: Time): void {
+  ask(linked: ReadonlySet<NodeId>, effects: Effects<RegisterProtocol>, now: Time, first = 0): void {
     for (const peer of this.#others) {
       if (!linked.has(peer) || this.#copied.has(peer)) continue;
       const source = this.#sources.get(peer);
       if (!source) {
-        this.#askFor(peer, { incarnation: undefined, from: 0, timeoutMs: this.#resendMs }, effects, now);
+        this.#askFor(peer, { incarnation: undefined, from: first, timeoutMs: this.#resendMs }, effects, now);
+      } else if (source.isLost) {
+        this.#request(peer, source, effects, now);
       } else if (now - source.askedAt >= source.timeoutMs) {
         source.timeoutMs = Math.min(2 * source.timeoutMs, maxTimeoutMs);
-        this.#send(peer, source, effects, now);
+        // A request for an empty page is as cheap as a probe.
+        if (source.from === pastTheEnd) this.#request(peer, source, effects, now);
+        else this.#probe(peer, source, effects, now);
       }
     }
   }
@@ -149,6 +164,7 @@ export class Recovery {
   /** Requests the next page, or marks the peer as copied after its last. The page must have passed `answered`. */
   paged(from: NodeId, page: Page, effects: Effects<RegisterProtocol>, now: Time): void {
     const source = this.#sources.get(from)!;
+    invariant(source.from !== pastTheEnd, 'a copy begins with the first page');
     const { timeoutMs } = source;
     if (source.incarnation !== undefined && source.incarnation !== page.incarnation) {
       // The peer has restarted, and may list its keys in another order, so the copy from it starts over.
@@ -167,14 +183,26 @@ export class Recovery {
     effects: Effects<RegisterProtocol>,
     now: Time,
   ): void {
-    const source = { ...place, request: this.#nextRequest(), askedAt: now };
+    const source = { ...place, request: this.#nextRequest(), askedAt: now, probe: undefined, isLost: false };
     this.#sources.set(peer, source);
-    this.#send(peer, source, effects, now);
+    this.#request(peer, source, effects, now);
   }
 
-  #send(peer: NodeId, source: Source, effects: Effects<RegisterProtocol>, now: Time): void {
+  #request(peer: NodeId, source: Source, effects: Effects<RegisterProtocol>, now: Time): void {
     source.askedAt = now;
-    const { request, from } = source;
+    source.isLost = false;
+    // The answer to an earlier probe says nothing about this request.
+    source.probe = undefined;
+    this.#send(peer, source.request, source.from, effects);
+  }
+
+  #probe(peer: NodeId, source: Source, effects: Effects<RegisterProtocol>, now: Time): void {
+    source.askedAt = now;
+    source.probe ??= this.#nextRequest();
+    this.#send(peer, source.probe, pastTheEnd, effects);
+  }
+
+  #send(peer: NodeId, request: RequestId, from: number, effects: Effects<RegisterProtocol>): void {
     effects.to(peer, {
       type: 'copy',
       request,

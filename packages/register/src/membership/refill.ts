@@ -5,7 +5,7 @@ import type { RegisterProtocol } from '../protocol.js';
 import { copiesNeeded } from './copies-needed.js';
 import type { DiskRegistration } from './disk-registration.js';
 import type { MembershipOptions } from './membership-options.js';
-import { pageFor, Recovery } from './recovery.js';
+import { pageFor, pastTheEnd, Recovery } from './recovery.js';
 import type { AdmissionState } from './admission-state.js';
 
 /**
@@ -45,7 +45,10 @@ export class Refill {
   }
 
   tick(effects: Effects<RegisterProtocol>, now: Time): void {
-    if (this.#isCopying) this.#recovery.ask(this.#registration.linked, effects, now);
+    const { linked } = this.#registration;
+    // A `lost` disk may keep no cells (see `adopt`), so it asks for none.
+    if (this.#standing.state === 'lost') this.#recovery.ask(linked, effects, now, pastTheEnd);
+    else if (this.#isCopying) this.#recovery.ask(linked, effects, now);
   }
 
   /**

@@ -10,6 +10,7 @@ import type { ConsultCommand, RegisterProtocol, ReplicaReply } from '../protocol
 import type { Registers } from './registers.js';
 import type { ReplicaSet } from '../replica-set.js';
 import type { Timestamp } from '../timestamp.js';
+import type { Transfers } from '../transfers.js';
 
 /**
  * The limit on the bytes of values in the replies to one read message, which one last value may exceed. A node that is
@@ -29,32 +30,35 @@ export class Replica {
   readonly #registers: Registers;
   readonly #membership: Membership;
   readonly #limits: Limits;
+  readonly #transfers: Transfers;
   readonly #quorumIds = new QuorumIds();
 
-  constructor(self: NodeId, registers: Registers, membership: Membership, limits: Limits) {
+  constructor(self: NodeId, registers: Registers, membership: Membership, limits: Limits, transfers: Transfers) {
     this.#self = self;
     this.#registers = registers;
     this.#membership = membership;
     this.#limits = limits;
+    this.#transfers = transfers;
   }
 
-  read(
-    from: NodeId,
-    { incarnation, mark, timestampOnly, items }: ReadMessage,
-    effects: Effects<RegisterProtocol>,
-  ): void {
+  read(from: NodeId, message: ReadMessage, effects: Effects<RegisterProtocol>): void {
+    const { incarnation, mark, timestampOnly, items } = message;
     if (!this.#membership.agrees(from, mark, effects)) return;
     const values = new Lists<ValueItem>(this.#limits);
     let replyBytes = 0;
+    let withheldKey: string | undefined;
     for (const { number, key } of items) {
       if (replyBytes > maxReplyBytes) break;
       if (!this.#sharedSet(from, key)) continue;
       const cell = timestampOnly ? withoutValue(this.#registers.timestamp(key)) : this.#registers.cell(key);
       const bytes = cell?.value?.length ?? 0;
       replyBytes += bytes;
-      values.add({ number, key, cell }, bytes);
+      const item = { number, key, cell };
+      if (this.#transfers.withholds(from, message, item)) withheldKey = key;
+      else values.add(item, bytes);
     }
-    for (const list of values.all) effects.to(from, { type: 'value', incarnation, items: list });
+    for (const list of values.all) this.#transfers.reply(from, { type: 'value', incarnation, items: list }, effects);
+    if (withheldKey !== undefined) this.#transfers.probe(from, withheldKey, effects);
   }
 
   /**

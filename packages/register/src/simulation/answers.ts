@@ -1,6 +1,7 @@
 // How a simulated run counts and records the results of requests.
 import type { Ceiling } from '@synod/simulator/internal/excuses';
 import type { ReadResult, RegisterResult } from '../protocol.js';
+import { unpadded } from './traffic.js';
 
 /**
  * The outcomes that a run counts. The less obvious ones are:
@@ -52,7 +53,7 @@ export type Excuse = keyof typeof registerCeilings;
  * apart.
  */
 export function valueOf({ value, tag }: Omit<ReadResult, 'type'>): string | null {
-  if (value) return Buffer.from(value).toString();
+  if (value) return unpadded(value).toString();
   return tag ? `deleted by ${tag[1]}` : null;
 }
 

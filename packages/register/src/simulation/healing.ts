@@ -1,5 +1,6 @@
 import { invariant, quorumSize, type NodeId, type Random } from '@synod/kernel';
 import type { Simulation } from '@synod/simulator';
+import type { Disturbances } from '@synod/simulator/internal/excuses';
 import { numberOf, stageOf, type Layout, type LayoutNode } from '../layout/layout.js';
 import type { StoredLayouts } from '../membership/configuration.js';
 import { copiesNeeded } from '../membership/copies-needed.js';
@@ -12,13 +13,19 @@ import type { InvariantChecker } from './invariant-checker.js';
 import type { LayoutOperator } from './layout-operator.js';
 import type { Moves } from './moves.js';
 import type { Place } from './place.js';
+import { largeKeys } from './traffic.js';
+
+/** A link counts as free when it has not been congested for this long, in virtual ms. */
+const quietMs = 500;
 
 /** The part of `RegisterCluster` that healing uses. */
 interface Cluster {
   readonly nodes: readonly NodeId[];
   readonly simulation: Simulation<RegisterProtocol>;
+  readonly disturbances: Disturbances;
   readonly answers: { readonly agreed?: number };
   readonly isReplacing: boolean;
+  readonly slownessMs: number;
   readonly replicaSets: readonly (readonly NodeId[])[];
   placeOf(node: NodeId): Place;
   isRecovering(node: NodeId): boolean;
@@ -78,10 +85,10 @@ export class Healing {
     const isReady = (): boolean =>
       !this.#cluster.isReplacing && !this.#cluster.nodes.some((node) => this.#cluster.isRecovering(node));
     for (;;) {
-      const giveUpAt = this.#cluster.simulation.now + 8_000;
+      const giveUpAt = this.#cluster.simulation.now + 8_000 + this.#cluster.slownessMs;
       const isStuck = (): boolean => this.#cluster.simulation.now > giveUpAt && this.#withoutDisk.length > 1;
       this.#cluster.simulation.runUntil(() => isReady() || isStuck(), {
-        within: 10_000,
+        within: 10_000 + this.#cluster.slownessMs,
         goal: 'that every node is ready',
       });
       const lost = this.#withoutDisk;
@@ -125,7 +132,7 @@ export class Healing {
       return !layout.previous && layout.nodes.every(({ id }) => (storedAt(id)?.copiedLayout ?? 0) >= numberOf(layout));
     };
     this.#cluster.simulation.runUntil(isFinished, {
-      within: 10_000,
+      within: 10_000 + this.#cluster.slownessMs,
       goal: 'that the servers finish the change of layout',
     });
     const layout = latest();
@@ -147,9 +154,9 @@ export class Healing {
     };
     for (let run = 0; !isApplied; run++) {
       invariant(run < 3, 'a change of layout succeeds after healing');
-      layouts.apply(this.#replication, 20_000, this.#random, done);
+      layouts.apply(this.#replication, 20_000 + this.#cluster.slownessMs, this.#random, done);
       this.#cluster.simulation.runUntil(() => layouts.isIdle, {
-        within: 30_000,
+        within: 30_000 + this.#cluster.slownessMs,
         goal: 'that the last command has ended',
       });
     }
@@ -186,6 +193,7 @@ export class Healing {
    */
   settle(abandoned?: NodeId): void {
     this.#moves.hurry();
+    this.#awaitFreeLinks();
     // If the layout never changes, try to abandon the node right after the faults, before the cluster has had time to
     // settle.
     const isAbandonedAtOnce = abandoned !== undefined && !this.#layouts && this.#abandon(abandoned);
@@ -201,10 +209,38 @@ export class Healing {
       this.#cluster.excuse('too few disks are left to refill the others');
       this.#demandService(lost);
     } else {
+      this.#awaitFreeLinks();
       this.#moves.endFormer([...this.#replication.keys()]);
       if (abandoned !== undefined && !isAbandonedAtOnce) this.#abandon(abandoned);
       this.#demandService([]);
       this.#demandDeletions();
+      this.#demandLargeValues();
+    }
+  }
+
+  /** Waits until slow links have carried what is queued for them, because a small call may fail behind that. */
+  #awaitFreeLinks(): void {
+    const { simulation, disturbances, slownessMs } = this.#cluster;
+    const giveUpAt = simulation.now + slownessMs;
+    while (disturbances.wasCongested(simulation.now - quietMs)) {
+      invariant(simulation.now <= giveUpAt + quietMs, 'the links become free after healing');
+      simulation.run({ for: 500 });
+    }
+  }
+
+  /**
+   * On slow links, reads each large value at each of its replicas. A replica that has missed a value does not know how
+   * long to wait for it, so its first reads may fail.
+   */
+  #demandLargeValues(): void {
+    const { simulation, slownessMs } = this.#cluster;
+    if (slownessMs === 0) return;
+    for (const key of largeKeys) {
+      for (const node of this.#cluster.settledSetOf(key)!.replicas) {
+        const giveUpAt = simulation.now + slownessMs;
+        while (this.#cluster.ask(node, key, 'read').type !== 'value')
+          invariant(simulation.now < giveUpAt, `${node} reads ${key} after healing`);
+      }
     }
   }
 
@@ -219,6 +255,7 @@ export class Healing {
     if (!isWhole || this.#cluster.mustLast(node)) return false;
     if (simulation.isUp(this.#cluster.placeOf(node))) simulation.crash(this.#cluster.placeOf(node));
     simulation.run({ for: 2000 });
+    this.#awaitFreeLinks();
     // Replaced servers that still run are stopped first. They would stop at their first request, and leave it
     // unanswered.
     this.#moves.endFormer([...this.#replication.keys()]);
@@ -239,6 +276,7 @@ export class Healing {
    * absent. If nodes are absent, the keys are skipped while a change of layout or a replacement is unfinished.
    */
   #demandService(absent: readonly NodeId[]): void {
+    this.#awaitFreeLinks();
     for (const key of this.#replication.keys()) {
       const set = this.#cluster.settledSetOf(key);
       invariant(set || absent.length > 0, 'every node has the last layout after healing');

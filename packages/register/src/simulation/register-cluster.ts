@@ -1,11 +1,12 @@
 import { SynodError, type NodeId, type Observer, type Random } from '@synod/kernel';
-import { seededRandom, Simulation, type SimulationOptions } from '@synod/simulator';
+import { seededRandom, Simulation, type Fault, type SimulationOptions, type Timed } from '@synod/simulator';
 import { countExcuse, Disturbances } from '@synod/simulator/internal/excuses';
+import { SlowLinks } from '@synod/simulator/internal/slow-links';
 import { groupsAmong } from '../layout/groups.js';
 import { numberOf, patternsIn, setsIn, stageOf, type LayoutNode } from '../layout/layout.js';
 import { registerMachine } from '../machine.js';
 import type { Replacement } from '../membership/configuration.js';
-import { defaultTiming, type RegisterOptions, type Replication } from '../options.js';
+import { defaultLimits, defaultTiming, type RegisterOptions, type Replication } from '../options.js';
 import type { RegisterCommand, RegisterProtocol, RegisterResult } from '../protocol.js';
 import { nameInKey } from '../replica/records.js';
 import { tagOf } from '../timestamp.js';
@@ -22,9 +23,13 @@ import { RegisterHistory, type Recorded } from './register-history.js';
 import { InvariantChecker } from './invariant-checker.js';
 import { chainOf, fullSetsOf, membersAround, replicationOf, type Shape } from './shapes.js';
 import { startInStages } from './staged-start.js';
+import { largeKeys, padded, payloadsOf, prefixOf } from './traffic.js';
 import { WaitingDisks } from './waiting-disks.js';
 
 type Answer = (typeof registerAnswers)[number] | RareAnswer;
+
+/** How many copies of all large values a slow link may have to carry before a step of the repair is done. */
+const copiesInQueue = 3;
 
 export interface RegisterClusterOptions extends Pick<
   SimulationOptions<RegisterProtocol>,
@@ -46,6 +51,8 @@ export interface RegisterClusterOptions extends Pick<
    * and bootstraps in this many stages (see `startInStages`).
    */
   readonly stages?: number | undefined;
+  /** @internal The scheduled faults. On slow links, the calm period ends with the first (see `SlowLinks`). */
+  readonly faults?: readonly Timed<Fault>[];
   readonly limits?: RegisterOptions['limits'];
   readonly onConfirmed?: (node: NodeId) => RegisterOptions['onConfirmed'];
 }
@@ -61,6 +68,9 @@ export class RegisterCluster {
   readonly history = new RegisterHistory();
   readonly answers: Partial<Record<Answer, number>> = {};
   readonly disturbances = new Disturbances();
+  /** @internal How much longer than usual anything may take, because large values must cross slow links. */
+  readonly slownessMs: number;
+  readonly #slowLinks: SlowLinks<RegisterProtocol['message']> | undefined;
   readonly #causes = new FailureCauses(this);
   readonly #replication: ReadonlyMap<string, Replication>;
   readonly #shape: Shape;
@@ -81,6 +91,7 @@ export class RegisterCluster {
       changesLayout,
       shape = 'whole',
       stages,
+      faults = [],
       limits,
       onConfirmed,
       ...conditions
@@ -102,10 +113,18 @@ export class RegisterCluster {
           count: (answer) => this.#countAs(answer),
         })
       : undefined;
+    const bytesPerMs = conditions.network?.bytesPerMs;
+    this.slownessMs = bytesPerMs ? (copiesInQueue * largeKeys.length * defaultLimits.valueBytes) / bytesPerMs : 0;
+    const onCongested = (until: number): void => {
+      // In the calm period, a full link is no reason for a call to fail.
+      if (!this.#slowLinks!.isCalm) this.disturbances.congested(until);
+    };
+    this.#slowLinks = SlowLinks.of({ network: { ...conditions.network }, faults }, { payloadsOf, onCongested });
     let reviewLinks: (place: Place) => void;
     const waitingDisks = new WaitingDisks((place) => reviewLinks(place));
     this.simulation = new Simulation({
       ...conditions,
+      slowLinks: this.#slowLinks,
       seed,
       disturbances: this.disturbances,
       nodes: [...nodes, ...spares.map(sparePlace)],
@@ -122,7 +141,7 @@ export class RegisterCluster {
           registerMachine({
             self,
             members: membersAround(self, this.#replication.values()),
-            replicaSetOf: (key) => this.#replication.get(key),
+            replicaSetOf: (key) => this.#replication.get(prefixOf(key)),
             replicaSets: [...this.#replication.values()],
             ...this.#layouts?.optionsOf(self, this.#random, neighbourhood.onLayout),
             replacement: this.#moves.isNew(place),
@@ -155,6 +174,7 @@ export class RegisterCluster {
     this.simulation.run({ for: 300 }); // lets the nodes introduce themselves
     this.#causes.watch();
     const coldKeys = this.#layouts && new ColdKeys(this.simulation, firstSets);
+    this.#slowLinks?.begin(this.simulation);
     for (const place of this.simulation.nodes) this.#layouts?.finishAt(place, this.#random);
     this.#healing = new Healing(this, {
       replication: this.#replication,
@@ -207,10 +227,10 @@ export class RegisterCluster {
     return this.#layouts?.believed(key, this.#random) ?? this.#replication.get(key)!;
   }
 
-  /** Starts a write of a unique value, so that the history can tell which write a read has seen. */
-  write(node: NodeId, key: string, done: (result: RegisterResult) => void = () => {}): boolean {
+  /** Starts a write of a unique value, so that the history can tell which write a read has seen. It is padded to `bytes`. */
+  write(node: NodeId, key: string, done: (result: RegisterResult) => void = () => {}, bytes = 0): boolean {
     const value = `${node}#${++this.#writes}`;
-    return this.#change(node, { type: 'write', key, value: new TextEncoder().encode(value) }, value, done);
+    return this.#change(node, { type: 'write', key, value: padded(value, bytes) }, value, done);
   }
 
   /**
@@ -350,7 +370,7 @@ export class RegisterCluster {
   settledSetOf(key: string): Replication | undefined {
     if (this.isReplacing) return undefined;
     const latest = this.#layouts?.latest;
-    if (!latest) return this.#replication.get(key);
+    if (!latest) return this.#replication.get(prefixOf(key));
     const isOpenAt = ({ id }: LayoutNode): boolean =>
       stageOf(this.#disks.layoutsOf(id)?.layout) === 2 * numberOf(latest);
     return latest.nodes.every(isOpenAt) ? patternsIn(latest)(key) : undefined;
@@ -429,7 +449,7 @@ export class RegisterCluster {
     const exchanges = this.#disks.exchanges.get(node);
     this[kind](node, key, (result) => (answer = result));
     this.simulation.runUntil(() => answer !== undefined || this.#disks.exchanges.get(node) !== exchanges, {
-      within,
+      within: within + this.slownessMs,
       goal: `the answer of ${node} to a ${kind} of ${key}`,
     });
     if (answer) return answer;

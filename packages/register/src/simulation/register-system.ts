@@ -12,6 +12,7 @@ import {
   type System,
   type Timed,
 } from '@synod/simulator';
+import { withSlowLinks, type DrawLarge } from '@synod/simulator/internal/slow-links';
 import { numberOf } from '../layout/layout.js';
 import { liveKeys, nameInKey, registerKeys, registerRecordCodec } from '../replica/records.js';
 import type { RegisterMessage } from '../messages.js';
@@ -21,6 +22,7 @@ import { registerAnswers, registerCeilings } from './answers.js';
 import { allowFault } from './disk-faults.js';
 import { RegisterCluster } from './register-cluster.js';
 import { fullSetsOf, shapeOf } from './shapes.js';
+import { largeKeys, prefixOf, unpadded } from './traffic.js';
 
 /** One scheduled action of a run: a client's request to a node, or a command of the operator. */
 export type RegisterOperation = Access | Consult | Replace | Apply;
@@ -29,6 +31,8 @@ interface Access {
   readonly type: 'read' | 'write' | 'delete';
   readonly key: string;
   readonly node: NodeId;
+  /** The size to which a written value is padded. */
+  readonly bytes?: number;
 }
 
 /** A read by a client that asks the replicas directly, beginning with `node` if that is one of them. */
@@ -74,6 +78,8 @@ const longestPauseMs = 100;
 const replacements = 3;
 /** How often the history is checked during the run, in virtual ms. */
 const judgeMs = 5000;
+/** About the largest burst of writes on slow links. */
+const burstBytes = 4_000_000;
 
 /**
  * The simulation of registers with one writer and with many. Every run checks that:
@@ -81,6 +87,7 @@ const judgeMs = 5000;
  * - each register is linearizable, and its tags never decrease;
  * - no node replies with an older cell than it has acknowledged, with the exceptions of `InvariantChecker`;
  * - a call fails only if a fault or the operator explains it;
+ * - a large value crosses a slow link only once for each request, if there is no fault (see `SlowLinks`);
  * - after the faults have ended, the nodes become ready, and each kind of call succeeds, if enough disks are left.
  */
 export const registerSystem: System<RegisterOperation> = {
@@ -105,13 +112,14 @@ export const registerSystem: System<RegisterOperation> = {
   plan(seed, options = {}) {
     const limits = { ...(seed % 5 === 0 && { pageCells: 1 }), ...(seed % 4 === 0 && { stages: 4 }) };
     const schedule = drawSchedule(registerSystem, seed, options, limits, (draw) => drawOperations(seed, draw));
-    return {
+    const planned = {
       ...schedule,
       operations: withLayouts(schedule, withQuorumReads(schedule)),
       faults: withSpares(schedule, options),
     };
+    return withSlowLinks(planned, options, largeAccessesOf(schedule), burstBytes);
   },
-  start({ seed, nodes, network, disk, limits, forMs, operations }, probe): RunningSystem<RegisterOperation> {
+  start({ seed, nodes, network, disk, limits, forMs, operations, faults }, probe): RunningSystem<RegisterOperation> {
     const cluster = new RegisterCluster({
       seed,
       nodes,
@@ -123,6 +131,7 @@ export const registerSystem: System<RegisterOperation> = {
       disk,
       limits,
       probe,
+      faults,
     });
     const { simulation, history, answers } = cluster;
     for (let ms = judgeMs; ms < forMs; ms += judgeMs) simulation.after(ms, () => history.check());
@@ -137,7 +146,10 @@ export const registerSystem: System<RegisterOperation> = {
           if (cluster.mustLast(node)) return false;
           return cluster.replace(node, operation.former, [operation.by, ...nodes]);
         }
-        if (operation.type === 'write') return cluster.write(cluster.writerOf(operation.key, node), operation.key);
+        if (operation.type === 'write') {
+          const { key, bytes } = operation;
+          return cluster.write(cluster.writerOf(prefixOf(key), node), key, undefined, bytes);
+        }
         if (operation.type === 'consult') return cluster.consult(node, operation.key, operation.pauseMs);
         return cluster[operation.type](node, operation.key);
       },
@@ -178,6 +190,21 @@ function drawOperations(seed: number, { random, nodes, scaled, moment }: Operati
     return { at: moment(), type: 'replace', node, by, former: random() < 0.5 ? 'gone' : 'back' };
   });
   return [...asked, ...replaced];
+}
+
+/** Returns a function that draws a large write, and two reads of its key that may overlap with it and each other. */
+function largeAccessesOf({ seed, nodes }: Schedule<RegisterOperation>): DrawLarge<RegisterOperation> {
+  const sets = fullSetsOf(shapeOf(seed, nodes), nodes);
+  return ({ at, bytes }, random) => {
+    const key = largeKeys[drawIndex(random, largeKeys.length)]!;
+    const { writer, replicas } = sets.get(prefixOf(key))!;
+    const anyReplica = (): NodeId => replicas[drawIndex(random, replicas.length)]!;
+    return [
+      { at, type: 'write', key, node: writer === 'any' ? anyReplica() : writer, bytes },
+      { at: at + random() * 1_000, type: 'read', key, node: anyReplica() },
+      { at: at + random() * 6_000, type: 'read', key, node: anyReplica() },
+    ];
+  };
 }
 
 /** Turns some reads into direct reads from the replicas, half of them with pauses between their requests. */
@@ -263,7 +290,7 @@ function describe(disk: ReadonlyMap<string, Uint8Array>): string[] {
     if (record.kind === 'cell') {
       const { counter, writer, value } = record;
       lines.push(
-        `${nameInKey(key)} = ${value ? Buffer.from(value).toString('latin1') : 'deleted'} (${counter} ${writer})`,
+        `${nameInKey(key)} = ${value ? unpadded(value).toString('latin1') : 'deleted'} (${counter} ${writer})`,
       );
     } else if (key === registerKeys.node && record.kind === 'node' && record.standing !== 'member')
       lines.push(record.standing === 'waiting' ? 'waits to be accepted' : 'copies what it must hold');
