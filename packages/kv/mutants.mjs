@@ -2328,4 +2328,20 @@ export const mutants = [
     replace: 'maxPauses: 0,',
     killedBy: { file: 'src/updates/updates.slow.test.ts', test: 'does not starve slower ones' },
   },
+  {
+    name: 'a relayed follower that reports no majority',
+    rule: 'a server that serves is ready',
+    file: '../replica/src/server/progress.ts',
+    find: 'responds(node.nextHop ?? leader)',
+    replace: 'responds(leader)',
+    killedBy: { file: 'test/partial-partition.slow.test.ts', test: 'through a peer is ready' },
+  },
+  {
+    name: 'a client port with a verdict of its own',
+    rule: 'the probes and the metric agree about the majority',
+    file: 'src/server/etcd-port.ts',
+    find: 'replica.reachesMajority &&',
+    replace: 'replica.status().hasMajority &&',
+    killedBy: { file: 'test/partial-partition.slow.test.ts', test: 'fails every probe' },
+  },
 ];

@@ -39,6 +39,8 @@ export interface ReplicaHost extends Pick<Replica<never, never>, 'id' | 'ended' 
   backupPages?(): AsyncIterable<BackupPage>;
   /** @internal */
   diskProblem?(): string | undefined;
+  /** @internal A host without real links lacks this method. */
+  reachesMajority?(): boolean;
 }
 
 /** Hooks through which a package that builds on the replica, such as the key-value store, extends its server. */
@@ -347,6 +349,11 @@ export class Replica<Command, Result> {
    */
   get diskProblem(): string | undefined {
     return this.#host.diskProblem?.();
+  }
+
+  /** @internal Whether this server has a majority, as `/readyz` and the metrics judge it. Only for probes. */
+  get reachesMajority(): boolean {
+    return this.#host.reachesMajority?.() ?? this.status().hasMajority;
   }
 
   /** @internal Reads the records of this server's store, for a backup from within the same process. */

@@ -38,7 +38,7 @@ export interface ReplicaStatus {
   readonly hasMajority: boolean;
   /**
    * Whether this replica can serve calls, for a readiness probe. The field is always set. `/readyz` is slightly
-   * stricter: for example, the leader must also respond. With `discover`, `ready` means that the replica reaches a
+   * stricter: for example, the leader or a relay must also respond. With `discover`, `ready` means that the replica reaches a
    * majority, is not refusing calls as diverged, and since its start has caught up and become a voter if one was
    * lacking.
    */

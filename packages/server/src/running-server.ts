@@ -33,7 +33,7 @@ export interface ServerParts extends Instruments {
   /** @internal */
   readonly backups?: { pages(fromKey: string): AsyncIterable<BackupPage> };
   /** @internal */
-  readonly monitor?: { readonly diskProblem: string | undefined };
+  readonly monitor?: { readonly diskProblem: string | undefined; responds?(member: string): boolean };
   /** @internal Adds advice to an error about damage. */
   readonly explain?: (error: Error) => Error;
   /**
@@ -73,6 +73,11 @@ export class RunningServer {
   /** @internal A message if the server's disk has stopped finishing writes, and otherwise undefined. */
   get diskProblem(): string | undefined {
     return this.#parts.monitor?.diskProblem;
+  }
+
+  /** @internal Whether the member is this server, or a peer whose link reports no problem. */
+  responds(member: string): boolean {
+    return this.#parts.monitor?.responds?.(member) ?? false;
   }
 
   /** @internal Streams the records of the server's store, for a backup that is taken in the same process. */

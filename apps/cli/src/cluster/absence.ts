@@ -51,8 +51,16 @@ export function explainPort(state: PortState): string {
   return findings[state] + conclusions[state];
 }
 
-/** Weighs the state of a server's port against what the other servers report of their links to it. */
-export function explainAbsence(id: NodeId, state: PortState, servers: readonly ServerStatus[]): string {
+/**
+ * Weighs the state of a server's port against what the other servers report of their links to it. `servesClients` says
+ * that the server has just answered at its client port or socket.
+ */
+export function explainAbsence(
+  id: NodeId,
+  state: PortState,
+  servers: readonly ServerStatus[],
+  servesClients = false,
+): string {
   const witnessesOf = (evidence: PeerEvidence): string =>
     servers
       .filter(({ peers = [] }) => peers.some((link) => link.peer === id && evidenceIn(link) === evidence))
@@ -63,10 +71,14 @@ export function explainAbsence(id: NodeId, state: PortState, servers: readonly S
     const finding = `it runs, and is still reached by ${reaching}, but from here ${findings[state]}`;
     return `${finding}: check the firewall, and whether the address is right from here`;
   }
+  if (servesClients) {
+    const finding = `it runs, and answers clients, but not at its peer address (${findings[state]})`;
+    return `${finding}: check the firewall and the network, and the address on which it listens`;
+  }
   const hearing = witnessesOf('one way');
   if (hearing) {
     const finding = `it runs, and has a link in one direction with ${hearing}, but ${findings[state]}`;
-    return `${finding}: check the firewall, and the address on which it listens`;
+    return `${finding}: check the firewall and the network, and the address on which it listens`;
   }
   const waiting = witnessesOf('silent');
   if (waiting) {

@@ -72,9 +72,10 @@ async function withImportWarning(
 /** The peer ports know more, such as the state of the links. Undefined if this client cannot use them. */
 async function statusAtPeerPorts({ members }: ServersOverview, timeoutMs: number): Promise<ClusterStatus | undefined> {
   // Only a server of Synod that has responded has a build.
-  const addresses = members.filter(({ build }) => build !== undefined).map(({ address }) => address);
+  const responders = members.filter(({ build }) => build !== undefined);
+  const addresses = responders.map(({ address }) => address);
   try {
-    return await clusterStatus({ addresses }, timeoutMs);
+    return await clusterStatus({ addresses }, timeoutMs, (server) => responders.some(({ id }) => id === server));
   } catch (error) {
     if (error instanceof SynodError) return undefined;
     throw error;

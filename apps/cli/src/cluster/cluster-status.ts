@@ -24,8 +24,14 @@ type Occupant =
 /**
  * Asks every member of a cluster for its status. Each step waits up to `timeoutMs` for a server. Rejects with `SynodError`
  * `unavailable` if no server responds.
+ *
+ * @param servesClients - Tells whether a server that is silent at its peer address answers clients.
  */
-export async function clusterStatus(named: NamedServers, timeoutMs: number): Promise<ClusterStatus> {
+export async function clusterStatus(
+  named: NamedServers,
+  timeoutMs: number,
+  servesClients?: (id: NodeId) => boolean,
+): Promise<ClusterStatus> {
   const found = onlyCluster(await findClusters(named, timeoutMs));
   const list = await membersOrWaiting(found, timeoutMs);
   const leader = 'leader' in list ? list.leader : undefined;
@@ -60,7 +66,7 @@ export async function clusterStatus(named: NamedServers, timeoutMs: number): Pro
   const withAbsenceExplained = async (server: ServerStatus): Promise<ServerStatus> => {
     if (server.state !== 'down' || server.problem !== undefined) return server;
     const port = await portStateAt(addressOf(server), timeoutMs);
-    return { ...server, problem: explainAbsence(server.id, port, reported) };
+    return { ...server, problem: explainAbsence(server.id, port, reported, servesClients?.(server.id)) };
   };
   let servers: readonly ServerStatus[] = await Promise.all(reported.map(withAbsenceExplained));
   if (found.hasRegisters) {

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { SynodError } from '@synod/kernel';
 import { attachShared, type AttachedStore } from '@synod/kv/internal/attach';
+import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { alone } from '@synod/server/internal/alone';
 import type { ClusterStatus } from '../commands/answers/status-answer.js';
 import { statusFrom } from './client-port-status.js';
@@ -16,12 +17,29 @@ export type Servers = Pick<RemoteKvServers, 'inspect' | 'close'>;
 export async function sharedStatus(dataDirectory: string, timeoutMs: number): Promise<ClusterStatus> {
   const store = await attachShared({ dataDirectory, timeoutMs });
   try {
-    if (store.peers.length > 0) return await clusterStatus({ addresses: store.peers }, timeoutMs);
+    if (store.peers.length > 0) return await statusAtPeerPorts(store, timeoutMs);
     const servers = await serversOf(store, dataDirectory);
     const overview = await servers.inspect(timeoutMs).finally(() => servers.close());
     return statusFrom(overview);
   } finally {
     await store.kv.close();
+  }
+}
+
+/** The server that answers at the socket runs, so its silence at the peer address is blamed on the network. */
+async function statusAtPeerPorts({ address, peers }: AttachedStore, timeoutMs: number): Promise<ClusterStatus> {
+  const atSocket = await RemoteKvServers.find([address]);
+  const self = atSocket?.responder;
+  atSocket?.close();
+  try {
+    return await clusterStatus({ addresses: peers }, timeoutMs, (id) => id === self);
+  } catch (error) {
+    const { isAboutTls, isUnknownMethod } = connectionErrors.of(error);
+    const isSilence = error instanceof SynodError && error.code === 'unavailable' && !isAboutTls && !isUnknownMethod;
+    if (self === undefined || !isSilence) throw error;
+    const finding = `${self} runs, and answers at its socket, but no server is responding at ${peers.join(', ')}`;
+    const advice = 'check the firewall and the network, and whether the peer ports need TLS (--ca)';
+    throw new SynodError('unavailable', `${finding}: ${advice}`, { cause: error });
   }
 }
 

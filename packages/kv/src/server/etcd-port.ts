@@ -58,8 +58,7 @@ export async function openEtcdPort(node: KvNode, scheme: string, place: Place): 
   });
   let wasHealthy: boolean | undefined;
   const reportHealth = (): void => {
-    const { hasMajority, ready } = replica.status();
-    const isServing = replica.isInstance ? ready === true : hasMajority;
+    const isServing = replica.reachesMajority && (!replica.isInstance || replica.status().ready === true);
     const isHealthy = isServing && !whyClosed(node) && replica.diskProblem === undefined;
     if (isHealthy !== wasHealthy) port.setServing(isHealthy);
     wasHealthy = isHealthy;

@@ -350,6 +350,11 @@ export class ReplicaNode<Command, Result> {
     this.#invoke({ type: 'handOver', to });
   }
 
+  /** The next server on the route to the leader: the leader itself, or a peer that relays. */
+  get nextHop(): NodeId | undefined {
+    return this.#log.route?.via;
+  }
+
   // The discovery of instances.
 
   /** Whether discovery should poll often: this instance is not ready, or members are too few or not all connected. */

@@ -12,6 +12,7 @@ import { sleep } from '../node/sleep.js';
 import type { ExactOptions } from '../options.js';
 import { Replica } from '../replica.js';
 import { logApplication } from './log-application.js';
+import { reachesMajority } from './progress.js';
 
 /**
  * The pause before another attempt to rejoin, if the removed store was still empty. The cluster may refuse the next
@@ -71,6 +72,7 @@ export class ReplicaServer<Command, Result> {
       stop: () => this.#stop(),
       backupPages: () => this.#running!.backupPages(),
       diskProblem: () => this.#running?.diskProblem,
+      reachesMajority: () => reachesMajority(this.#driver.node, (member) => this.#running?.responds(member) ?? false),
     });
     return this.#replica;
   }

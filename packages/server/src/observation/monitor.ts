@@ -65,6 +65,12 @@ export class Monitor {
     return `${this.#self} is stalled: its disk has not finished a write for ${Math.floor(waitMs / 1000)} s`;
   }
 
+  /** Whether the member is this server, or a peer whose link reports no problem. */
+  responds(member: NodeId): boolean {
+    if (member === this.#self) return true;
+    return this.#links.states.some(({ peer, problem }) => peer === member && problem === undefined);
+  }
+
   /**
    * Collects the server's status. Never rejects, and reports a stall if the application has not answered within two
    * seconds of this call.
@@ -131,10 +137,7 @@ export class Monitor {
 
   async #ask(): Promise<Progress> {
     const application = this.#application;
-    const responding = new Set(
-      this.#links.states.flatMap(({ peer, problem }) => (problem === undefined ? [peer] : [])),
-    );
-    const responds = (member: NodeId): boolean => member === this.#self || responding.has(member);
+    const responds = (member: NodeId): boolean => this.responds(member);
     try {
       if (application.door.refusal) throw application.door.refusal;
       const [isReady, progress = {}] = await Promise.all([application.ready(), application.progress?.(responds)]);

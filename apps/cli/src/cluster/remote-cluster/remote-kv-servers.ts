@@ -43,6 +43,12 @@ export class RemoteKvServers {
     this.endpoints = endpoints;
   }
 
+  /** The name of the member that has given the latest answer. Undefined if it has not joined its cluster yet. */
+  get responder(): string | undefined {
+    const { members, header } = this.#latest!;
+    return members.find(({ ID }) => ID === header!.memberId)?.name;
+  }
+
   /** Asks the endpoints and the members that are known so far. */
   async inspect(timeoutMs: number): Promise<ServersOverview> {
     const { clusterId } = this.#latest!.header!;
