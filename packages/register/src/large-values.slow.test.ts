@@ -22,7 +22,7 @@ function start(mbit: number) {
     return (100 + large.length * value.length) / (125 * mbit);
   };
   /** Messages for which this returns true are lost, although the link stays up. */
-  const faults = { loses: (_from: string, _to: string, _message: RegisterMessage): boolean => false };
+  const faults: { loses: (from: string, to: string, message: RegisterMessage) => boolean } = { loses: () => false };
   const simulation = new Simulation<RegisterProtocol>({
     seed: 1,
     nodes,
@@ -60,6 +60,7 @@ function start(mbit: number) {
   };
   const writeWithoutS3 = (written: readonly string[]): void => {
     simulation.crash('S3');
+    simulation.run({ for: 1_000 });
     ask('S1', ...written.map(write));
     simulation.run({ for: 1_000 });
     expect(copies.write).toBe(2 * written.length);
