@@ -41,8 +41,8 @@ export const mutants = [
     name: 'a message to oneself that arrives before it is durable',
     rule: 'messages to oneself go the same way',
     file: 'src/loop.ts',
-    find: '    this.#group.push({ input, output });',
-    replace: `    this.#group.push({ input, output });
+    find: '    this.#group.push(stepped);',
+    replace: `    this.#group.push(stepped);
     for (const { to, message } of output.send.filter(({ to }) => to === this.#self)) {
       this.#take({ kind: 'deliver', from: to, message });
     }`,
@@ -52,8 +52,8 @@ export const mutants = [
     name: 'what is gathered told by each input',
     rule: 'gathered over the inputs of a turn, and told at once',
     file: 'src/loop.ts',
-    find: '    this.#group.push({ input, output });',
-    replace: `    this.#group.push({ input, output });
+    find: '    this.#group.push(stepped);',
+    replace: `    this.#group.push(stepped);
     if (input.kind !== 'turn' && this.#machine.hasGathered) this.#step({ kind: 'turn' }, now);`,
     killedBy: { file: loop, test: 'is told once, after the last input' },
   },

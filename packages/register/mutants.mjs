@@ -930,7 +930,7 @@ const directed = [
     file: 'src/layout/vote.ts',
     find: 'own.mayHaveForgotten || theirs.mayHaveForgotten',
     replace: "own.mayHaveForgotten || theirs.promised === ''",
-    killedBy: { file: layouts, test: 'the second inherits the doubt' },
+    killedBy: { file: layouts, test: 'every change is refused once' },
   },
   {
     name: 'a unanimous vote of disks that may all have forgotten',
@@ -957,6 +957,22 @@ const directed = [
     killedBy: { file: 'src/two-lost-disks.slow.test.ts', test: 'do not recover from each other' },
   },
   {
+    name: 'a ballot that is used twice',
+    rule: 'only one layout is chosen for each number',
+    file: 'src/layout/change-layout.ts',
+    find: 'round = Math.max(round, ',
+    replace: 'round = Math.max(0, ',
+    killedBy: { file: layouts, test: 'never uses a ballot twice' },
+  },
+  {
+    name: 'a lost disk that keeps its first meetings under a layout',
+    rule: 'two empty disks do not recover from each other',
+    file: 'src/membership/membership.ts',
+    find: "const hasYetToCopy = isNew && this.standing.state !== 'member';",
+    replace: 'const hasYetToCopy = false;',
+    killedBy: { file: diskSearch, test: 'which meet before they learn the layout' },
+  },
+  {
     name: 'a confirmation from an empty stand-in',
     rule: 'a confirmation counts only from the disk that is on record for its sender',
     file: 'src/membership/disk-registration.ts',
@@ -976,8 +992,8 @@ const directed = [
     name: 'a first meeting that outweighs the layout',
     rule: 'a disk without a history takes the disks that a layout names',
     file: 'src/membership/membership.ts',
-    find: '    if (!this.#configuration.isInHistory) this.registration.forgetPeers(effects);\n',
-    replace: '',
+    find: '    if (!this.#configuration.isInHistory || hasYetToCopy) this.registration.forgetPeers(effects);\n',
+    replace: '    if (hasYetToCopy) this.registration.forgetPeers(effects);\n',
     killedBy: { file: layouts, test: 'a new node forgets the stand-in' },
   },
   {

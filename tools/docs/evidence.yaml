@@ -501,6 +501,8 @@
   tests:
     - file: packages/register/src/two-lost-disks.slow.test.ts
       name: 'a chain gets two cluster ids if it loses a disk'
+    - file: packages/register/src/two-lost-disks.slow.test.ts
+      name: 'a chain loses a key if its replicas lose their disks'
 - guarantee: 'A forgotten vote.'
   tests:
     - file: packages/register/src/layout/layouts.slow.test.ts

@@ -3,6 +3,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { DiskSearch, type Bound } from '@synod/simulator/internal/testing/disk-search';
 import { fileOf } from '../test/disk-search/files.js';
+import type { Starts } from '../test/disk-search/register-servers.js';
 import { bootstrapSubject, registerSubject } from '../test/disk-search/register-subject.js';
 
 const foundersOf = (firstFile: string) => fileOf(firstFile).nodes.map(({ id }) => id);
@@ -14,7 +15,7 @@ test('no sequence of starts of two nodes with further empty disks loses a write,
   expect(report.refused).toBeGreaterThan(0);
 });
 
-const searchesOfShapes: [string, Omit<Bound, 'founders'> & { readonly firstFile: string }][] = [
+const searchesOfShapes: [string, Omit<Bound, 'founders'> & Starts & { readonly firstFile: string }][] = [
   [
     'a replacement whose node loses its keys and gets them again',
     {
@@ -58,6 +59,18 @@ const searchesOfShapes: [string, Omit<Bound, 'founders'> & { readonly firstFile:
     { firstFile: 'CD/ABC', disks: { C: ['reused'], D: ['empty'] }, losesFirstDisk: ['C', 'D'], ceilings: twoLost },
   ],
   [
+    'two lost disks in a set of two, which meet before they learn the layout',
+    {
+      firstFile: 'CD/ABC',
+      disks: { C: ['reused'], D: ['empty'] },
+      changes: ['CD/ABC/ABC'],
+      after: ['A0 B0 C0 D0 apply CD/ABC/ABC', 'C1 D1'],
+      losesFirstDisk: ['C', 'D'],
+      fetches: false,
+      ceilings: twoLost,
+    },
+  ],
+  [
     'two lost disks in a set of two, after a recovery in the other set',
     {
       firstFile: 'CD/ABC',
@@ -69,8 +82,8 @@ const searchesOfShapes: [string, Omit<Bound, 'founders'> & { readonly firstFile:
 ];
 
 describe('no sequence of starts on several replica sets loses a write, stops serving or gives two layouts one number', () => {
-  test.each(searchesOfShapes)('with %s', (_, { firstFile, ...bound }) => {
-    const report = new DiskSearch(registerSubject({ firstFile }), {
+  test.each(searchesOfShapes)('with %s', (_, { firstFile, fetches, ...bound }) => {
+    const report = new DiskSearch(registerSubject({ firstFile, fetches }), {
       founders: foundersOf(firstFile),
       ...bound,
     }).exhaust();

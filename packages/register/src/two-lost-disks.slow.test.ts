@@ -47,4 +47,14 @@ describe('the limits that docs/reference/guarantees.md names', () => {
     group.run('CDE');
     expect(historyRecord.differ(group.idOf('A'), group.idOf('E'))).toBe(true);
   });
+
+  test('a chain loses a key if its replicas lose their disks before their neighbour has started', () => {
+    const group = new StagedGroup('AB/BC/CD', 1);
+    group.run('ACD');
+    expect(group.write()).toBe('CD');
+    group.run('AB', 0);
+    for (const node of 'CD') group.simulation.loseDisk(node);
+    for (const running of ['AB', 'ABC']) group.run(running);
+    expect(() => group.checkServes()).toThrow('has lost a write');
+  });
 });

@@ -94,6 +94,7 @@ function* choose(learn: Layout, target: Target, nonce: string): Polls<Layout> {
   const voters = (reports: readonly LayoutReport[]): LayoutReport[] =>
     undisputed(reports).filter((report) => report.isReady && isCurrent(report) && lists(learn, report.node));
   const moved = readdressed(learn, target);
+  let round = 0;
   for (let problem: string | undefined; ; problem ??= `no majority of ${idsOf(learn)} has agreed to the change`) {
     const reports = yield { nodes: nodesIn(learn, target), request: { learn }, problem };
     const later = laterThan(learn, reports);
@@ -121,7 +122,8 @@ function* choose(learn: Layout, target: Target, nonce: string): Polls<Layout> {
     problem = reports.some(({ accepted }) => accepted) ? undefined : obstacle;
     if (problem) continue;
 
-    const round = Math.max(0, ...reports.map(({ promised }) => parseInt(promised) || 0)) + 1;
+    // The nodes that know this run's last ballot may be silent now. A ballot that was used twice could propose two layouts.
+    round = Math.max(round, ...reports.map(({ promised }) => parseInt(promised) || 0)) + 1;
     const ballot = `${String(round).padStart(9, '0')}-${nonce}`;
     const replies = yield { nodes: learn.nodes, request: { learn, ballot } };
     const promises = voters(replies).filter(({ promised }) => promised === ballot);

@@ -179,6 +179,16 @@ describe('the choice of a layout', () => {
     expect(nodes.drive(command, 'AB', isSeal, promises)).toMatch(/no majority of A, B, C, D, E/);
   });
 
+  test('never uses a ballot twice, although the nodes that have promised it fall silent', () => {
+    const nodes = new LayoutNodes(placement('ABC', 'ABC'));
+    const first = nodes.command(placement('BAC', 'ABC'), 'first try');
+    nodes.poll(nodes.drive(first, 'AB', isAccept) as Poll, 'A');
+    const command = nodes.command(placement('CAB', 'ABC'), 'next');
+    const accept = nodes.drive(command, 'BC', isAccept) as Poll;
+    const prepare = nodes.drive(command, 'A', ({ request }) => request.ballot !== undefined, nodes.poll(accept, 'C'));
+    expect([accept.request.ballot, (prepare as Poll).request.ballot]).toEqual(['000000002-next', '000000003-next']);
+  });
+
   test('counts a refilled disk if no vote had begun', () => {
     const nodes = new LayoutNodes(placement('ABC', 'ABC'));
     nodes.startEmpty('A');

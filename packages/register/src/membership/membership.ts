@@ -111,7 +111,9 @@ export class Membership {
     effects: Effects<RegisterProtocol>,
   ): void {
     // A disk that has no cluster id yet may have recorded other empty disks as its peers, so its records are dropped.
-    if (!this.#configuration.isInHistory) this.registration.forgetPeers(effects);
+    // So may one that has yet to copy, because it can get the id together with this layout, or before it.
+    const hasYetToCopy = isNew && this.standing.state !== 'member';
+    if (!this.#configuration.isInHistory || hasYetToCopy) this.registration.forgetPeers(effects);
     // If a new layout lists this node without naming this disk, the node may have been removed and added again while
     // the disk was away. Its peers have then forgotten the disk, so their old confirmations must not count.
     const isPassedOver = layout.nodes.some(({ id }) => id === this.#self) && !this.standing.isNamed;
@@ -263,9 +265,8 @@ export class Membership {
   ): boolean {
     const concernsThisNode = replacements.some(({ node }) => node === this.#self);
     // During its bootstrap, a node normally accepts replacements only from a peer that has confirmed its disk. But say
-    // that S2 is the only peer of S1, and is replaced before its first start. While the new S2 is copying, it confirms
-    // only disks that it has on record, and it may need a page from S1 to record the disk of S1. So S1 must accept that
-    // replacement without a confirmation.
+    // that S2 is the only peer of S1, and is replaced before its first start. The new S2 confirms no initial member
+    // until it has copied from S1. So S1 must accept that replacement without a confirmation.
     const isFromCopyingSuccessor = replacements.some(({ disk, done, isClaim }) => disk === sender && !done && !isClaim);
     const mustFollow = concernsThisNode || (isFromCopyingSuccessor && this.standing.idSource?.isSenderOfGroup);
     if (this.standing.isStranger(from, sender) && !mustFollow) return false;
