@@ -5,6 +5,7 @@ const commitQueue = 'src/commit-queue.test.ts';
 const damage = 'src/damage.slow.test.ts';
 const failingDisk = 'src/failing-disk.slow.test.ts';
 const fileDamage = 'src/file-damage.slow.test.ts';
+const diskThreads = 'src/threads/disk-threads.slow.test.ts';
 const formats = 'src/files/formats.test.ts';
 
 export const mutants = [
@@ -151,5 +152,29 @@ export const mutants = [
     find: 'misplaced.delete(key);',
     replace: 'misplaced.has(key);',
     killedBy: { file: 'src/mending.slow.test.ts', test: 'a write that follows the hidden one is not undone' },
+  },
+  {
+    name: 'a write that succeeds although its thread has died',
+    rule: 'acknowledged is durable',
+    file: 'src/threads/disk-thread.ts',
+    find: "{ kind: 'failed', message, code: undefined,",
+    replace: "{ kind: 'done', value: message,",
+    killedBy: { file: diskThreads, test: 'a thread that dies during a write stops the store' },
+  },
+  {
+    name: 'a write that succeeds although its thread has declined it',
+    rule: 'acknowledged is durable',
+    file: 'src/threads/disk-threads.ts',
+    find: "if (reply.kind === 'declined') return this.runInPool();",
+    replace: "if (reply.kind === 'declined') return this.#resolve(undefined as T);",
+    killedBy: { file: diskThreads, test: 'a thread that cannot open the file leaves the write to the pool' },
+  },
+  {
+    name: 'a thread that does not sync',
+    rule: 'acknowledged is durable',
+    file: 'src/threads/thread-source.ts',
+    find: 'fs.fdatasyncSync(descriptor);',
+    replace: '',
+    killedBy: { file: diskThreads, test: 'a sync that fails on a thread rejects the write' },
   },
 ];

@@ -19,7 +19,15 @@ export function main(argv: readonly string[]): Promise<number> {
     let fail!: (error: Error) => void;
     const failed = new Promise<Error>((resolve) => (fail = resolve));
     const warn = (kind: string, message: string): void => kv.replica.log('warn', kind, message);
-    return { ended: Promise.race([kv.replica.ended, failed]), stop: () => kv.close(), fail, warn };
+    return {
+      ended: Promise.race([kv.replica.ended, failed]),
+      stop: () => kv.close(),
+      fail,
+      warn,
+      get diskProblem() {
+        return kv.replica.diskProblem;
+      },
+    };
   });
 }
 

@@ -1,4 +1,5 @@
 import { SynodError, type NodeId, type NodeLoop } from '@synod/kernel';
+import { realTime } from '@synod/kernel/internal/real-time';
 import type { LevelStorage } from '@synod/storage';
 import type { BackupPage, GrpcHost } from '@synod/rpc/server';
 import type { Application } from './application.js';
@@ -11,6 +12,11 @@ import type { ServedProtocol } from './served-protocol.js';
 const drainMs = 3_000;
 /** How long a stop then waits for their responses to be sent. */
 const closeMs = 1_000;
+/**
+ * How long the store may take to close before `diskProblem` says so, and before the log does. The log comes later,
+ * because a line on a hung disk may block the event loop.
+ */
+const slowStoreCloseMs = { problem: 2_000, logged: 5_000 };
 
 export type Host = Pick<GrpcHost, 'address' | 'setServing' | 'close'>;
 
@@ -57,6 +63,8 @@ export class RunningServer {
   #resolveEnded!: (error: Error | undefined) => void;
   #end: Promise<void> | undefined;
   #failed = false;
+  /** When a graceful stop began to close the store. Undefined before that, and once the store is closed. */
+  #storeClosingSince: number | undefined;
 
   constructor(parts: ServerParts) {
     this.id = parts.server;
@@ -72,7 +80,11 @@ export class RunningServer {
 
   /** @internal A message if the server's disk has stopped finishing writes, and otherwise undefined. */
   get diskProblem(): string | undefined {
-    return this.#parts.monitor?.diskProblem;
+    if (this.#storeClosingSince === undefined) return this.#parts.monitor?.diskProblem;
+    const waitMs = realTime.now() - this.#storeClosingSince;
+    if (waitMs < slowStoreCloseMs.problem) return undefined;
+    const finding = `its disk has not finished closing the store for ${Math.floor(waitMs / 1000)} s`;
+    return `${this.id} is stalled: ${finding}, or Node's thread pool is full`;
   }
 
   /** @internal Whether the member is this server, or a peer whose link reports no problem. */
@@ -119,7 +131,7 @@ export class RunningServer {
   }
 
   async #stop(): Promise<void> {
-    const { host, page, application, loop, storage, events, metrics, silence } = this.#parts;
+    const { host, page, application, loop, events, metrics, silence } = this.#parts;
     try {
       events.add('info', 'server-stopping', 'refusing new calls, finishing those in flight');
       this.#parts.discovery?.close();
@@ -132,8 +144,7 @@ export class RunningServer {
       await loop.stop();
       application.door.abandon();
       await application.close?.();
-      if (!this.#failed) await storage.checkpoint();
-      await storage.close();
+      await this.#closeStore();
       metrics.close();
       silence.close();
       this.#parts.audit?.flush();
@@ -143,6 +154,19 @@ export class RunningServer {
     } catch (error) {
       this.fail(error as Error);
       await this.#abandon(error as Error); // closes the rest, above all the store, which holds a lock
+    }
+  }
+
+  async #closeStore(): Promise<void> {
+    const { storage } = this.#parts;
+    this.#storeClosingSince = realTime.now();
+    const timer = realTime.setTimeout(() => this.warn('disk-slow', this.diskProblem!), slowStoreCloseMs.logged);
+    try {
+      if (!this.#failed) await storage.checkpoint();
+      await storage.close();
+    } finally {
+      realTime.clearTimeout(timer);
+      this.#storeClosingSince = undefined;
     }
   }
 

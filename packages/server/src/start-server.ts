@@ -4,7 +4,7 @@ import { historyRecord, NodeLoop, SynodError, systemClock, type Storage } from '
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { LevelStorage } from '@synod/storage';
 import { adminService, GrpcHost, nodeService } from '@synod/rpc/server';
-import { StoreWatch, type Displacement } from '@synod/storage/internal/store-watch';
+import { checkPlaceFor, StoreWatch, type CheckPlace, type Displacement } from '@synod/storage/internal/store-watch';
 import type { Build } from './application.js';
 import { assemble, type Assembly, type Ends } from './assembly.js';
 import { claimStore } from './claim-store.js';
@@ -105,8 +105,8 @@ async function open<P extends ServedProtocol>(
   const wasOutvoted = historyRecord.decode(storage.get(historyRecord.key)).stop !== '';
   await application.beforeRecovery?.({ storage, tls: assembly.security.tls });
   const report = events.add.bind(events);
-  const slowdowns = opened.keep(new Slowdowns(report));
-  assembly.monitor.writeWaitMs = () => slowdowns.writeWaitMs;
+  const slowdowns = opened.keep(new Slowdowns(report, storage.waits));
+  assembly.monitor.writeWait = () => slowdowns.writeWait;
   const loop = await recover(options, assembly, slowdowns.watched(storage), (error) => server.fail(error));
   const { join, instances } = application.dynamic ?? {};
   const parts = { ...assembly, cluster: cluster.id, tls: assembly.security.tls };
@@ -137,7 +137,7 @@ async function open<P extends ServedProtocol>(
   });
   void server.ended.then(() => assembly.security.tls?.close());
   events.writeTo(log, options.logger);
-  if (isAlone(options)) await failWhenDisplaced(server, dataDirectory, diskIo === 'auto');
+  if (isAlone(options)) await failWhenDisplaced(server, dataDirectory, checkPlaceFor(diskIo));
   // A peer may know that this disk has lost writes, so wait until each has been tried, for at most `judgedWithinMs`,
   // before this server votes or serves.
   await Promise.race([links.tried(), server.ended, realTime.sleep(judgedWithinMs, { ref: false })]);
@@ -165,7 +165,7 @@ async function readinessToLog<P extends ServedProtocol>({ application, monitor }
  * server has no peer port and no peers, so nothing else would keep it from serving beside a second one on a new store
  * at the same path.
  */
-async function failWhenDisplaced(server: RunningServer, dataDirectory: string, mayBlock: boolean): Promise<void> {
+async function failWhenDisplaced(server: RunningServer, dataDirectory: string, checksOn: CheckPlace): Promise<void> {
   const directory = storeIn(dataDirectory);
   const fail = (problem: string): void =>
     server.fail(new DataDirectoryError('storage_failed', `the store in ${directory} ${problem}`));
@@ -174,7 +174,7 @@ async function failWhenDisplaced(server: RunningServer, dataDirectory: string, m
     if (displacement) fail(`was ${displacement} while it was in use. ${advice}`);
   };
   try {
-    const watch = await StoreWatch.start({ directory, holdsLock: true, mayBlock, onChange });
+    const watch = await StoreWatch.start({ directory, holdsLock: true, checksOn, onChange });
     watch.setPolling(true);
     server.ended.then(() => watch.close()).catch(() => {});
   } catch (error) {

@@ -3,6 +3,7 @@ import { setImmediate as endOfTurn } from 'node:timers/promises';
 import { CommitQueue } from './commit-queue.js';
 import { openDatabase, type Database } from './database.js';
 import { JOURNAL_START } from './journal/entry.js';
+import { WriteWaits } from './disk-time.js';
 import { SyncedFile } from './journal/synced-file.js';
 import { LevelStorage } from './level-storage.js';
 import { content, IDENTITY, put, read, TemporaryStore } from '../test/temporary-store.js';
@@ -83,7 +84,7 @@ test('never more than one write of the journal is in flight, none while it turns
       return { number: entries, checksum: 0 };
     },
   };
-  const queue = new CommitQueue(journal, 'nowhere');
+  const queue = new CommitQueue({ ...journal, waits: new WriteWaits() }, 'nowhere');
   const order: number[] = [];
   const turnedAt: number[] = [];
   const finished: Promise<unknown>[] = [];

@@ -1,4 +1,5 @@
 import { SynodError, type StorageWrite } from '@synod/kernel';
+import { waitForPool } from './disk-time.js';
 import type { JournalPosition } from './journal/entry.js';
 import type { Journal } from './journal/journal.js';
 
@@ -29,14 +30,14 @@ type Job =
  * writes that are gone at its next open.
  */
 export class CommitQueue {
-  readonly #journal: Pick<Journal, 'append' | 'turn' | 'last'>;
+  readonly #journal: Pick<Journal, 'append' | 'turn' | 'last' | 'waits'>;
   /** The store's directory, for error messages. */
   readonly #place: string;
   readonly #jobs: Job[] = [];
   #failure: SynodError | undefined;
   #running = false;
 
-  constructor(journal: Pick<Journal, 'append' | 'turn' | 'last'>, place: string) {
+  constructor(journal: Pick<Journal, 'append' | 'turn' | 'last' | 'waits'>, place: string) {
     this.#journal = journal;
     this.#place = place;
   }
@@ -59,7 +60,10 @@ export class CommitQueue {
     });
   }
 
-  /** Holds back all jobs that are queued after this call, until the promise `until` has settled. */
+  /**
+   * Holds back all jobs that are queued after this call, until the promise `until` has settled. A pause waits for a
+   * checkpoint, so it counts as a wait for Node's thread pool, in which LevelDB writes.
+   */
   pause(until: Promise<unknown>): void {
     this.#add({ kind: 'pause', until: until.catch(() => {}) });
   }
@@ -86,7 +90,7 @@ export class CommitQueue {
   async #workOff(): Promise<void> {
     for (let job = this.#jobs.shift(); job; job = this.#jobs.shift()) {
       if (job.kind === 'pause') {
-        await job.until;
+        await this.#journal.waits.count(waitForPool(job.until));
         continue;
       }
       if (job.kind === 'turn') {

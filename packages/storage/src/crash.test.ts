@@ -14,10 +14,17 @@ afterEach(() => store.remove());
 const here = (file: string) => fileURLToPath(new URL(`./${file}`, import.meta.url));
 
 /** Runs the writer until it has acknowledged `count` batches, kills it, and returns all numbers it acknowledged. */
-async function killedAfter(count: number, directory: string): Promise<number[]> {
+async function killedAfter(count: number, directory: string, diskIo: string): Promise<number[]> {
   const writer = spawn(
     process.execPath,
-    ['--conditions=@synod/source', '--import', here('../test/typescript.mjs'), here('../test/writer.ts'), directory],
+    [
+      '--conditions=@synod/source',
+      '--import',
+      here('../test/typescript.mjs'),
+      here('../test/writer.ts'),
+      directory,
+      diskIo,
+    ],
     { stdio: ['ignore', 'pipe', 'inherit'] },
   );
   const acknowledged: number[] = [];
@@ -31,16 +38,19 @@ async function killedAfter(count: number, directory: string): Promise<number[]> 
   return acknowledged;
 }
 
-test('after kill -9 all that was acknowledged is there, and what is there is a prefix of the calls', async () => {
-  const acknowledged = await killedAfter(500, await store.directory());
-  expect(acknowledged).toEqual([...acknowledged.keys()]);
+test.each(['auto', 'async-writes'])(
+  'after kill -9 all that was acknowledged is there, and what is there is a prefix of the calls (%s)',
+  async (diskIo) => {
+    const acknowledged = await killedAfter(500, await store.directory(), diskIo);
+    expect(acknowledged).toEqual([...acknowledged.keys()]);
 
-  const found = Object.keys(await content(await store.open()));
-  const survived = found.length / 2;
-  expect(survived).toBeGreaterThanOrEqual(acknowledged.length);
-  const stamps = Array.from({ length: survived }, (_, i) => String(i).padStart(6, '0'));
-  expect(found).toEqual([...stamps.map((stamp) => `a${stamp}`), ...stamps.map((stamp) => `b${stamp}`)]);
-});
+    const found = Object.keys(await content(await store.open()));
+    const survived = found.length / 2;
+    expect(survived).toBeGreaterThanOrEqual(acknowledged.length);
+    const stamps = Array.from({ length: survived }, (_, i) => String(i).padStart(6, '0'));
+    expect(found).toEqual([...stamps.map((stamp) => `a${stamp}`), ...stamps.map((stamp) => `b${stamp}`)]);
+  },
+);
 
 test('large and small entries that have shared the buffers of the journal all survive a crash', async () => {
   const storage = await store.open();

@@ -1,4 +1,3 @@
-import { createHook } from 'node:async_hooks';
 import { fstatSync, statSync } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -29,15 +28,6 @@ test('a new store syncs every directory that gained an entry', async () => {
   await store.open({ directory });
   const changed = [directory, dirname(directory), top, dirname(top)];
   expect(synced.slice(0, 4)).toEqual(changed.map((path) => statSync(path).ino));
-});
-
-test.each(['async-writes', 'async'] as const)('with %s both write and sync go to the thread pool', async (diskIo) => {
-  const storage = await store.open({ diskIo });
-  let requests = 0;
-  const hook = createHook({ init: (_id, type) => void (requests += Number(type === 'FSREQCALLBACK')) }).enable();
-  await put(storage, { a: '1' });
-  hook.disable();
-  expect(requests).toBe(2);
 });
 
 test('with async no value is read from LevelDB, before or after a checkpoint', async () => {

@@ -5,6 +5,7 @@ import { apply, changesIn, overlay, type Changes } from './changes.js';
 import { prepareCheckpoint, writeCheckpoint } from './checkpoint.js';
 import { CommitQueue } from './commit-queue.js';
 import { closingOnError, openDatabase, type Database } from './database.js';
+import type { WriteWaits } from './disk-time.js';
 import { openError } from './errors.js';
 import { peek } from './files/peek.js';
 import { requireNames, sealIdentity, unsealIdentity, type StoreIdentity } from './identity.js';
@@ -57,7 +58,7 @@ export const diskIoModes = ['auto', 'async-writes', 'async'] as const;
 /**
  * Which disk IO an open store may do on the event loop.
  *
- * - `auto`: reads and writes, and also syncs while they are quick, or short compared with a turn of the event loop. The
+ * - `auto`: reads, and also writes and syncs while they are quick, or short compared with a turn of the event loop. The
  *   lowest latency.
  * - `async-writes`: only reads of values that are not cached.
  * - `async`: none. `get` is synchronous, so the store keeps a copy of all its values in memory.
@@ -215,6 +216,11 @@ export class LevelStorage implements Storage {
   /** The number of the last durable journal entry; 0 if there never was one. One entry holds one group of writes. */
   get lastNumber(): number {
     return this.#journal.last.number;
+  }
+
+  /** @internal How long the store's writes have waited for the disk, or for Node's thread pool. */
+  get waits(): Pick<WriteWaits, 'totalMs' | 'poolMs'> {
+    return this.#journal.waits;
   }
 
   write(batch: readonly StorageWrite[], done: (error?: Error) => void): void {

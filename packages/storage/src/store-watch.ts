@@ -1,10 +1,13 @@
-import { statSync, type BigIntStats } from 'node:fs';
+import type { BigIntStats } from 'node:fs';
 import { open, stat, type FileHandle } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { pollInBackground } from '@synod/kernel/internal/system-clock';
 import { journalNames } from './journal/journal.js';
+import type { DiskIo } from './level-storage.js';
 import { LOCK_FILE } from './lock.js';
+import { diskThreads } from './threads/disk-threads.js';
+import { findInPool, findNow, type Found } from './threads/file-calls.js';
 
 /**
  * The interval between checks that the store's files are still in place. `isStale` assumes that a new process needs
@@ -15,6 +18,20 @@ const lookEveryMs = 100;
 /** How a store has left its path. A renamed store counts as removed, until another store takes its place. */
 export type Displacement = 'removed' | 'replaced';
 
+/**
+ * Where the checks of a watch run.
+ *
+ * - `event-loop`: the cheapest place, because no thread has to wake. A disk that hangs blocks the program.
+ * - `disk-thread`: neither blocks the program, nor waits for the program's work in Node's thread pool.
+ * - `pool`: for a process that runs no foreign code, and so need not start a thread.
+ */
+export type CheckPlace = 'event-loop' | 'disk-thread' | 'pool';
+
+/** Where the checks run in a program that has opened a store. Only `auto` may block its event loop. */
+export function checkPlaceFor(diskIo: DiskIo = 'auto'): CheckPlace {
+  return diskIo === 'auto' ? 'event-loop' : 'disk-thread';
+}
+
 export interface StoreWatchOptions {
   readonly directory: string;
   /** Another path to the directory, through a link. It may lead nowhere, but must not lead to another store. */
@@ -24,11 +41,7 @@ export interface StoreWatchOptions {
    * could open the store.
    */
   readonly holdsLock?: boolean;
-  /**
-   * Whether polls may use blocking calls. That is cheaper, because an asynchronous poll wakes the process and a thread
-   * several times.
-   */
-  readonly mayBlock?: boolean;
+  readonly checksOn: CheckPlace;
   /** Called when the store is found removed or replaced, and with undefined when it is back in its place. */
   readonly onChange: (displacement: Displacement | undefined) => void;
 }
@@ -39,9 +52,6 @@ interface Place extends Pick<BigIntStats, 'dev' | 'ino'> {
   readonly isAlias: boolean;
 }
 
-/** The file at a path, if there is one. */
-type Found = BigIntStats | undefined;
-
 /**
  * Detects that a store's directory was removed or replaced while in use. The lock does not cover that case, because a
  * second process would lock a new file at the same path. The journal checks its file only when it writes, so an idle
@@ -50,7 +60,7 @@ type Found = BigIntStats | undefined;
 export class StoreWatch {
   readonly #directory: string;
   readonly #alias: string | undefined;
-  readonly #mayBlock: boolean;
+  readonly #checksOn: CheckPlace;
   readonly #onChange: StoreWatchOptions['onChange'];
   readonly #places: Place[] = [];
   /**
@@ -64,11 +74,12 @@ export class StoreWatch {
   #stopPolls: (() => void) | undefined;
   #isClosed = false;
 
-  private constructor({ directory, alias, mayBlock = false, onChange }: StoreWatchOptions) {
+  private constructor({ directory, alias, checksOn, onChange }: StoreWatchOptions) {
     this.#directory = resolve(directory);
     this.#alias = alias && resolve(alias);
-    this.#mayBlock = mayBlock;
+    this.#checksOn = checksOn;
     this.#onChange = onChange;
+    diskThreads.join(this);
   }
 
   /**
@@ -100,7 +111,7 @@ export class StoreWatch {
   /** Begins or ends the regular checks. */
   setPolling(isPolling: boolean): void {
     if (isPolling && !this.#isClosed) {
-      this.#stopPolls ??= pollInBackground(lookEveryMs, () => this.#poll());
+      this.#stopPolls ??= pollInBackground(lookEveryMs, () => void this.check());
     } else {
       this.#stopPolls?.();
       this.#stopPolls = undefined;
@@ -116,6 +127,7 @@ export class StoreWatch {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.setPolling(false);
+    diskThreads.leave(this);
     await Promise.all(this.#handles.splice(0).map((handle) => handle.close()));
   }
 
@@ -133,24 +145,17 @@ export class StoreWatch {
     this.#expect(LOCK_FILE, await stat(join(this.#directory, LOCK_FILE), { bigint: true }));
   }
 
-  #poll(): void {
-    if (!this.#mayBlock) return void this.check();
-    const beganAt = realTime.now();
-    let found: Found[];
-    try {
-      found = this.#places.map(({ path }) => findNow(path));
-    } catch {
-      // An IO error does not show that the files are gone, so the last result stands.
-      return;
-    }
-    this.#updateDisplacement(found, beganAt);
-  }
-
   async #update(): Promise<void> {
     const beganAt = realTime.now();
-    const found = await Promise.all(this.#places.map(({ path }) => find(path))).catch(() => undefined);
+    const found = await this.#find().catch(() => undefined);
     // An IO error does not show that the files are gone, so the last result stands.
     if (found) this.#updateDisplacement(found, beganAt);
+  }
+
+  async #find(): Promise<Found[]> {
+    const paths = this.#places.map(({ path }) => path);
+    if (this.#checksOn === 'event-loop') return paths.map(findNow);
+    return this.#checksOn === 'pool' ? findInPool(paths) : diskThreads.find(paths).result;
   }
 
   /**
@@ -174,22 +179,4 @@ export class StoreWatch {
     this.#places.push({ path: join(this.#directory, name), dev, ino, isAlias: false });
     if (this.#alias !== undefined) this.#places.push({ path: join(this.#alias, name), dev, ino, isAlias: true });
   }
-}
-
-async function find(path: string): Promise<Found> {
-  return stat(path, { bigint: true }).catch(unlessAbsent);
-}
-
-function findNow(path: string): Found {
-  try {
-    return statSync(path, { bigint: true });
-  } catch (error) {
-    return unlessAbsent(error);
-  }
-}
-
-function unlessAbsent(error: unknown): undefined {
-  const { code } = error as NodeJS.ErrnoException;
-  if (code !== 'ENOENT' && code !== 'ENOTDIR') throw error;
-  return undefined;
 }

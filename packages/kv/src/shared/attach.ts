@@ -47,7 +47,7 @@ export async function attachShared({ dataDirectory, timeoutMs }: AttachOptions):
         'It may be frozen, busy, or blocked by its disk; the last `store-shared` line of server.log names it';
       throw new SynodError(cause.code, `${finding}. ${advice}`, { cause });
     });
-    if (peers.length === 0) await ownStore.bind();
+    if (peers.length === 0) await ownStore.bind('pool');
     const backend = new SocketBackend({ socket: directory.socket, ownStore, leave });
     const kv = new KvClient(backend, timeoutMs, realClock, undefined, reporter);
     return { kv, backend, address, peers };

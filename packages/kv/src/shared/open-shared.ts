@@ -1,7 +1,7 @@
 import { SynodError } from '@synod/kernel';
 import { jsonOf } from '@synod/kernel/internal/arguments';
 import { runFakeTicks } from '@synod/kernel/internal/real-time';
-import { SharedDirectory } from '@synod/server/internal/shared-directory';
+import { checkPlaceFor, SharedDirectory } from '@synod/server/internal/shared-directory';
 import { KvClient } from '../client/kv-client.js';
 import { withJobs } from '../jobs/client-jobs.js';
 import { sharedReporter } from '../protocol/reporter.js';
@@ -43,7 +43,7 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
   const openedAt = realClock.wall!();
   try {
     await ownership.open(timeoutMs);
-    if (isOnlyCopy) await ownStore.bind();
+    if (isOnlyCopy) await ownStore.bind(checkPlaceFor(options.diskIo));
   } catch (error) {
     await leave();
     throw error;

@@ -1,5 +1,5 @@
 import { nothingDone } from '@synod/kernel/internal/error-fields';
-import type { Displacement, SharedDirectory, StoreWatch } from '@synod/server/internal/shared-directory';
+import type { CheckPlace, Displacement, SharedDirectory, StoreWatch } from '@synod/server/internal/shared-directory';
 import type { Transport } from '../client/remote/transport.js';
 
 const problems: Record<Displacement, string> = {
@@ -28,8 +28,8 @@ export class OwnStore {
   }
 
   /** Takes the store that is in the directory now as this process's own. Until then, any store is accepted. */
-  async bind(): Promise<void> {
-    this.#watch = await this.#directory.watchStore(() => this.#changed());
+  async bind(checksOn: CheckPlace): Promise<void> {
+    this.#watch = await this.#directory.watchStore(checksOn, () => this.#changed());
     this.#choosePolling();
   }
 

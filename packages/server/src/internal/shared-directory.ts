@@ -23,12 +23,13 @@ import { SynodError } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { isLocked } from '@synod/storage';
 import { lockDirectory, LocksUnavailable, type Unlock } from '@synod/storage/internal/lock';
-import { StoreWatch, type Displacement } from '@synod/storage/internal/store-watch';
+import { checkPlaceFor, StoreWatch, type CheckPlace, type Displacement } from '@synod/storage/internal/store-watch';
 import { DataDirectoryError, logIn, storeIn } from '../data-directory.js';
 import { lastFailureIn } from '../observation/last-failure.js';
 import { ensureWritable } from '../writable.js';
 
-export type { Displacement, StoreWatch, Unlock };
+export { checkPlaceFor };
+export type { CheckPlace, Displacement, StoreWatch, Unlock };
 
 const folderName = 'shared';
 const socketName = 'socket';
@@ -149,12 +150,12 @@ export class SharedDirectory {
   }
 
   /** Watches the store that is in the data directory now. Rejects with `DataDirectoryError`. */
-  async watchStore(onChange: () => void): Promise<StoreWatch> {
+  async watchStore(checksOn: CheckPlace, onChange: () => void): Promise<StoreWatch> {
     const directory = storeIn(this.dataDirectory);
     const hasLinks = this.#givenPath !== this.dataDirectory;
     const alias = hasLinks ? storeIn(this.#givenPath) : undefined;
     try {
-      return await StoreWatch.start({ directory, alias, onChange });
+      return await StoreWatch.start({ directory, alias, checksOn, onChange });
     } catch (cause) {
       const message = `the store in ${directory} cannot be watched: ${(cause as Error).message}`;
       throw new DataDirectoryError('storage_failed', message, { cause });

@@ -7,6 +7,7 @@ import type { RequestGate } from '../handlers/request-gate.js';
 import type { Members } from '../members.js';
 import type { ServedProtocol } from '../served-protocol.js';
 import { clockProblems, type ClockProblems } from './clock-problems.js';
+import { mayBeThePool, noWait, type WriteWait } from './slowdowns.js';
 import { explainWait, type Wait } from './waiting.js';
 
 /**
@@ -37,7 +38,7 @@ export class Monitor {
    * Returns how long writes have been pending without one finishing. `startServer` sets this function once the store is
    * open.
    */
-  writeWaitMs = (): number => 0;
+  writeWait = (): WriteWait => noWait;
   readonly #self: NodeId;
   readonly #members: Members;
   readonly #application: Monitored;
@@ -60,9 +61,11 @@ export class Monitor {
    * never the protocol.
    */
   get diskProblem(): string | undefined {
-    const waitMs = this.writeWaitMs();
-    if (waitMs < answerMs) return undefined;
-    return `${this.#self} is stalled: its disk has not finished a write for ${Math.floor(waitMs / 1000)} s`;
+    const wait = this.writeWait();
+    if (wait.totalMs < answerMs) return undefined;
+    const seconds = Math.floor(wait.totalMs / 1000);
+    const problem = `${this.#self} is stalled: its disk has not finished a write for ${seconds} s`;
+    return mayBeThePool(wait) ? `${problem}, or Node's thread pool is full` : problem;
   }
 
   /** Whether the member is this server, or a peer whose link reports no problem. */

@@ -12,9 +12,23 @@ function setUp() {
     now: () => timers.now() + busy(),
     at: (time: number, task: () => void) => timers.at(time - busy(), task),
   };
-  const disk = { blocked: () => spent.syncing, waited: () => timers.now() + spent.syncing };
+  const disk = { blocked: () => spent.syncing };
+  const cause = { isPool: false, isMeasured: true };
+  const waits = {
+    get totalMs() {
+      return cause.isMeasured ? timers.now() + spent.syncing : 0;
+    },
+    get poolMs() {
+      return cause.isPool ? timers.now() : 0;
+    },
+  };
   const kinds: string[] = [];
-  const slowdowns = new Slowdowns((_level, kind) => kinds.push(kind), { clock, disk });
+  const messages: string[] = [];
+  const report = (_level: string, kind: string, message: string): void => {
+    kinds.push(kind);
+    messages.push(message);
+  };
+  const slowdowns = new Slowdowns(report, waits, { clock, disk });
   let finish = (): void => {};
   const write = (_batch: unknown, done: () => void): void => {
     finish = done;
@@ -27,7 +41,7 @@ function setUp() {
     finish();
     await timers.advance(100);
   };
-  return { timers, spent, kinds, slowdowns, writeWhile };
+  return { timers, spent, cause, kinds, messages, slowdowns, writeWhile };
 }
 
 test('a disk that is slow at every write is logged once, and so is its recovery, each time', async () => {
@@ -83,9 +97,25 @@ test('the wait for the disk grows only while no write ends, however long the que
   for (let i = 0; i < 10; i++) storage.write([], () => {});
   for (const done of queue) {
     await timers.advance(700);
-    expect(slowdowns.writeWaitMs).toBe(700);
+    expect(slowdowns.writeWait.totalMs).toBe(700);
     done();
   }
   await timers.advance(700);
-  expect(slowdowns.writeWaitMs).toBe(0);
+  expect(slowdowns.writeWait.totalMs).toBe(0);
+});
+
+test.each([true, false])('the log names the thread pool only if the write waits for it: %s', async (isPool) => {
+  const { timers, cause, messages, writeWhile } = setUp();
+  cause.isPool = isPool;
+  await writeWhile(() => timers.advance(600));
+  expect(messages.map((message) => /thread pool is full.*UV_THREADPOOL_SIZE/.test(message))).toEqual([isPool]);
+});
+
+test('a write that is held up where the store measures nothing counts as waiting too', async () => {
+  const { timers, cause, slowdowns, writeWhile } = setUp();
+  cause.isMeasured = false;
+  await writeWhile(async () => {
+    await timers.advance(3_000);
+    expect(slowdowns.writeWait.totalMs).toBe(2_500);
+  });
 });

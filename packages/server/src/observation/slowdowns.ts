@@ -1,7 +1,7 @@
 import type { Storage, Time } from '@synod/kernel';
 import { Episode, type EpisodeClock, type EpisodeOptions } from '@synod/kernel/internal/episode';
 import { backgroundClock, nextBeat } from '@synod/kernel/internal/system-clock';
-import { diskTime } from '@synod/storage/internal/disk-time';
+import { diskTime, type WriteWaits } from '@synod/storage/internal/disk-time';
 
 const tickMs = 100;
 /**
@@ -15,10 +15,25 @@ const leastStallMs = { disk: 100, loop: 250 };
  */
 const loggedFromMs = 500;
 const forgetMs = 5_000;
+/**
+ * A write needs a few turns of the event loop, each of which may see one tick. From this many ticks on, a pending write
+ * counts as waiting even if the store has measured no wait, so that no stall stays unreported.
+ */
+const graceTicks = 5;
 
 export interface SlowdownClocks {
   readonly clock: EpisodeClock;
-  readonly disk: Pick<typeof diskTime, 'blocked' | 'waited'>;
+  readonly disk: typeof diskTime;
+}
+
+/** A time that writes have waited, and the part of it that was spent on work in Node's thread pool. */
+export type WriteWait = Pick<WriteWaits, 'totalMs' | 'poolMs'>;
+
+export const noWait: WriteWait = { totalMs: 0, poolMs: 0 };
+
+/** Whether a wait may be the fault of a full thread pool, and not of the disk. */
+export function mayBeThePool({ totalMs, poolMs }: WriteWait): boolean {
+  return poolMs > totalMs / 2;
 }
 
 /**
@@ -26,21 +41,27 @@ export interface SlowdownClocks {
  */
 export class Slowdowns {
   readonly #clocks: SlowdownClocks;
+  readonly #waits: WriteWait;
   readonly #slowDisk: Episode;
   readonly #blockedLoop: Episode;
   readonly #diskStalls = new Stalls(leastStallMs.disk);
   readonly #loopStalls = new Stalls(leastStallMs.loop);
   #writesInFlight = 0;
-  /**
-   * When a write last ended, or began with no other pending. Read from `diskTime.waited`, a clock that stands still
-   * while the thread runs other code.
-   */
-  #writingSince = 0;
+  /** The values of `#waits` when a write last ended, or began with no other pending. */
+  #waitsBefore = noWait;
+  /** The ticks since then. */
+  #ticks = 0;
   #cancelTick = (): void => {};
 
-  constructor(report: EpisodeOptions['report'], clocks: SlowdownClocks = { clock: backgroundClock, disk: diskTime }) {
+  /** `waits` are the running totals of the store that is given to `watched`. */
+  constructor(
+    report: EpisodeOptions['report'],
+    waits: WriteWait,
+    clocks: SlowdownClocks = { clock: backgroundClock, disk: diskTime },
+  ) {
     const { clock } = clocks;
     this.#clocks = clocks;
+    this.#waits = waits;
     const diskEnd = { kind: 'disk-recovered', message: 'no write is slow any more' };
     this.#slowDisk = new Episode({ kind: 'disk-slow', end: diskEnd, report, clock });
     const loopEnd = { kind: 'event-loop-recovered', message: 'the event loop is no longer blocked' };
@@ -76,6 +97,7 @@ export class Slowdowns {
       const blockedByDiskMs = disk.blocked() - blockedBefore;
       const lateMs = clock.now() - dueAt - blockedByDiskMs;
       this.start();
+      this.#ticks++;
       this.#judgeLoop(lateMs);
       this.#judgeOpenWrite();
     });
@@ -83,10 +105,17 @@ export class Slowdowns {
 
   /**
    * How long writes have been pending without one finishing. Each finished write resets this, so a long series of
-   * writes, such as a snapshot, does not look like a stall. Time in which the thread ran other code does not count.
+   * writes, such as a snapshot, does not look like a stall. The time that a finished write waits for the event loop
+   * does not count.
    */
-  get writeWaitMs(): number {
-    return this.#writesInFlight === 0 ? 0 : this.#clocks.disk.waited() - this.#writingSince;
+  get writeWait(): WriteWait {
+    if (this.#writesInFlight === 0) return noWait;
+    const { totalMs, poolMs } = this.#waits;
+    const overdueMs = (this.#ticks - graceTicks) * tickMs;
+    return {
+      totalMs: Math.max(totalMs - this.#waitsBefore.totalMs, overdueMs),
+      poolMs: poolMs - this.#waitsBefore.poolMs,
+    };
   }
 
   close(): void {
@@ -96,27 +125,37 @@ export class Slowdowns {
   }
 
   #writeBegan(): void {
-    if (this.#writesInFlight === 0) this.#writingSince = this.#clocks.disk.waited();
+    if (this.#writesInFlight === 0) this.#resetWait();
     this.#writesInFlight++;
   }
 
   #writeEnded(): void {
-    const { clock, disk } = this.#clocks;
-    const waited = disk.waited();
-    const tookMs = waited - this.#writingSince;
+    const wait = this.writeWait;
     this.#writesInFlight--;
-    this.#writingSince = waited;
-    if (this.#diskStalls.add(tookMs, clock.now())) this.#noteSlowDisk(`a write took ${Math.round(tookMs)} ms`);
+    this.#resetWait();
+    if (this.#diskStalls.add(wait.totalMs, this.#clocks.clock.now())) this.#noteSlowDisk('a write took', wait);
+  }
+
+  #resetWait(): void {
+    const { totalMs, poolMs } = this.#waits;
+    this.#waitsBefore = { totalMs, poolMs };
+    this.#ticks = 0;
   }
 
   #judgeOpenWrite(): void {
-    const waitedMs = this.writeWaitMs;
-    if (waitedMs >= loggedFromMs) this.#noteSlowDisk(`a write has been waiting for ${Math.round(waitedMs)} ms`);
+    const wait = this.writeWait;
+    if (wait.totalMs >= loggedFromMs) this.#noteSlowDisk('a write has been waiting for', wait);
   }
 
-  #noteSlowDisk(finding: string): void {
-    const advice = 'Check what else uses the disk, or move the data directory to a faster one';
-    this.#slowDisk.note(`the disk is slow: ${finding}, and requests wait for it. ${advice}`, 'slow');
+  #noteSlowDisk(what: string, wait: WriteWait): void {
+    const finding = `${what} ${Math.round(wait.totalMs)} ms, and requests wait for it`;
+    if (mayBeThePool(wait)) {
+      const advice = 'Run fewer hashes, file calls and the like at once, raise UV_THREADPOOL_SIZE, or check the disk';
+      this.#slowDisk.note(`the disk is slow, or Node's thread pool is full: ${finding}. ${advice}`, 'slow or full');
+    } else {
+      const advice = 'Check what else uses the disk, or move the data directory to a faster one';
+      this.#slowDisk.note(`the disk is slow: ${finding}. ${advice}`, 'slow');
+    }
   }
 
   #judgeLoop(lateMs: number): void {

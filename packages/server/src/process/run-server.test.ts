@@ -1,5 +1,6 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import { runServer } from './run-server.js';
 
 afterEach(() => {
@@ -39,4 +40,34 @@ test.each([
   process.emit('SIGHUP');
   await new Promise(setImmediate);
   expect(stop).toHaveBeenCalledTimes(stops);
+});
+
+test('a server whose disk hangs says why it does not stop, and says it again before a second signal exits', async () => {
+  const handlers = new Map<unknown, () => void>();
+  jest.spyOn(process, 'on').mockImplementation((event: unknown, handler: () => void) => {
+    handlers.set(event, handler);
+    return process;
+  });
+  const seen: string[] = [];
+  jest.spyOn(process.stderr, 'write').mockImplementation((text) => seen.push(String(text)) > 0);
+  jest.spyOn(process, 'exit').mockImplementation(() => seen.push('exit') as never);
+  let end!: (failure: undefined) => void;
+  const ended = new Promise<undefined>((resolve) => (end = resolve));
+  const server = {
+    ended,
+    diskProblem: undefined as string | undefined,
+    fail() {},
+    stop() {
+      server.diskProblem = 'S1 is stalled';
+      return ended;
+    },
+  };
+  const running = runServer('synod-counter', async () => server);
+  handlers.get('SIGTERM')!();
+  await until(() => seen.length > 0);
+  handlers.get('SIGTERM')!();
+  const why = expect.stringContaining('synod-counter: cannot stop until its disk responds: S1 is stalled');
+  expect(seen).toEqual([why, why, 'exit']);
+  end(undefined);
+  await running;
 });

@@ -8,6 +8,8 @@ import { exitCodeOf, exitCodes } from './exit-codes.js';
 interface ServerProcess extends Pick<RunningServer, 'ended' | 'stop' | 'fail'> {
   /** @internal */
   warn?(kind: string, message: string): void;
+  /** @internal */
+  readonly diskProblem?: string | undefined;
 }
 
 const hangUpMessage = 'SIGHUP stops this server. It needs no signal to reload its certificates or to rotate its log';
@@ -19,6 +21,8 @@ const ownHangUpListeners = new WeakSet<object>();
 
 /** How long a failed server may take to finish its writes and close, in milliseconds. */
 const closeAfterFailureMs = 1000;
+/** How often a stopping server is asked whether its disk holds it up, in milliseconds. */
+const diskCheckMs = 250;
 
 /**
  * Runs the process of one server until it ends, and handles its signals and uncaught errors. `start` returns undefined
@@ -37,6 +41,7 @@ export async function runServer(program: string, start: () => Promise<ServerProc
       // Give the server a moment to close. It may still be storing a record of the failure, such as that its disk has
       // lost writes.
       await Promise.race([server?.stop(), sleep(closeAfterFailureMs)]);
+      sayIfDiskHangs(program, server);
       throw failure;
     }
     return exitCodes.stopped;
@@ -59,9 +64,13 @@ function endWithProcess(program: string, started: Promise<ServerProcess | undefi
   );
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.on(signal, () => {
-      if (isStopping) process.exit(exitCodes.other);
+      if (isStopping) {
+        // The exit waits for any thread that is in a call to the disk, and nothing can be printed by then.
+        if (!sayIfDiskHangs(program, running)) say(program, 'exits at once, unless a call to its disk hangs');
+        process.exit(exitCodes.other);
+      }
       isStopping = true;
-      void whenStarted.then((server) => server?.stop());
+      void whenStarted.then((server) => server && stopGracefully(program, server));
     });
   }
   // Prepend the listener, so that it can still see a handler that the program has added with `once`, which is removed
@@ -77,7 +86,7 @@ function endWithProcess(program: string, started: Promise<ServerProcess | undefi
     isStopping = true;
     void whenStarted.then((server) => {
       server?.warn?.('server-hung-up', hangUpMessage);
-      return server?.stop();
+      return server && stopGracefully(program, server);
     });
   }
   process.on('uncaughtException', (error) => {
@@ -85,6 +94,26 @@ function endWithProcess(program: string, started: Promise<ServerProcess | undefi
     say(program, error);
     process.exit(exitCodes.other);
   });
+}
+
+/** Stops the server, and says once if its disk holds that up. */
+async function stopGracefully(program: string, server: ServerProcess): Promise<void> {
+  // The first check precedes the stop, whose line in the log may block on the same disk.
+  let isSaid = sayIfDiskHangs(program, server);
+  const timer = setInterval(() => (isSaid ||= sayIfDiskHangs(program, server)), diskCheckMs).unref();
+  try {
+    await server.stop();
+  } finally {
+    clearInterval(timer);
+  }
+}
+
+/** Returns whether the disk hangs. The message goes to stderr, because the log is on that disk. */
+function sayIfDiskHangs(program: string, server: ServerProcess | undefined): boolean {
+  const problem = server?.diskProblem;
+  if (problem === undefined) return false;
+  say(program, `cannot stop until its disk responds: ${problem}. SIGKILL loses no acknowledged write`);
+  return true;
 }
 
 function say(program: string, error: unknown): void {

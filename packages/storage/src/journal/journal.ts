@@ -22,13 +22,14 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { ByteWriter, type StorageWrite } from '@synod/kernel';
 import { closingOnError } from '../database.js';
+import type { WriteWaits } from '../disk-time.js';
 import { Damage, inFile } from '../files/damage.js';
 import { syncPath } from '../sync-path.js';
 import { chainAfter, type Chain } from './chain.js';
 import { encodeEntry, JOURNAL_START, type JournalPosition } from './entry.js';
 import { JournalFile, mostReusedBytes } from './journal-file.js';
 import { ReachedSizes, SIZES_FILE } from './reached-sizes.js';
-import { SyncedFile, type SyncedFileOptions } from './synced-file.js';
+import { StoreDisk, SyncedFile, type SyncedFileOptions } from './synced-file.js';
 
 /**
  * The journal's files. They are in LevelDB's directory, which is safe because LevelDB ignores files with unknown names.
@@ -45,6 +46,8 @@ const openFile: OpenFile = (path, options) => new SyncedFile(path, options);
  * reused and never truncated, because overwriting a file syncs faster than extending it.
  */
 export class Journal {
+  /** How long this journal's writes have waited. */
+  readonly waits: WriteWaits;
   readonly #files: readonly [JournalFile, JournalFile];
   readonly #sizes: ReachedSizes;
   /** The buffer for encoding entries. It can be reused, because each entry is copied into its frame at once. */
@@ -56,7 +59,8 @@ export class Journal {
   #present: 0 | 1 = 0;
   #last = JOURNAL_START;
 
-  private constructor(files: readonly [JournalFile, JournalFile], sizes: ReachedSizes) {
+  private constructor(files: readonly [JournalFile, JournalFile], sizes: ReachedSizes, waits: WriteWaits) {
+    this.waits = waits;
     this.#files = files;
     this.#sizes = sizes;
   }
@@ -71,7 +75,7 @@ export class Journal {
       if (existsSync(path) && holdsEntries(open(path, {})))
         throw new Damage(`LevelDB is empty, but ${name} has entries`);
     }
-    const journal = Journal.#over(directory, (path) => open(path, { create: true }));
+    const journal = Journal.#over(directory, (path, disk) => open(path, { create: true, disk }));
     return closingOnError(journal, async () => {
       for (const file of journal.#files) await file.clear(JOURNAL_START);
       await syncPath(directory);
@@ -86,15 +90,16 @@ export class Journal {
   static open(directory: string, open = openFile): Journal {
     for (const name of journalNames) if (!existsSync(join(directory, name))) throw new Damage(`${name}: is missing`);
     // Only `SIZES.synod` can be missing here. It is created, because the stores of releases up to 0.4.0 do not have it.
-    return Journal.#over(directory, (path) => open(path, { create: !existsSync(path) }));
+    return Journal.#over(directory, (path, disk) => open(path, { create: !existsSync(path), disk }));
   }
 
-  static #over(directory: string, open: (path: string) => SyncedFile): Journal {
+  static #over(directory: string, open: (path: string, disk: StoreDisk) => SyncedFile): Journal {
+    const disk = new StoreDisk();
     const files: SyncedFile[] = [];
     try {
-      for (const name of [...journalNames, SIZES_FILE]) files.push(open(join(directory, name)));
+      for (const name of [...journalNames, SIZES_FILE]) files.push(open(join(directory, name), disk));
       const [one, two, sizes] = files;
-      return new Journal([new JournalFile(one!), new JournalFile(two!)], new ReachedSizes(sizes!));
+      return new Journal([new JournalFile(one!), new JournalFile(two!)], new ReachedSizes(sizes!), disk.waits);
     } catch (error) {
       for (const file of files) file.close();
       throw error;

@@ -1,12 +1,13 @@
+import { execFileSync } from 'node:child_process';
 import { mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { systemClock } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
-import { SyncedFile } from './synced-file.js';
+import { diskThreads } from '../threads/disk-threads.js';
+import { StoreDisk, SyncedFile } from './synced-file.js';
 
 let directory: string;
 let path: string;
@@ -43,9 +44,10 @@ describe.each([
   });
 
   test('a write that fails rejects with what the disk says', async () => {
-    const file = new SyncedFile(path, { create: true, quickMs });
+    execFileSync('mkfifo', [path]);
+    const file = new SyncedFile(path, { quickMs });
+    await expect(file.write(Buffer.from('a'), 0)).rejects.toMatchObject({ code: 'ESPIPE' });
     file.close();
-    await expect(file.write(Buffer.from('a'), 0)).rejects.toMatchObject({ code: 'EBADF' });
   });
 
   test('one that is no longer in its place takes no more: nobody would find what is written', async () => {
@@ -97,34 +99,37 @@ test('one file by itself waits for its disk at once, several wait at the same ti
   two!.close();
 });
 
+test('the files of one store do not count as several stores', async () => {
+  const options = { create: true, quickMs: Infinity, disk: new StoreDisk() };
+  const files = ['one', 'two'].map((name) => new SyncedFile(join(directory, name), options));
+  const seen: boolean[] = [];
+  for (const file of [...files, ...files]) seen.push(await waitsHere(file));
+  for (const file of files) file.close();
+  expect(seen).toEqual([true, true, true, true]);
+});
+
 describe('on a disk whose syncs take the given times', () => {
   afterEach(() => void jest.restoreAllMocks());
 
-  /** Numbers of the writes that blocked the event loop. Time passes only in a sync, while the loop is blocked or idle. */
+  /** Numbers of the writes that blocked the event loop. Time passes only in a sync. */
   async function blocking(writes: number, msOf: (write: number) => number): Promise<number[]> {
     let now = 0;
     let ms = 0;
     let readings = 0;
-    let idleReadings = 0;
     jest.spyOn(realTime, 'now').mockImplementation(() => (readings++ === 0 ? now : now + ms));
-    const idle = {
-      get idleTime() {
-        return idleReadings++ === 0 ? now : now + ms;
-      },
-    };
-    Object.defineProperty(performance, 'nodeTiming', { configurable: true, value: idle });
+    const offLoop = jest.spyOn(diskThreads, 'write');
+    offLoop.mockImplementation(() => ({ result: Promise.resolve(), elapsedMs: () => ms, needsPool: false }));
     const file = new SyncedFile(path, { create: true });
     const blocked: number[] = [];
     try {
       for (let write = 0; write < writes; write++, now += ms) {
         ms = msOf(write);
         readings = 0;
-        idleReadings = 0;
+        offLoop.mockClear();
         await file.write(Buffer.from('a'), 0);
-        if (idleReadings === 0) blocked.push(write); // the idle time is read only around a sync off the loop
+        if (offLoop.mock.calls.length === 0) blocked.push(write);
       }
     } finally {
-      Reflect.deleteProperty(performance, 'nodeTiming');
       file.close();
     }
     return blocked;

@@ -1,0 +1,43 @@
+// Judges from the times of a store's syncs whether the next one may block the event loop.
+
+/** The weight of the latest write in the exponential moving average of sync times. */
+const share = 0.1;
+/** A single write that takes this many times `quickMs` marks the disk as slow, whatever the average is. */
+const stallFactor = 5;
+/** After a disk was found slow, its syncs return to the event loop once this many writes in a row show no slowness. */
+const probationWrites = 250;
+
+/**
+ * Limits for an event loop whose turns are long. Such a loop notices the end of a sync on another thread only a whole
+ * turn later, so blocking can be better even on a slow disk.
+ *
+ * - `syncShare`: a sync may block if it is expected to take less than this share of a turn.
+ * - `restFactor`: after a long sync, later ones are expected to take as long. That estimate expires after this many
+ *   times the sync's duration, counted from its start: after 200 ms for a sync of 20 ms.
+ */
+const busyLoop = { syncShare: 1 / 2, restFactor: 10 };
+
+export class DiskSpeed {
+  /** The moving average of the time that a synced write takes, in milliseconds. */
+  #mean = 0;
+  /** How many more syncs run off the event loop because the disk was slow, unless `busyLoop` lets them block. */
+  #probation = 0;
+  /** The duration of the longest recent sync. Until `restsUntil`, further syncs are expected to take as long. */
+  #longSync = { tookMs: 0, restsUntil: -Infinity };
+
+  /** Whether a sync that begins at `now` may block an event loop whose turns take `busyMs`. */
+  mayBlock(now: number, busyMs: number): boolean {
+    const expectedMs = Math.max(this.#mean, now < this.#longSync.restsUntil ? this.#longSync.tookMs : 0);
+    return this.#probation === 0 || expectedMs < busyLoop.syncShare * busyMs;
+  }
+
+  /** Updates the estimates with one synced write. A disk whose average reaches `quickMs` is slow. */
+  record(start: number, tookMs: number, quickMs: number): void {
+    this.#mean += share * (tookMs - this.#mean);
+    const isSlow = this.#mean >= quickMs || tookMs >= stallFactor * quickMs;
+    this.#probation = isSlow ? probationWrites : Math.max(0, this.#probation - 1);
+    const restsUntil = start + busyLoop.restFactor * tookMs;
+    const isLongest = tookMs > this.#longSync.tookMs || start >= this.#longSync.restsUntil;
+    if (isLongest) this.#longSync = { tookMs, restsUntil };
+  }
+}
