@@ -4,8 +4,15 @@
 const share = 0.1;
 /** A single write that takes this many times `quickMs` marks the disk as slow, whatever the average is. */
 const stallFactor = 5;
-/** After a disk was found slow, its syncs return to the event loop once this many writes in a row show no slowness. */
-const probationWrites = 250;
+/**
+ * After a slow write, syncs return to the event loop once enough writes in a row show no slowness.
+ *
+ * - `writesPerMs`: a single slow write may be chance, such as a pause of the process. It costs this many writes for each
+ *   of its milliseconds: 20 writes for a stall of 10 ms.
+ * - `mostWrites`: the limit of that cost. A second slow write within this many writes shows a slow disk, and costs all
+ *   of them.
+ */
+const probation = { writesPerMs: 2, mostWrites: 250 };
 
 /**
  * Limits for an event loop whose turns are long. Such a loop notices the end of a sync on another thread only a whole
@@ -22,6 +29,7 @@ export class DiskSpeed {
   #mean = 0;
   /** How many more syncs run off the event loop because the disk was slow, unless `busyLoop` lets them block. */
   #probation = 0;
+  #writesSinceSlow = Infinity;
   /** The duration of the longest recent sync. Until `restsUntil`, further syncs are expected to take as long. */
   #longSync = { tookMs: 0, restsUntil: -Infinity };
 
@@ -34,8 +42,17 @@ export class DiskSpeed {
   /** Updates the estimates with one synced write. A disk whose average reaches `quickMs` is slow. */
   record(start: number, tookMs: number, quickMs: number): void {
     this.#mean += share * (tookMs - this.#mean);
-    const isSlow = this.#mean >= quickMs || tookMs >= stallFactor * quickMs;
-    this.#probation = isSlow ? probationWrites : Math.max(0, this.#probation - 1);
+    // A stall keeps the average high for some writes. Those that are quick themselves are no new sign of slowness.
+    const isSlow = Math.min(this.#mean, tookMs) >= quickMs || tookMs >= stallFactor * quickMs;
+    if (isSlow) {
+      const isRepeated = this.#writesSinceSlow < probation.mostWrites;
+      const forOneWrite = Math.min(Math.ceil(probation.writesPerMs * tookMs), probation.mostWrites);
+      this.#probation = isRepeated ? probation.mostWrites : forOneWrite;
+      this.#writesSinceSlow = 0;
+    } else {
+      this.#probation = Math.max(0, this.#probation - 1);
+      this.#writesSinceSlow++;
+    }
     const restsUntil = start + busyLoop.restFactor * tookMs;
     const isLongest = tookMs > this.#longSync.tookMs || start >= this.#longSync.restsUntil;
     if (isLongest) this.#longSync = { tookMs, restsUntil };

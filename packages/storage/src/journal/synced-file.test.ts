@@ -135,8 +135,15 @@ describe('on a disk whose syncs take the given times', () => {
     return blocked;
   }
 
-  test.each([2, 100])('only the first slow one blocks if one in %i is slow', async (period) => {
-    expect(await blocking(300, (write) => (write % period === 1 ? 40 : 0.1))).toEqual([0, 1]);
+  test.each([
+    [2, [1]],
+    [50, [1]],
+    [100, [1, 101]],
+    [250, [1, 251]],
+  ])('if one in %i is slow, the only slow ones that block are %j', async (period, expected) => {
+    const isSlow = (write: number): boolean => write % period === 1;
+    const blocked = await blocking(800, (write) => (isSlow(write) ? 40 : 0.1));
+    expect(blocked.filter(isSlow)).toEqual(expected);
   });
 
   test('a slow average keeps them off the event loop, although none stalls', async () => {
@@ -148,8 +155,16 @@ describe('on a disk whose syncs take the given times', () => {
     expect(await blocking(29, (write) => (write === 2 ? 105 : 40))).toEqual([0, 1, 2, 27, 28]);
   });
 
-  test('they return to the event loop when the disk has been quick for long', async () => {
-    expect(await blocking(253, (write) => (write === 0 ? 12 : 0.1))).toEqual([0, 251, 252]);
+  test.each([
+    [10, 20],
+    [40, 80],
+    [1_000, 250],
+  ])('a single stall of %i ms sends the next %i off the event loop', async (stallMs, count) => {
+    expect(await blocking(count + 3, (write) => (write === 0 ? stallMs : 0.1))).toEqual([0, count + 1, count + 2]);
+  });
+
+  test('a second stall soon after the first sends the next 250 off the event loop', async () => {
+    expect(await blocking(258, (write) => (write === 0 || write === 5 ? 10 : 0.1))).toEqual([0, 256, 257]);
   });
 });
 
