@@ -7,7 +7,7 @@ export default {
     interface: true,
     type: true,
   },
-  ignoreBinaries: ['etcd'],
+  ignoreBinaries: ['cc', 'etcd', 'mkfifo'],
   workspaces: {
     '.': {
       entry: [
@@ -47,7 +47,7 @@ export default {
       entry: ['{src,test,e2e}/**/*.test.{ts,tsx}'],
       project: ['{src,test,e2e}/**/*.{ts,tsx}', 'bin/*.js'],
       ignoreDependencies: ['@synod/playground'],
-      ignoreBinaries: ['etcdctl', 'mkfifo'],
+      ignoreBinaries: ['etcdctl'],
     },
     'apps/kv-server': {
       entry: ['{src,test,e2e}/**/*.test.{ts,tsx}'],
