@@ -12,6 +12,8 @@ plugins:
     opt:
       - env=node
       - outputServices=grpc-js
+      # A generated client would load grpc-js with every message. Calls go through `Connection`.
+      - outputClientImpl=false
       - esModuleInterop=true
       - importSuffix=.js
       - forceLong=bigint

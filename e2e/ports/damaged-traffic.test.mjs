@@ -8,12 +8,15 @@ import { connect } from 'node:http2';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
+import { openKv } from '@synod/kv';
 import { Backlog, GrpcHost, http2StreamOf, silenceGrpcLog } from '@synod/rpc/server';
 import { cleanup, TestCa } from '@synod/rpc/testing';
 import { Workspace as Ledgers } from '../../apps/paxos-server/test/workspace.js';
 import { Workspace as Registers } from '../../apps/register-server/test/workspace.js';
+import { FramePort } from '../../packages/kv/src/shared/frames/frame-port.js';
 import { startNode } from '../../packages/kv/src/server/start-node.js';
 import { Counters } from '../../packages/server/src/testing/counters.js';
+import { damageFrames, sendFrames } from './bad-frames.mjs';
 import { sendDamaged, sendIntact } from './bad-client.mjs';
 import { grpc, http, withPrefix } from './traffic.mjs';
 
@@ -252,6 +255,12 @@ function trackOpenCalls() {
   return open;
 }
 
+const isFree = (backlog) =>
+  backlog.inFlight === 0 &&
+  backlog.unread === 0 &&
+  backlog.hasRoomFor(backlog.limits.waitingBytes) &&
+  !backlog.hasRoomFor(backlog.limits.waitingBytes + 1);
+
 async function expectToSurvive(start, { from, count, awaitsKeepalive }) {
   const open = trackOpenCalls();
   const backlogs = instancesOf(Backlog, 'answered');
@@ -270,11 +279,6 @@ async function expectToSurvive(start, { from, count, awaitsKeepalive }) {
   const left = [...open];
   for (const { session } of left) session?.destroy();
   await until(() => !left.some((each) => open.has(each)), 'all calls have ended', { timeoutMs: 20_000 });
-  const isFree = (backlog) =>
-    backlog.inFlight === 0 &&
-    backlog.unread === 0 &&
-    backlog.hasRoomFor(backlog.limits.waitingBytes) &&
-    !backlog.hasRoomFor(backlog.limits.waitingBytes + 1);
   await until(() => [...backlogs].every(isFree), 'no memory is accounted for', { timeoutMs: 20_000 });
   // What the server contains is still a fault of ours.
   const log = readFileSync(join(port.dataDirectory, 'server.log'), 'utf8').split('\n');
@@ -285,6 +289,27 @@ test.each(ports)('damaged traffic to %s ends only its own connection, and leaks 
   expectToSurvive(start, { from: 1, count: 40, awaitsKeepalive: false }),
 );
 
+async function expectFramesToSurvive({ from, count }) {
+  const backlogs = instancesOf(Backlog, 'answered');
+  const framePorts = instancesOf(FramePort, 'accept');
+  const { directory: dataDirectory } = opened(await Counters.make(1));
+  const kv = opened(await openKv({ dataDirectory, shared: true }));
+  await kv.put('own/large', 'x'.repeat(70_000));
+  const requests = ofKv.filter(({ protocol, path }) => protocol === 'grpc' && /^\/(etcdserverpb|synod)/.test(path));
+  for (let seed = from; seed < from + count; seed++) {
+    await sendFrames(join(dataDirectory, 'shared', 'frames'), damageFrames(requests, seed));
+    // An increment is not repeated, so it would fail if the damage had ended this client's connection.
+    expect({ seed, count: await kv.increment('good') }).toEqual({ seed, count: seed - from + 1 });
+  }
+  await until(() => [...framePorts].every(({ openCalls }) => openCalls === 0), 'all calls have ended');
+  await until(() => [...backlogs].every(isFree), 'no memory is accounted for', { timeoutMs: 20_000 });
+  const log = readFileSync(join(dataDirectory, 'server.log'), 'utf8').split('\n');
+  expect(log.filter((line) => /"kind":"(request-failed|fatal|apply-threw)"/.test(line))).toEqual([]);
+}
+
+const ofFrames = "damaged traffic to a shared store's frames ends only its own connection, and leaks nothing";
+test(ofFrames, () => expectFramesToSurvive({ from: 1, count: 200 }));
+
 const count = Number(process.env.SEEDS ?? 5_000);
 const from = Number(process.env.FROM ?? randomInt(1_000_000, 2 ** 31));
 
@@ -294,4 +319,5 @@ describe(`seeds ${from}..${from + count - 1} (large)`, () => {
     (_, start) => expectToSurvive(start, { from, count, awaitsKeepalive: true }),
     120_000 + count * 200,
   );
+  test(ofFrames, () => expectFramesToSurvive({ from, count }), 120_000 + count * 200);
 });

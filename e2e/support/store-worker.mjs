@@ -50,7 +50,7 @@ const requests = {
     job ??= defineJob(stores[0], 'job', () => {});
     return (await job.run(id)).ran;
   },
-  copy: ({ from, to }) => cp(from, to, { recursive: true, filter: (path) => !path.endsWith('socket') }),
+  copy: ({ from, to }) => cp(from, to, { recursive: true, filter: (path) => !/shared.(socket|frames)$/.test(path) }),
   async isLocked(directory) {
     return (await load('storage/dist/index.js')).isLocked(directory);
   },

@@ -1,6 +1,7 @@
 // The time of a start is mostly the loading of files, so these tests bound their number. Before you raise a bound, look for
 // an import of a wide entry point. Loading later is no way out: a deploy may replace node_modules under a running process.
-// The only late imports are those of a takeover, a backup, a scrape of the metrics and gRPC's reflection.
+// The only late imports are those of a takeover, a backup, a scrape of the metrics, gRPC's reflection, and
+// gRPC in a shared store, which comes after two seconds at the latest.
 import { execFile, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -59,15 +60,16 @@ async function loadsOfScript() {
  * @param {number} bound
  */
 function expectAtMost(files, bound) {
-  // One ES module and one CommonJS module show that the list has both kinds.
   expect(files).toContainEqual(expect.stringContaining('/kernel/dist/index.js'));
-  expect(files).toContainEqual(expect.stringContaining('/grpc-js/build/src/index.js'));
   expect(files.length).toBeLessThanOrEqual(bound);
 }
 
 test('the only process of a shared store loads few files, and none after it has opened', async () => {
   const { atOpen, atExit } = await loadsOfScript();
   expectAtMost(atOpen, 370);
+  // This CommonJS module shows that the list would have those of grpc-js.
+  expect(atOpen).toContainEqual(expect.stringContaining('/classic-level/index.js'));
+  expect(atOpen).not.toContainEqual(expect.stringContaining('/grpc-js/'));
   expect(atExit).toEqual(atOpen);
 });
 
@@ -75,7 +77,21 @@ test('a worker beside an owner loads few files, and none after it has opened', a
   owner = await openKv({ dataDirectory: directory, shared: true });
   const { atOpen, atExit } = await loadsOfScript();
   expectAtMost(atOpen, 170);
+  expect(atOpen).not.toContainEqual(expect.stringContaining('/grpc-js/'));
   expect(atExit).toEqual(atOpen);
+});
+
+test('a shared store that stays open loads both ends of gRPC by itself, before a deploy can remove them', async () => {
+  const script = `
+    import { setTimeout } from 'node:timers/promises';
+    import { loadedFiles } from '${reporter}';
+    import { openKv } from '@synod/kv';
+    const kv = await openKv({ dataDirectory: ${JSON.stringify(directory)}, shared: true });
+    const hasLoaded = (name) => loadedFiles().some((file) => file.includes(name));
+    while (!hasLoaded('/grpc-transport.js') || !hasLoaded('/gateway')) await setTimeout(100);
+    await kv.close();`;
+  const lines = await linesOfNode('--input-type=module', '-e', script);
+  expect(JSON.parse(lines.at(-1) ?? '')).toContainEqual(expect.stringContaining('/grpc-js/build/src/index.js'));
 });
 
 test('`synod kv jobs` loads few files', async () => {
@@ -124,8 +140,14 @@ test('libraries and servers have no `import()` but the known ones', () => {
       for (const [, name] of source.matchAll(/\bimport\(\s*'[./]*([^']+)/g)) imported.add(name);
     }
   }
-  const ofStart = ['shared/open-shared.js', 'shared/attach.js', 'server/own-backup.js'];
+  const ofStart = [
+    'shared/open-shared.js',
+    'shared/attach.js',
+    'server/own-backup.js',
+    'client/remote/port-backend.js',
+  ];
+  const ofGrpc = ['grpc-modules.js', 'client/remote/grpc-transport.js'];
   const ofStartOrTakeover = ['server/start-node.js', 'gateway/gateway.js', 'classic-level', 'fs-native-extensions'];
   const late = ['save-backup.js', 'download.js', 'prom-client', '@grpc/reflection', 'gen/descriptors.js'];
-  expect(imported).toEqual(new Set([...ofStart, ...ofStartOrTakeover, ...late]));
+  expect(imported).toEqual(new Set([...ofStart, ...ofStartOrTakeover, ...ofGrpc, ...late]));
 });

@@ -39,7 +39,12 @@ function originalDateNow(): () => number {
 }
 
 /** Whether the modules of Node that were loaded with Synod may have taken fake timers from `node:timers` for good. */
-export const wasLoadedUnderFakeTimers: boolean = fakeClockOf(setImmediate) !== undefined;
+const wasLoadedUnderFakeTimers: boolean = fakeClockOf(setImmediate) !== undefined;
+
+/** Whether a module of Node may have fake timers, because it was loaded with Synod or is loaded now. */
+export function mayHaveFakeTimers(): boolean {
+  return wasLoadedUnderFakeTimers || fakeClockOf(globalThis.setImmediate) !== undefined;
+}
 
 const resolved = Promise.resolve();
 

@@ -1,10 +1,11 @@
+// This module of Node keeps the timers that it finds when it is loaded, and a test may fake them before it opens a store.
+import 'node:http2';
 import { readOptions, SynodError, type GivenOptions } from '@synod/kernel';
 import { textOf } from '@synod/kernel/internal/arguments';
 import type { EmbeddedKv, FullKv, KvInstance } from './protocol/api.js';
 import { optionCheck } from './protocol/requests.js';
 import { KvClient } from './client/kv-client.js';
 import { withJobs } from './jobs/client-jobs.js';
-import { PortBackend } from './client/remote/remote-backend.js';
 import { embeddedReporter, remoteReporter } from './protocol/reporter.js';
 import { realClock } from './common/clock.js';
 import { embeddedOptionNames, likelyTypo, remoteOptionNames } from './protocol/options.js';
@@ -109,15 +110,17 @@ async function open(given: TlsMayBeOff<RemoteOptions> | ServerOptions): Promise<
   if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
     throw new SynodError('config', `timeoutMs: must be a positive number, got ${textOf(timeoutMs)}`);
   }
-  if (endpoints !== undefined)
+  // The imports below are dynamic, so that a remote client loads no server, and a store on one host no gRPC.
+  if (endpoints !== undefined) {
+    const { PortBackend } = await import('./client/remote/port-backend.js');
     return withJobs(new KvClient(new PortBackend(options), timeoutMs, realClock, undefined, remoteReporter(options)));
+  }
   const embedded = { ...(options as object), timeoutMs: undefined } as EmbeddedOptions & MayBeShared;
   const { shared, ...serverOptions } = embedded;
   // The text "true" most likely comes from an environment variable and means true, so it must not be ignored. Other
   // wrong values only get a warning, because `shared` may be an unrelated setting of the program.
   if (shared === 'true') throw new SynodError('config', 'shared: must be true or false, got the text "true"');
   checkShared({ shared });
-  // The imports below are dynamic, so that a remote client does not load the server and its native modules.
   if (shared === true) {
     const { openShared } = await import('./shared/open-shared.js');
     return openShared(serverOptions, timeoutMs);

@@ -48,7 +48,7 @@ const moveAside = (): void => renameSync(dataDirectory, join(root, 'aside'));
 
 function replaceWithCopy(path: string): void {
   const copy = join(root, 'copy');
-  cpSync(path, copy, { recursive: true, filter: (file) => !file.endsWith('socket') });
+  cpSync(path, copy, { recursive: true, filter: (file) => !/shared.(socket|frames)$/.test(file) });
   rmSync(path, { recursive: true });
   renameSync(copy, path);
 }

@@ -2,24 +2,20 @@ import { systemClock } from '@synod/kernel';
 import { buildText, ownBuild } from '@synod/kernel/internal/build-info';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { Metrics } from '@synod/metrics';
-import { linkVersions } from '@synod/rpc/internal/peer/link-versions';
 import {
   Backlog,
   Generation,
+  linkVersions,
   PeerLinks,
   RefusalLog,
   Silences,
   wholeServer,
-  type AccessControl,
-  type NodeDescription,
-  type ServerTls,
-  type Topic,
-} from '@synod/rpc/server';
+} from '@synod/rpc/internal/server-parts';
+import type { AccessControl, NodeDescription, ServerTls, Topic } from '@synod/rpc/server';
 import { AuditLog } from './access/audit-log.js';
 import { rolesFor } from './access/roles.js';
 import type { Application, Build } from './application.js';
 import { Backups } from './backups.js';
-import { ServerDiscovery } from './discovery-ports.js';
 import { AdminHandler } from './handlers/admin-handler.js';
 import { NodeHandler } from './handlers/node-handler.js';
 import { Failpoints } from './failpoints.js';
@@ -32,6 +28,7 @@ import { Members } from './members.js';
 import type { Opened } from './opened.js';
 import { checkJoin, type ServerOptions } from './options.js';
 import type { ServedProtocol } from './served-protocol.js';
+import { ServerDiscovery } from './server-discovery.js';
 import { openTls } from './tls.js';
 
 /** How many completed requests the metrics keep individual records of, for the `Performance` call. */

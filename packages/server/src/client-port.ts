@@ -1,4 +1,5 @@
-import { GrpcHost, RefusalLog, ServerTls, type GrpcHostOptions, type ServerCertificates } from '@synod/rpc/server';
+import { RefusalLog, ServerTls } from '@synod/rpc/internal/server-parts';
+import type { GrpcHost, GrpcHostOptions, ServerCertificates } from '@synod/rpc/server';
 import { AuditLog } from './access/audit-log.js';
 import { rolesFor } from './access/roles.js';
 import { warnOfHttp2Abort } from './http2-abort.js';
@@ -20,7 +21,7 @@ export interface ClientPortOptions
   readonly events: Pick<EventLog, 'add'>;
 }
 
-export type ClientPort = Pick<GrpcHost, 'address' | 'setServing' | 'close'>;
+export type ClientPort = Pick<GrpcHost, 'address' | 'setServing' | 'close'> & Partial<Pick<GrpcHost, 'accept'>>;
 
 /**
  * Opens a second port of a server, for clients only, with the server's certificates and access rules. The ids of the
@@ -41,12 +42,15 @@ export async function openClientPort(options: ClientPortOptions): Promise<Client
   const report: GrpcHostOptions['report'] = (...event) => events.add(...event);
   const refusals = new RefusalLog(report);
   try {
+    // A store without a port does not load gRPC.
+    const { GrpcHost } = await import('./grpc-modules.js');
     const host = await GrpcHost.listen({ ...options, tls, refusals, report, access: { roleOf, audit } });
     if (!tls) warnOfPlainText(host, events);
     warnOfHttp2Abort(host, events);
     return {
       address: host.address,
       setServing: (isServing) => host.setServing(isServing),
+      accept: (connection) => host.accept(connection),
       async close(graceMs) {
         await host.close(graceMs);
         tls?.close();

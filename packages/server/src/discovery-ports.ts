@@ -23,24 +23,9 @@ const noLog: LogState = {
   pledgedDisks: [],
 };
 
-/**
- * Holds a server's `InstanceDiscovery`, which can start only after recovery. The listener and the links are built
- * earlier, and so refer to this holder.
- */
-export class ServerDiscovery {
-  /** The running discovery. Undefined until the store has recovered and `start` is called. */
-  running: InstanceDiscovery | undefined;
-  readonly #closed = new AbortController();
-
-  start(instances: Instances, parts: ServerParts): this {
-    this.running = new InstanceDiscovery(portsOf(instances, parts, this.#closed.signal));
-    return this;
-  }
-
-  close(): void {
-    this.running?.close();
-    this.#closed.abort();
-  }
+/** Starts the discovery of a server that has recovered. `signal` ends its calls. */
+export function discoverInstances(instances: Instances, parts: ServerParts, signal: AbortSignal): InstanceDiscovery {
+  return new InstanceDiscovery(portsOf(instances, parts, signal));
 }
 
 function portsOf(instances: Instances, parts: ServerParts, signal: AbortSignal): DiscoveryPorts {

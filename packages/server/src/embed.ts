@@ -4,7 +4,8 @@
  *
  * @packageDocumentation
  */
-export { replicaService, type ReplicaBackend, type ServerCertificates, type ServerTlsOptions } from '@synod/rpc/server';
+export { replicaService } from '@synod/rpc/internal/server-parts';
+export type { ReplicaBackend, ServerCertificates, ServerTlsOptions } from '@synod/rpc/server';
 export type { Application, Build, Progress, Recovered } from './application.js';
 export { openClientPort, type ClientPort, type ClientPortOptions } from './client-port.js';
 export { DataDirectoryError, type StoreConfiguration, type StoreUpgrade } from './data-directory.js';

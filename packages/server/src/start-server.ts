@@ -3,14 +3,15 @@ import type { ClusterServer } from '@synod/cluster';
 import { historyRecord, NodeLoop, SynodError, systemClock, type Storage } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { LevelStorage } from '@synod/storage';
-import { adminService, GrpcHost, nodeService } from '@synod/rpc/server';
+import type { GrpcHost } from '@synod/rpc/server';
 import { checkPlaceFor, StoreWatch, type CheckPlace, type Displacement } from '@synod/storage/internal/store-watch';
 import type { Build } from './application.js';
 import { assemble, type Assembly, type Ends } from './assembly.js';
 import { claimStore } from './claim-store.js';
 import { DataDirectoryError, explainDamage, logIn, refusedByStore, storeIn } from './data-directory.js';
+import type * as grpcModules from './grpc-modules.js';
 import { warnOfHttp2Abort } from './http2-abort.js';
-import { Discovery } from './join-discovery.js';
+import type { Discovery } from './join-discovery.js';
 import { isAlone } from './internal/alone.js';
 import { certificateMetrics } from './observation/certificate-metrics.js';
 import { DirectorySize } from './observation/directory-size.js';
@@ -26,6 +27,7 @@ import { Opened } from './opened.js';
 import { checkOptions, usableOptions, type GivenRunOptions, type ServerOptions } from './options.js';
 import { RunningServer, type Host } from './running-server.js';
 import type { ServedProtocol } from './served-protocol.js';
+import type { ServerDiscovery } from './server-discovery.js';
 import { warnOfPlainText } from './tls.js';
 
 /**
@@ -39,6 +41,9 @@ const judgedWithinMs = 1_000;
 const outvotedWaitMs = 3_000;
 /** How often a server checks whether it has become ready. */
 const readyStepMs = 250;
+
+type GrpcModules = typeof grpcModules;
+
 const noPort: Host = { address: 'no peer port', setServing() {}, async close() {} };
 
 /**
@@ -88,7 +93,8 @@ async function open<P extends ServedProtocol>(
   const replaced = (reason: string): void => server.fail(new SynodError('replaced', reason));
   const assembly = assemble(options, build, { stop, replaced }, opened);
   const { application, events, links } = assembly;
-  const host = isAlone(options) ? noPort : opened.keep(await listen(options, own, assembly));
+  const grpc = isAlone(options) ? undefined : await import('./grpc-modules.js');
+  const host = grpc ? opened.keep(await listen(options, own, assembly, grpc)) : noPort;
   const page = own.admin === undefined ? undefined : opened.keep(await openPage(own.admin, dataDirectory, assembly));
   const isInstance = application.dynamic?.instances !== undefined;
   const storage = opened.keep(await claimStore(options, application.store, isInstance));
@@ -108,14 +114,10 @@ async function open<P extends ServedProtocol>(
   const slowdowns = opened.keep(new Slowdowns(report, storage.waits));
   assembly.monitor.writeWait = () => slowdowns.writeWait;
   const loop = await recover(options, assembly, slowdowns.watched(storage), (error) => server.fail(error));
-  const { join, instances } = application.dynamic ?? {};
-  const parts = { ...assembly, cluster: cluster.id, tls: assembly.security.tls };
-  const joiner = { address: cluster.servers.find(({ id }) => id === options.id)!.address, showsLog: showsLog(options) };
-  const discovery =
-    join &&
-    opened.keep(instances ? assembly.instanceDiscovery.start(instances, parts) : new Discovery(join, parts, joiner));
+  const { instances } = application.dynamic ?? {};
+  const discovery = grpc && startDiscovery(options, assembly, grpc);
+  if (discovery) opened.keep(discovery);
   const troubleLogs: { close(): void }[] = [slowdowns];
-  if (discovery instanceof Discovery) assembly.monitor.joinProblems = () => discovery.problems;
   // An application with `logsReadiness` logs its own problems once the peers have admitted this disk, so `ReadinessLog`
   // only covers the wait for that. A single-node store has no such wait, and a server with the option `discover`
   // (`instances`) logs the wait by itself.
@@ -149,6 +151,23 @@ async function open<P extends ServedProtocol>(
   void serveWhenReady(host, assembly);
   announce(server.address, assembly);
   return server;
+}
+
+/** Starts to look for the cluster. Undefined for an application whose members are all in its configuration. */
+function startDiscovery<P extends ServedProtocol>(
+  options: ServerOptions,
+  assembly: Assembly<P>,
+  { discoverInstances, Discovery }: GrpcModules,
+): Discovery | ServerDiscovery | undefined {
+  const { cluster } = options;
+  const { join, instances } = assembly.application.dynamic ?? {};
+  if (!join) return undefined;
+  const parts = { ...assembly, cluster: cluster.id, tls: assembly.security.tls };
+  if (instances) return assembly.instanceDiscovery.start((signal) => discoverInstances(instances, parts, signal));
+  const joiner = { address: cluster.servers.find(({ id }) => id === options.id)!.address, showsLog: showsLog(options) };
+  const discovery = new Discovery(join, parts, joiner);
+  assembly.monitor.joinProblems = () => discovery.problems;
+  return discovery;
 }
 
 /**
@@ -228,6 +247,7 @@ async function listen<P extends ServedProtocol>(
   { cluster, listen, allowFaults = false }: ServerOptions,
   own: ClusterServer,
   { links, application, node, admin, metrics, backlog, security, events, audit, roleOf }: Assembly<P>,
+  { adminService, GrpcHost, nodeService }: GrpcModules,
 ): Promise<GrpcHost> {
   const host = await GrpcHost.listen({
     address: listen ?? own.address,

@@ -1,5 +1,6 @@
 import { tlsFilesOf } from '@synod/cluster/vocabulary';
-import { ServerTls, type GrpcHost, type ServerCertificates } from '@synod/rpc/server';
+import { ServerTls } from '@synod/rpc/internal/server-parts';
+import type { GrpcHost, ServerCertificates } from '@synod/rpc/server';
 import type { Instances } from './application.js';
 import { readCertificates } from './internal/certificate-files.js';
 import type { EventLog } from './observation/event-log.js';

@@ -15,7 +15,7 @@ import { defaults } from '../protocol/options.js';
 import { pb, type Backend } from '../protocol/protocol.js';
 import { commandCodec } from '../store/commands.js';
 import { KvMachine } from '../store/kv-machine.js';
-import { needsLeader } from '../client/remote/transport.js';
+import { needsLeader } from '../client/remote/grpc-transport.js';
 import { MemoryPort } from '../testing/memory-channel.js';
 
 const everything = rangeOf({ key: Buffer.of(0), rangeEnd: Buffer.of(0) });

@@ -3,7 +3,7 @@
 // (import-into-etcd.ts).
 import { SynodError } from '@synod/kernel';
 import { connectionErrors } from '@synod/rpc/internal/error-fields';
-import { RemoteBackend } from '../client/remote/remote-backend.js';
+import { PortBackend } from '../client/remote/port-backend.js';
 import { rangeOf } from '../protocol/requests.js';
 import { realClock, sleep } from '../common/clock.js';
 import { EtcdError, hasCode, ignoring } from '../protocol/errors.js';
@@ -44,7 +44,7 @@ export async function importStore(
   progress: OnProgress,
   advice: ImportListener['advice'] = () => {},
 ): Promise<Imported> {
-  const source = 'endpoints' in from ? new RemoteBackend(from) : from;
+  const source = 'endpoints' in from ? new PortBackend(from) : from;
   let target: Backend | undefined;
   try {
     target = await backendOf(to);
@@ -86,7 +86,7 @@ export async function importInto(
 }
 
 async function backendOf(store: RemoteOptions | AttachOptions): Promise<Backend> {
-  if ('endpoints' in store) return new RemoteBackend(store);
+  if ('endpoints' in store) return new PortBackend(store);
   const { attachShared } = await import('../shared/attach.js'); // a remote client does not load the server's modules
   return (await attachShared(store)).backend;
 }

@@ -1,6 +1,6 @@
 // The known `etcdserver:` errors of etcd and Synod, and what each means for the request that gets it.
-import { status } from '@grpc/grpc-js';
 import type { ErrorCode } from '@synod/kernel';
+import { status } from '@synod/rpc/internal/grpc/status';
 
 export interface ErrorMeaning {
   /** Whether a write that fails so may have happened, or may still. */

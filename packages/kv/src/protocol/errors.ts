@@ -1,7 +1,7 @@
-import { status } from '@grpc/grpc-js';
 import { InvariantError, SynodError, type ErrorCode } from '@synod/kernel';
 import { recognizeAcrossCopies } from '@synod/kernel/internal/copies';
 import { outcomes, withFields, type Outcome } from '@synod/kernel/internal/error-fields';
+import { status } from '@synod/rpc/internal/grpc/status';
 import { errorNames, rowOf, type ErrorName, type ErrorRow, type Origin, type Refusal } from './error-table.js';
 
 export type { Refusal };

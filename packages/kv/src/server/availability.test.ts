@@ -3,7 +3,7 @@ import { startCluster } from '../../test/cluster.js';
 import { begin } from '../../test/port-call.js';
 import { KvClient } from '../client/kv-client.js';
 import { keysOf } from '../protocol/requests.js';
-import { needsLeader } from '../client/remote/transport.js';
+import { needsLeader } from '../client/remote/grpc-transport.js';
 import { Importer } from '../migration/import.js';
 import { pb } from '../protocol/protocol.js';
 import { MemoryPort } from '../testing/memory-channel.js';

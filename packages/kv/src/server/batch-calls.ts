@@ -1,6 +1,7 @@
-import { status, type ServerDuplexStream } from '@grpc/grpc-js';
+import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { ByteReader } from '@synod/kernel';
-import { rightsOf } from '@synod/rpc/server';
+import { rightsOf } from '@synod/rpc/internal/server-parts';
+import { status } from '@synod/rpc/internal/grpc/status';
 import { batchedMethods, batchLimits, wireOf } from '../protocol/wire.js';
 import { EtcdError, StatusError, statusOf } from '../protocol/errors.js';
 import { isLocal, noBytes, pb, type Method } from '../protocol/protocol.js';

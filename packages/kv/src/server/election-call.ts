@@ -1,6 +1,6 @@
 // A call of the Lock and Election services, and the requests that they make of the store.
-import { status } from '@grpc/grpc-js';
-import { rightsOf } from '@synod/rpc/server';
+import { rightsOf } from '@synod/rpc/internal/server-parts';
+import { status } from '@synod/rpc/internal/grpc/status';
 import { ignoring, StatusError } from '../protocol/errors.js';
 import {
   EventType,

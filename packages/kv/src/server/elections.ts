@@ -1,5 +1,6 @@
 // etcd's Lock and Election services.
-import { status, type handleUnaryCall, type UntypedServiceImplementation } from '@grpc/grpc-js';
+import type { handleUnaryCall, UntypedServiceImplementation } from '@grpc/grpc-js';
+import { status } from '@synod/rpc/internal/grpc/status';
 import { EtcdError, StatusError, stopped } from '../protocol/errors.js';
 import { pb, type KeyValue } from '../protocol/protocol.js';
 import { weightOf } from '../store/validate.js';

@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import { openClientPort, type ClientPortOptions } from '@synod/server/embed';
 import { poll } from '../common/clock.js';
 import { etcdVersion, type KvNode } from '../node/kv-node.js';
@@ -15,7 +16,7 @@ const limits = { maxConcurrentStreams: 65_536, maxCalls: 65_536, maxSessionMemor
  */
 const heapBytesPerCall = 32 << 10;
 /** How long a stop waits for the calls of clients. */
-const graceMs = 1_000;
+export const graceMs = 1_000;
 /** How often health is polled. The replica's `status` event is not enough: an import, for example, does not fire it. */
 const healthMs = 100;
 
@@ -23,17 +24,28 @@ type Place = Pick<ClientPortOptions, 'address' | 'isSocket' | 'tls' | 'access' |
 
 export interface EtcdPort {
   readonly address: string;
+  /** Serves a connection to a shared store's socket. */
+  accept(connection: Socket): void;
   close(): Promise<void>;
+}
+
+/** How many calls may be open on one port of this node. */
+export function maxCallsOf(node: KvNode): number {
+  return Math.min(limits.maxCalls, Math.floor(node.heapBytes / heapBytesPerCall));
 }
 
 /**
  * Serves etcd's protocol from a node. `scheme` is the URL scheme of the peer addresses in the member list. Rejects with
  * `SynodError` `config`.
  */
-export async function openEtcdPort(node: KvNode, scheme: string, place: Place): Promise<EtcdPort> {
+export async function openEtcdPort(
+  node: KvNode,
+  scheme: string,
+  place: Place,
+  etcd = new EtcdServices(node, scheme),
+): Promise<EtcdPort> {
   const { replica } = node;
   const { id } = replica;
-  const etcd = new EtcdServices(node, scheme);
   const events = { add: replica.log.bind(replica) };
   const probedState: ClientPortOptions['probedState'] = () => {
     const { members, divergence } = replica.status();
@@ -44,11 +56,10 @@ export async function openEtcdPort(node: KvNode, scheme: string, place: Place): 
       whyDiverged: divergence?.verdict === 'diverged' ? divergence.message : undefined,
     };
   };
-  const maxCalls = Math.min(limits.maxCalls, Math.floor(node.heapBytes / heapBytesPerCall));
   const host = {
     services: etcd.services,
     backlog: etcd.backlog,
-    limits: { ...limits, maxCalls },
+    limits: { ...limits, maxCalls: maxCallsOf(node) },
     etcdVersion,
     probedState,
   };
@@ -68,6 +79,7 @@ export async function openEtcdPort(node: KvNode, scheme: string, place: Place): 
   const stopChecks = poll(node.clock, healthMs, reportHealth);
   return {
     address: port.address,
+    accept: (connection) => port.accept!(connection),
     close() {
       stopChecks();
       replica.off('status', reportHealth);

@@ -1,6 +1,7 @@
 import type { handleUnaryCall, ServerDuplexStream, ServiceDefinition } from '@grpc/grpc-js';
-import { status } from '@grpc/grpc-js';
-import { rightsOf, type Backlog, type GrpcService } from '@synod/rpc/server';
+import { rightsOf } from '@synod/rpc/internal/server-parts';
+import type { Backlog, GrpcService } from '@synod/rpc/server';
+import { status } from '@synod/rpc/internal/grpc/status';
 import { every } from '../common/clock.js';
 import { EtcdError, statusOf, stopped } from '../protocol/errors.js';
 import type { KvNode } from '../node/kv-node.js';

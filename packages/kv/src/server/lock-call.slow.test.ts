@@ -4,7 +4,7 @@ import { Metadata, type MethodDefinition } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { startCluster } from '../../test/cluster.js';
 import { begin } from '../../test/port-call.js';
-import { needsLeader } from '../client/remote/transport.js';
+import { needsLeader } from '../client/remote/grpc-transport.js';
 import { pb } from '../protocol/protocol.js';
 import { MemoryPort } from '../testing/memory-channel.js';
 

@@ -3,9 +3,9 @@
 // A key left behind by a failed call would win the lock without its client knowing, and block all others. So from the
 // moment that the key may exist, the call keeps waiting through outages. If it must end all the same, it first deletes
 // ("withdraws") the key, or tells the client that it could not.
-import { status } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
-import { rightsOf } from '@synod/rpc/server';
+import { rightsOf } from '@synod/rpc/internal/server-parts';
+import { status } from '@synod/rpc/internal/grpc/status';
 import { after, sleep } from '../common/clock.js';
 import { hasCode, isTransient, StatusError } from '../protocol/errors.js';
 import type { KvNode } from '../node/kv-node.js';

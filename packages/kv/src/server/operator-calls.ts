@@ -1,7 +1,8 @@
 // The methods behind etcdctl's commands for operators.
 import { createHash } from 'node:crypto';
-import { status, type handleUnaryCall, type UntypedHandleCall } from '@grpc/grpc-js';
+import type { handleUnaryCall, UntypedHandleCall } from '@grpc/grpc-js';
 import type { SynodError } from '@synod/kernel';
+import { status } from '@synod/rpc/internal/grpc/status';
 import { nextTurn, sleep } from '../common/clock.js';
 import { EtcdError, hasCode, isTransient, StatusError } from '../protocol/errors.js';
 import type { KvNode } from '../node/kv-node.js';

@@ -1,7 +1,8 @@
 // Serves one request, whether it came as a gRPC call or in a batch: applies the memory limits, checks the access
 // rights, and then passes the request to the node.
-import { status } from '@grpc/grpc-js';
-import { Unreadable, type Rights } from '@synod/rpc/server';
+import { Unreadable } from '@synod/rpc/internal/server-parts';
+import type { Rights } from '@synod/rpc/server';
+import { status } from '@synod/rpc/internal/grpc/status';
 import { wireOf } from '../protocol/wire.js';
 import { EtcdError, StatusError } from '../protocol/errors.js';
 import type { KvNode } from '../node/kv-node.js';

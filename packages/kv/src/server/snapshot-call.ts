@@ -1,6 +1,7 @@
 import { once } from 'node:events';
-import { status, type handleServerStreamingCall } from '@grpc/grpc-js';
+import type { handleServerStreamingCall } from '@grpc/grpc-js';
 import { TemporaryFile } from '@synod/server/internal/backup';
+import { status } from '@synod/rpc/internal/grpc/status';
 import { backupOf } from './own-backup.js';
 import { unsizedKey } from '../protocol/unsized.js';
 import { EtcdError, hasCode, statusOf } from '../protocol/errors.js';

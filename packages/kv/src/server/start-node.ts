@@ -7,13 +7,14 @@ import { startMemoryReplica } from '@synod/replica/internal/memory';
 import { DataDirectoryError } from '@synod/server/embed';
 import { alone } from '@synod/server/internal/alone';
 import { instanceIdIn } from '@synod/server/internal/instance-store';
-import { isInUse, listenOnSocket } from '@synod/server/internal/shared-directory';
+import { isInUse } from '@synod/server/internal/shared-directory';
 import { ownHeapLimit } from '@synod/kernel/internal/own-heap';
 import { warnProcess } from '../protocol/reporter.js';
 import { ownMemoryLimit } from '../common/heap-limit.js';
 import { KvNode, type KvNodeOptions } from '../node/kv-node.js';
 import { writeWarning } from '../node/write-warning.js';
 import { defaults } from '../protocol/options.js';
+import { openSockets, type OwnerSockets } from '../shared/owner-sockets.js';
 import { commandCodec, format, knownLevel } from '../store/commands.js';
 import { openEtcdPort, type EtcdPort } from './etcd-port.js';
 import { checkOwnOptions, isAlone, isInMemory, replicaOptionsOf, type NodeOptions } from './node-options.js';
@@ -47,8 +48,8 @@ async function startInMemory(options: NodeOptions): Promise<StartedNode> {
   return { node, clientAddress: undefined, stop: () => replica.stop() };
 }
 
-/** Starts the replica, and serves the client port and a shared store's `socket`. Rejects as `startReplica` does. */
-export async function startNode(options: NodeOptions, socket?: string): Promise<StartedNode> {
+/** Starts the replica, and serves the client port and a shared store's `sockets`. Rejects as `startReplica` does. */
+export async function startNode(options: NodeOptions, sockets?: OwnerSockets): Promise<StartedNode> {
   checkOwnOptions(options);
   const { dataDirectory, discover } = options;
   if (isInMemory(options)) return startInMemory(options);
@@ -77,7 +78,7 @@ export async function startNode(options: NodeOptions, socket?: string): Promise<
     warning: () => writeWarning(node),
     oldestLinkVersion: () => oldestLinkVersionFor(node.machine.state.level ?? 1),
   };
-  return serve(node, options, socket);
+  return serve(node, options, sockets);
 }
 
 /**
@@ -115,7 +116,7 @@ async function withSharingAdvice(error: unknown, dataDirectory: string): Promise
   return error;
 }
 
-async function serve(node: KvNode, options: NodeOptions, socket: string | undefined): Promise<StartedNode> {
+async function serve(node: KvNode, options: NodeOptions, sockets: OwnerSockets | undefined): Promise<StartedNode> {
   const { replica } = node;
   const { client, clientCertificate, tls, access } = options;
   const scheme = tls ? 'https' : 'http';
@@ -138,9 +139,12 @@ async function serve(node: KvNode, options: NodeOptions, socket: string | undefi
       node.clientUrl = `${scheme}://${options.advertiseClient ?? reachableAt(port.address, replica.id, options)}`;
       replica.log('info', 'client-port-open', `serving etcd's protocol on ${port.address}`, { address: port.address });
     }
-    if (socket !== undefined) {
-      // Whoever reaches the socket could also open the data directory, so it needs neither TLS nor access rules.
-      ports.push(await listenOnSocket(socket, (address) => openEtcdPort(node, scheme, { address, isSocket: true })));
+    if (sockets) {
+      const onUnloadable = (cause: Error): void => {
+        sockets.onUnloadable(cause);
+        stop().catch(() => {}); // the owner stops the server too, and reports a failure
+      };
+      ports.push(await openSockets(node, scheme, { ...sockets, onUnloadable }));
     }
   } catch (error) {
     await stop();

@@ -1,5 +1,5 @@
 import type { Clock } from '@synod/kernel';
-import { Backlog, http2StreamOf } from '@synod/rpc/server';
+import { Backlog, http2StreamOf } from '@synod/rpc/internal/server-parts';
 
 const MiB = 1 << 20;
 /** The largest message that counts as small. Larger ones wait in queues of their own (see `Lane`). */
@@ -79,9 +79,9 @@ export class Turns {
     this.#clock = clock;
   }
 
-  /** Opens the memory account of a call. All calls without an HTTP/2 session count as one connection. */
+  /** Opens the memory account of a call. All calls that name no connection and have no HTTP/2 session count as one. */
   open(call: object, kind: 'unary' | 'stream'): Account {
-    const session = http2StreamOf(call)?.session ?? this;
+    const session = (call as { readonly connection?: object }).connection ?? http2StreamOf(call)?.session ?? this;
     const connection = this.#connections[kind].get(session) ?? { small: 0, large: 0, request: 0 };
     this.#connections[kind].set(session, connection);
     const own: BytesByLane = { small: 0, large: 0, request: 0 };

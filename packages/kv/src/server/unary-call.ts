@@ -1,6 +1,6 @@
 import type { EventEmitter } from 'node:events';
 import type { handleUnaryCall, Metadata, ServerUnaryCall } from '@grpc/grpc-js';
-import { rightsOf } from '@synod/rpc/server';
+import { rightsOf } from '@synod/rpc/internal/server-parts';
 import { EtcdError, statusOf } from '../protocol/errors.js';
 import type { Method, pb, Request, Response } from '../protocol/protocol.js';
 import { weightOf } from '../store/validate.js';

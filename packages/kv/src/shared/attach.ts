@@ -6,12 +6,14 @@ import { alone } from '@synod/server/internal/alone';
 import { SharedDirectory } from '@synod/server/internal/shared-directory';
 import type { FullKv } from '../protocol/api.js';
 import { KvClient } from '../client/kv-client.js';
+import { GrpcTransport } from '../client/remote/grpc-transport.js';
 import { sharedReporter } from '../protocol/reporter.js';
 import { realClock } from '../common/clock.js';
 import { isTransient } from '../protocol/errors.js';
 import { pb, type Backend } from '../protocol/protocol.js';
 import { OwnStore } from './own-store.js';
-import { addressOfSocket, SocketBackend } from './socket-backend.js';
+import { SocketBackend } from './socket-backend.js';
+import { addressOfSocket } from './socket-transport.js';
 
 export interface AttachOptions {
   readonly dataDirectory: string;
@@ -48,7 +50,8 @@ export async function attachShared({ dataDirectory, timeoutMs }: AttachOptions):
       throw new SynodError(cause.code, `${finding}. ${advice}`, { cause });
     });
     if (peers.length === 0) await ownStore.bind('pool');
-    const backend = new SocketBackend({ socket: directory.socket, ownStore, leave });
+    const connect = (): GrpcTransport => new GrpcTransport(address, undefined);
+    const backend = new SocketBackend({ socket: directory.socket, connect, ownStore, leave });
     const kv = new KvClient(backend, timeoutMs, realClock, undefined, reporter);
     return { kv, backend, address, peers };
   } catch (error) {

@@ -3,14 +3,17 @@ import { jsonOf } from '@synod/kernel/internal/arguments';
 import { runFakeTicks } from '@synod/kernel/internal/real-time';
 import { checkPlaceFor, SharedDirectory } from '@synod/server/internal/shared-directory';
 import { KvClient } from '../client/kv-client.js';
+import type { Transport } from '../client/remote/transport.js';
 import { withJobs } from '../jobs/client-jobs.js';
 import { sharedReporter } from '../protocol/reporter.js';
 import { realClock } from '../common/clock.js';
 import { checkWithoutStart, type NodeOptions } from '../server/node-options.js';
 import type { StartedNode } from '../server/start-node.js';
+import { LateLoad } from './late-load.js';
 import { OwnStore } from './own-store.js';
 import { Ownership } from './ownership.js';
 import { SocketBackend } from './socket-backend.js';
+import { addressOfSocket, SocketTransport } from './socket-transport.js';
 
 /**
  * Opens a store that the processes of one host share. One of them, the owner, runs the server. Every process, the owner
@@ -29,10 +32,17 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
   const reporter = sharedReporter(dataDirectory, () => ownership.node?.replica.status().problem, options.logger);
   const warn = (message: string): void => reporter.warn(message);
   const ownStore = new OwnStore(directory, warn);
+  let hasGrpcFailed = false;
+  const onUnloadable = (cause: Error): void => {
+    if (!hasGrpcFailed) warn(`this process gives up the store in ${dataDirectory}: ${missingServer(cause).message}`);
+    hasGrpcFailed = true;
+  };
   const start = async (): Promise<StartedNode> => {
     // Most processes never own the store, and need not load its server.
-    const { startNode } = await import('../server/start-node.js').catch(explainMissingServer);
-    return startNode(options, directory.socket);
+    const { startNode } = await import('../server/start-node.js').catch((cause: Error) => {
+      throw missingServer(cause);
+    });
+    return startNode(options, { directory, loadsGrpcFirst: hasGrpcFailed, onUnloadable });
   };
   const ownership: Ownership = new Ownership({ directory, ownStore, start, warn });
   const leave = (): Promise<void> =>
@@ -48,13 +58,27 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
     await leave();
     throw error;
   }
-  const backend = new SocketBackend({ socket: directory.socket, ownStore, ownNode: () => ownership.node, leave });
+  const grpc = new LateLoad(() => import('../client/remote/grpc-transport.js'));
+  const openGrpc = async (): Promise<Transport> => {
+    const { GrpcTransport } = await grpc.get().catch((cause: Error) => {
+      const problem = `the store's owner takes only gRPC, which this process cannot load: ${cause.message}`;
+      throw new SynodError('unavailable', problem, { cause });
+    });
+    return new GrpcTransport(addressOfSocket(directory.socket), undefined);
+  };
+  const backend = new SocketBackend({
+    socket: directory.socket,
+    connect: () => new SocketTransport(directory, openGrpc),
+    ownStore,
+    ownNode: () => ownership.node,
+    leave: () => grpc.close().then(leave),
+  });
   ownership.onServedAgain = () => backend.retryNow();
   if (isOnlyCopy && ownership.node) backend.startedAt = openedAt;
   return withJobs(new KvClient(backend, timeoutMs ?? quorumTimeoutMs, realClock, undefined, reporter));
 }
 
-function explainMissingServer(cause: Error): never {
+function missingServer(cause: Error): SynodError {
   const advice = 'If a deploy has replaced its files, restart this process';
-  throw new SynodError('config', `the store's server cannot be loaded: ${cause.message}. ${advice}`, { cause });
+  return new SynodError('config', `the store's server cannot be loaded: ${cause.message}. ${advice}`, { cause });
 }

@@ -2,11 +2,12 @@ import { runFakeTicks } from '@synod/kernel/internal/real-time';
 import type { CallOptions } from '@synod/replica';
 import { Channel } from '../client/remote/channel.js';
 import { RemoteBackend } from '../client/remote/remote-backend.js';
-import { GrpcTransport } from '../client/remote/transport.js';
+import type { Transport } from '../client/remote/transport.js';
 import { after, realClock } from '../common/clock.js';
 import type { KvNode } from '../node/kv-node.js';
 import type { BackendOptions, Method, Request, Response } from '../protocol/protocol.js';
 import type { OwnStore } from './own-store.js';
+import { addressOfSocket } from './socket-transport.js';
 
 /**
  * How often the backend calls `runFakeTicks`, which keeps gRPC working under the fake timers of a user's test. Doing so
@@ -15,13 +16,10 @@ import type { OwnStore } from './own-store.js';
  */
 const fakeTimersCheck = { everyMs: 100, idleAfterMs: 2_000, whileIdleMs: 1_000 };
 
-/** The address of a local socket, as gRPC takes it. */
-export function addressOfSocket(socket: string): string {
-  return `unix:${socket}`;
-}
-
 interface SocketBackendOptions {
+  /** The socket that speaks gRPC, from which backups come. */
   readonly socket: string;
+  readonly connect: () => Transport;
   readonly ownStore: OwnStore;
   /** The server, while this process runs it. */
   readonly ownNode?: () => KvNode | undefined;
@@ -41,10 +39,7 @@ export class SocketBackend extends RemoteBackend {
   #isClosed = false;
 
   constructor(options: SocketBackendOptions) {
-    const dial = (): Channel => {
-      const transport = new GrpcTransport(addressOfSocket(options.socket), undefined);
-      return new Channel(options.ownStore.guard(transport), realClock);
-    };
+    const dial = (): Channel => new Channel(options.ownStore.guard(options.connect()), realClock);
     // The endpoint is only a placeholder name, because `dial` always connects to the socket.
     super({ endpoints: 'shared.invalid:1' }, realClock, dial);
     this.#options = options;

@@ -1,6 +1,8 @@
-import { Metadata, status, type ServiceError } from '@grpc/grpc-js';
+import type { Metadata, ServiceError } from '@grpc/grpc-js';
 import { InvariantError, SynodError, type ErrorCode } from '@synod/kernel';
 import { outcomes, withFields, type ErrorFields } from '@synod/kernel/internal/error-fields';
+import { grpc } from '../grpc/library.js';
+import { status } from '../grpc/status.js';
 import { connectionErrors, type ConnectionErrorFields } from '../error-fields.js';
 
 /** Trailing metadata that carries a `SynodError` unchanged beside the gRPC status. */
@@ -79,7 +81,7 @@ export function senseless(error: unknown): SynodError {
 
 export function toStatus(error: unknown): StatusWithMetadata {
   const { code, message, definite } = asSynodError(error);
-  const metadata = new Metadata();
+  const metadata = new (grpc().Metadata)();
   metadata.set(codeKey, code);
   metadata.set(definiteKey, String(definite));
   if (connectionErrors.of(error).isAboutTls) metadata.set(tlsKey, 'true');

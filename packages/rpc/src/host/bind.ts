@@ -8,15 +8,15 @@ import { SynodError } from '@synod/kernel';
 const exclusiveScheme = 'synod-exclusive';
 
 /**
- * Binds `host:port`, or the path of a socket, for this process alone. Resolves to the port, and rejects with
+ * Binds `host:port` for this process alone. Resolves to the port, and rejects with
  * `SynodError` `config`.
  */
-export async function bind(server: Server, address: string, isSocket: boolean): Promise<number> {
+export async function bind(server: Server, address: string): Promise<number> {
   // grpc-js prints a line of its own to stderr when a bind fails, and only a logger for the whole process could stop that.
-  const refusal = isSocket ? undefined : await whyUnbindable(address);
+  const refusal = await whyUnbindable(address);
   if (refusal) throw bindError(address, refusal);
   return new Promise((resolve, reject) => {
-    server.bindAsync(targetOf(address, isSocket), ServerCredentials.createInsecure(), (error, port) => {
+    server.bindAsync(targetOf(address), ServerCredentials.createInsecure(), (error, port) => {
       if (error) reject(bindError(address, error));
       else resolve(port);
     });
@@ -55,10 +55,10 @@ async function tryToListen(host: string, port: number): Promise<Error | undefine
   return undefined;
 }
 
-function targetOf(address: string, isSocket: boolean): string {
-  if (!cluster.isWorker) return isSocket ? `unix:${address}` : address;
+function targetOf(address: string): string {
+  if (!cluster.isWorker) return address;
   experimental.registerResolver(exclusiveScheme, ExclusiveResolver);
-  return `${exclusiveScheme}://${isSocket ? 'unix' : 'dns'}/${address}`;
+  return `${exclusiveScheme}://dns/${address}`;
 }
 
 /**

@@ -1,17 +1,18 @@
-import { readFileSync } from 'node:fs';
 import type { Http2Session } from 'node:http2';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { isPromise } from 'node:util/types';
-import { Server, type ServerDuplexStream } from '@grpc/grpc-js';
+import { Client, credentials, Metadata, Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
 import { SynodError, type CallObserver, type NodeId } from '@synod/kernel';
 import { Episode } from '@synod/kernel/internal/episode';
-import { realTime, wasLoadedUnderFakeTimers } from '@synod/kernel/internal/real-time';
+import { mayHaveFakeTimers, realTime } from '@synod/kernel/internal/real-time';
 import { Authoriser, type AccessControl } from '../access/authoriser.js';
+import { provideGrpc } from '../grpc/library.js';
 import type { Backlog } from '../session/backlog.js';
 import { joinWrites, readFast } from '../stream/fast-path.js';
 import { RefusalLog } from '../tls/refusal-log.js';
 import type { ServerTls } from '../tls/server-tls.js';
 import { TlsAcceptor } from '../tls/tls-acceptor.js';
+import { TlsCredentials } from '../tls/tls-credentials.js';
 import { bind } from './bind.js';
 import { CallGuard } from './call-guard.js';
 import { watchCalls } from './call-watch.js';
@@ -22,7 +23,7 @@ import { FaultBarrier } from './fault-barrier.js';
 import { allowManyCancellations, checkGrpcInternals, listenersOf } from './grpc-internals.js';
 import type { GrpcService } from './grpc-service.js';
 import { Health } from './health.js';
-import { channelOptions, defaultLimits, type GrpcLimits } from './limits.js';
+import { channelOptions, connectionsAtMost, defaultLimits, type GrpcLimits } from './limits.js';
 import { addReflection } from './reflection.js';
 import type { Report } from './throttled-log.js';
 import { readable } from './unreadable.js';
@@ -30,10 +31,12 @@ import { acceptLongDeadlines } from './long-deadlines.js';
 import { acceptUrlAuthority } from './url-authority.js';
 import { lendWindows, widenWindows } from './windows.js';
 
+provideGrpc({ Client, credentials, Metadata, TlsCredentials });
+
 export interface GrpcHostOptions {
   /** `host:port`; port 0 takes a free one. */
   readonly address: string;
-  /** @internal `address` is the path of a local socket instead. */
+  /** @internal `address` is the path of a local socket instead, on which the caller listens. See `accept`. */
   readonly isSocket?: boolean;
   readonly services: readonly GrpcService[];
   /** Clients that name another cluster are refused. */
@@ -89,6 +92,8 @@ export class GrpcHost {
   #port = 0;
   #acceptors: readonly TlsAcceptor[] = [];
   #connections: Connections | undefined;
+  #injector: ReturnType<Server['createConnectionInjector']> | undefined;
+  #isClosed = false;
 
   private constructor(options: GrpcHostOptions, limits: GrpcLimits) {
     const { address, services, cluster, server, calls, backlog, tls, access } = options;
@@ -131,7 +136,7 @@ export class GrpcHost {
    */
   static async listen(options: GrpcHostOptions): Promise<GrpcHost> {
     // The check's connection in memory would wait for a fake timer.
-    if (!wasLoadedUnderFakeTimers) await checkGrpcInternals();
+    if (!mayHaveFakeTimers()) await checkGrpcInternals();
     await options.tls?.verified;
     const limits = { ...defaultLimits, ...options.limits };
     const { services, etcdVersion } = options;
@@ -141,15 +146,19 @@ export class GrpcHost {
     const host = new GrpcHost(options, limits);
     if (gateway) gateway.onOverload = host.#onOverload;
     if (gateway) allowManyCancellations(host.#server);
-    host.#port = await bind(host.#server, options.address, host.#isSocket).catch((error: unknown) => {
-      host.#guard.close();
-      throw error;
-    });
+    if (host.#isSocket) {
+      host.#injector = host.#server.createConnectionInjector(ServerCredentials.createInsecure());
+    } else {
+      host.#port = await bind(host.#server, options.address).catch((error: unknown) => {
+        host.#guard.close();
+        throw error;
+      });
+    }
     for (const listener of listenersOf(host.#server)) host.#barrier.guardServer(listener);
     const most = limits.maxConnections ?? connectionsAtMost();
     if (gateway || options.acceptsUrlAuthority) {
       for (const listener of listenersOf(host.#server))
-        acceptUrlAuthority(listener, gateway?.attach(listener, host.#barrier));
+        acceptUrlAuthority(listener, gateway?.attach(listener, host.#barrier), () => host.#isClosed);
     }
     // This comes after the gateway, which takes the first handler of streams for that of grpc-js.
     for (const listener of listenersOf(host.#server)) acceptLongDeadlines(listener);
@@ -198,6 +207,12 @@ export class GrpcHost {
     return this.#port;
   }
 
+  /** @internal Serves a connection to the local socket of a host with `isSocket`. */
+  accept(connection: Socket): void {
+    if (this.#isClosed || connection.destroyed) connection.destroy();
+    else this.#injector!.injectConnection(connection);
+  }
+
   /** What the health service answers for every service; `true` from the start. */
   setServing(serving: boolean): void {
     for (const name of ['', ...this.#services.map(({ name }) => name)]) this.#health.set(name, serving);
@@ -205,6 +220,7 @@ export class GrpcHost {
 
   /** Refuses new calls, ends streams, lets running calls finish for at most `graceMs` (default 2,000). */
   async close(graceMs = 2_000): Promise<void> {
+    this.#isClosed = true;
     this.#overload.close();
     this.setServing(false);
     for (const acceptor of this.#acceptors) acceptor.close();
@@ -275,17 +291,4 @@ function splitAddress(address: string): string {
     throw new SynodError('config', `address '${address}' is not host:port`);
   }
   return hostname;
-}
-
-/**
- * The default connection limit: half of the process's limit of open files. The store needs files too, and the server
- * stops if it cannot open one. The limit can be read only on Linux; elsewhere connections are unlimited.
- */
-function connectionsAtMost(): number {
-  try {
-    const [, files] = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? [];
-    return Math.floor(Number(files ?? Infinity) / 2);
-  } catch {
-    return Infinity;
-  }
 }

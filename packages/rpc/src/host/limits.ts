@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import type { ServerOptions } from '@grpc/grpc-js';
 
 /**
@@ -55,4 +56,17 @@ export function channelOptions(limits: GrpcLimits): ServerOptions {
     'grpc.keepalive_timeout_ms': limits.keepaliveTimeoutMs,
     'grpc.enable_channelz': 0, // no service exposes its counters, and they slow down every call
   };
+}
+
+/**
+ * The default connection limit: half of the process's limit of open files. The store needs files too, and the server
+ * stops if it cannot open one. The limit can be read only on Linux; elsewhere connections are unlimited.
+ */
+export function connectionsAtMost(): number {
+  try {
+    const [, files] = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? [];
+    return Math.floor(Number(files ?? Infinity) / 2);
+  } catch {
+    return Infinity;
+  }
 }

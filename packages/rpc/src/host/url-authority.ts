@@ -29,11 +29,15 @@ const frame = { headerBytes: 9, headersType: 1, flagsAt: 4, ackFlag: 1 };
 const limits = { openingMs: 30_000, bytes: 1 << 20, pings: 100 };
 
 /** Makes an HTTP/2 listener accept a URL as the authority of a connection's calls, and hand over HTTP/1 connections. */
-export function acceptUrlAuthority(listener: Listener, serveHttp1?: (socket: Socket) => void): void {
+export function acceptUrlAuthority(
+  listener: Listener,
+  serveHttp1?: (socket: Socket) => void,
+  isClosed = (): boolean => !listener.listening,
+): void {
   const handlers = listener.listeners('connection') as ((socket: Socket) => void)[];
   listener.removeAllListeners('connection').on('connection', (socket: Socket) => {
     readOpening(socket, (opening) => {
-      if (!listener.listening) socket.resume().end(isHttp1(opening) ? '' : goAway);
+      if (isClosed()) socket.resume().end(isHttp1(opening) ? '' : goAway);
       else if (serveHttp1 && isHttp1(opening)) serveHttp1(socket);
       else handlers.forEach((handler) => handler.call(listener, socket));
     });

@@ -1,12 +1,7 @@
-import {
-  Client,
-  credentials,
-  status,
-  type ChannelOptions,
-  type ClientDuplexStream,
-  type StatusObject,
-} from '@grpc/grpc-js';
+import type { Client, ChannelOptions, ClientDuplexStream, StatusObject } from '@grpc/grpc-js';
 import type { ErrorCode } from '@synod/kernel';
+import { grpc } from '../grpc/library.js';
+import { status } from '../grpc/status.js';
 import { resolveAgain, resolveEveryMs } from '../connection/resolve-again.js';
 import { peerLink } from '../encoding/link-frames.js';
 import { codeIn } from '../errors/wire-errors.js';
@@ -209,6 +204,7 @@ export class Dialer {
     clearTimeout(this.#redial);
     this.#again = false;
     const tls = this.#events.credentials?.(this.#address);
+    const { Client, credentials } = grpc();
     const client = new Client(this.#address, tls ?? credentials.createInsecure(), channelOptions(this.#limits));
     const stream = client.makeBidiStreamRequest(peerLink.path, peerLink.requestSerialize, peerLink.responseDeserialize);
     const hello = this.#hello();

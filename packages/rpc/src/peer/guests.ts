@@ -1,5 +1,5 @@
-import { status } from '@grpc/grpc-js';
 import type { NodeId } from '@synod/kernel';
+import { status } from '../grpc/status.js';
 import type { PeerLink } from './peer-link.js';
 
 /**

@@ -1,14 +1,22 @@
-import { credentials, Metadata, status, type ClientDuplexStream, type StatusObject } from '@grpc/grpc-js';
+import {
+  credentials,
+  makeGenericClientConstructor,
+  Metadata,
+  status,
+  type ClientDuplexStream,
+  type StatusObject,
+} from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { standingOf, TestEndpoint } from '@synod/kernel/testing';
-import { PeerServiceClient, type LinkRequest, type LinkResponse } from '../gen/synod/peer/v1/peer.js';
+import { PeerServiceService, type LinkRequest, type LinkResponse } from '../gen/synod/peer/v1/peer.js';
 import { helloTo } from './handshake.js';
 import { PeerNetwork } from './testing/peer-network.js';
 
 /** S1 is the node under test; S2 is this test itself, which speaks to S1 by hand. */
 let network: PeerNetwork;
 let endpoint: TestEndpoint;
-let client: PeerServiceClient;
+const PeerServiceClient = makeGenericClientConstructor(PeerServiceService, 'PeerService');
+let client: InstanceType<typeof PeerServiceClient>;
 
 beforeEach(async () => {
   const limits = { messageBytes: 1000, handshakeMs: 200 };

@@ -1,5 +1,7 @@
-import { Metadata, status, type ServerDuplexStream } from '@grpc/grpc-js';
+import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { SynodError, type NodeId } from '@synod/kernel';
+import { grpc } from '../grpc/library.js';
+import { status } from '../grpc/status.js';
 import type { MessageCodec } from '../encoding/message-codec.js';
 import { asSynodError, toStatus, type StatusWithMetadata } from '../errors/wire-errors.js';
 import type { Heartbeat, Hello, History, LinkRequest, LinkResponse } from '../gen/synod/peer/v1/peer.js';
@@ -72,7 +74,7 @@ export class InboundStream {
 
   /** Ends the stream and sends the reason to the peer. No more messages are delivered. */
   end(code: status, details: string, error?: SynodError): void {
-    this.#end({ code, details, metadata: new Metadata() }, error);
+    this.#end({ code, details, metadata: new (grpc().Metadata)() }, error);
   }
 
   /** Ends the stream and sends the error, with its code, to the peer. */

@@ -1,6 +1,6 @@
-import { status } from '@grpc/grpc-js';
 import { compareNatural, type HistoryClaim, type NodeId } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
+import { status } from '../grpc/status.js';
 import type { MissingPeer, PeerState } from './link-event.js';
 import type { LinkHistories } from './link-histories.js';
 import type { LinkLog } from './link-log.js';

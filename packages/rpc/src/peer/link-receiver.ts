@@ -1,5 +1,5 @@
-import { status } from '@grpc/grpc-js';
 import type { TransportEvents } from '@synod/kernel';
+import { status } from '../grpc/status.js';
 import type { MessageCodec } from '../encoding/message-codec.js';
 import type { Hello } from '../gen/synod/peer/v1/peer.js';
 import type { Guests } from './guests.js';

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
-import { credentials } from '@grpc/grpc-js';
+import { credentials, makeGenericClientConstructor } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { standingOf, TestEndpoint, until } from '@synod/kernel/testing';
-import { PeerServiceClient } from '../gen/synod/peer/v1/peer.js';
+import { PeerServiceService } from '../gen/synod/peer/v1/peer.js';
 import { helloTo } from './handshake.js';
 import { HandMadePeer } from './testing/hand-made-peer.js';
 import { PeerNetwork } from './testing/peer-network.js';
@@ -116,7 +116,8 @@ test.each(['', 'no port'])('a replaced node that gives its address as %j is dial
 
 describe('a link is up only when both streams lead to the same life of the peer', () => {
   let peer: HandMadePeer;
-  let client: PeerServiceClient;
+  const PeerServiceClient = makeGenericClientConstructor(PeerServiceService, 'PeerService');
+  let client: InstanceType<typeof PeerServiceClient>;
   let S1: TestEndpoint;
 
   beforeEach(async () => {

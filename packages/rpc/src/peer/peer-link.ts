@@ -1,5 +1,5 @@
-import { status } from '@grpc/grpc-js';
 import type { NodeId, SynodError } from '@synod/kernel';
+import { status } from '../grpc/status.js';
 import type { Hello } from '../gen/synod/peer/v1/peer.js';
 import type { Dialer } from './dialer.js';
 import { fingerprintsIn } from './handshake.js';

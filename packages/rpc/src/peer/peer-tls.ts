@@ -1,10 +1,11 @@
-import { status } from '@grpc/grpc-js';
 import type { NodeId } from '@synod/kernel';
+import { grpc } from '../grpc/library.js';
+import { status } from '../grpc/status.js';
 import { callerOf } from '../host/caller.js';
 import { holderOf, whyNotServer, type Holder } from '../tls/certificate.js';
 import type { RefusalLog } from '../tls/refusal-log.js';
 import { ServerTls } from '../tls/server-tls.js';
-import { TlsCredentials } from '../tls/tls-credentials.js';
+import type { TlsCredentials } from '../tls/tls-credentials.js';
 import { sourceOf, type TlsOptions, type TlsSource } from '../tls/tls-source.js';
 import type { Greet } from './inbound-stream.js';
 
@@ -23,7 +24,7 @@ export function credentialsFor(
 ): ((address: string) => TlsCredentials) | undefined {
   if (tls === undefined) return undefined;
   const source = sourceOf(tls);
-  return (address) => new TlsCredentials(source, address, (shown) => whyNotPeer(tls, holderOf(shown), peer));
+  return (address) => new (grpc().TlsCredentials)(source, address, (shown) => whyNotPeer(tls, holderOf(shown), peer));
 }
 
 /** With TLS, lets `greet` see a hello only if the caller's certificate is that of the server that it claims to be. */

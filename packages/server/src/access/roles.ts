@@ -1,6 +1,7 @@
 import type { ClientAccess } from '@synod/cluster';
 import { checkAccess } from '@synod/cluster/check';
-import { namesServer, type AccessControl, type Right, type Role } from '@synod/rpc/server';
+import { namesServer } from '@synod/rpc/internal/server-parts';
+import type { AccessControl, Right, Role } from '@synod/rpc/server';
 import type { ServerOptions } from '../options.js';
 
 const admin: Role = { type: 'admin' };

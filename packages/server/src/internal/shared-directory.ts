@@ -32,7 +32,9 @@ export { checkPlaceFor };
 export type { CheckPlace, Displacement, StoreWatch, Unlock };
 
 const folderName = 'shared';
+/** Both names have the same length, which `fitsSocket` and `listenOnSocket` rely on. */
 const socketName = 'socket';
+const framesSocketName = 'frames';
 /** The longest path of a socket on macOS; Linux allows 107 bytes. Node 20 cuts a longer one without an error. */
 const maxSocketBytes = 103;
 const onlyOwner = 0o700;
@@ -59,8 +61,10 @@ export class SharedDirectory {
    * this process takes over the store.
    */
   readonly dataDirectory: string;
-  /** Where this process binds or dials the socket. */
+  /** Where this process binds or dials the socket that speaks gRPC. Every release serves it. */
   readonly socket: string;
+  /** The same for the socket that speaks frames, which releases up to 0.9.0 lack. */
+  readonly framesSocket: string;
   readonly #folder: string;
   readonly #short: ShortPath;
   /** The data directory as the program has named it, made absolute but without resolving symbolic links. */
@@ -72,6 +76,7 @@ export class SharedDirectory {
     this.#folder = join(dataDirectory, folderName);
     this.#short = short;
     this.socket = join(short.path, socketName);
+    this.framesSocket = join(short.path, framesSocketName);
   }
 
   /**
@@ -175,11 +180,26 @@ export class SharedDirectory {
   }
 
   /**
-   * Keeps an idle connection to the socket, and calls `listener` when that cannot be made or has ended. The server may
+   * Keeps an idle connection to the owner, and calls `listener` when that cannot be made or has ended. The server may
    * then have stopped, or only have closed the connection. The connection does not keep the process alive. Returns the
    * function that cancels the wait.
    */
   onDisconnect(listener: () => void): () => void {
+    // An idle connection to the other socket would make the owner load gRPC.
+    const connection = connect({ path: this.framesSocket }).unref().resume();
+    let isAccepted = false;
+    let cancel = (): void => void connection.off('close', closed).destroy();
+    const closed = (): void => {
+      if (isAccepted) listener();
+      else cancel = this.#onGrpcDisconnect(listener);
+    };
+    connection.on('error', () => {}); // `close` follows
+    connection.once('data', () => (isAccepted = true));
+    connection.on('close', closed);
+    return () => cancel();
+  }
+
+  #onGrpcDisconnect(listener: () => void): () => void {
     const connection = connect({ path: this.socket }).unref();
     // Speak HTTP/2 and send a setting, so that this connection does not delay the server's shutdown. A stopping server
     // can dismiss such a session, but would wait for a silent connection, or for the first call of a client without

@@ -1,6 +1,6 @@
 // The client's end of Synod's batches (proto/synod/kv/v1/batch_service.proto).
-import { status } from '@grpc/grpc-js';
 import { ChurnMap, type SynodError } from '@synod/kernel';
+import { status } from '@synod/rpc/internal/grpc/status';
 import { after, type KvClock } from '../../common/clock.js';
 import { pb } from '../../protocol/protocol.js';
 import { batchedMethods, batchLimits, wireOf } from '../../protocol/wire.js';

@@ -3,7 +3,7 @@ import { afterEach, expect, test } from '@jest/globals';
 import { TestClock } from '@synod/kernel/testing';
 import { gate } from '../../../test/cluster.js';
 import { pb } from '../../protocol/protocol.js';
-import { RemoteBackend } from './remote-backend.js';
+import { PortBackend } from './port-backend.js';
 import { keysOf, rangeOf } from '../../protocol/requests.js';
 
 const cleanups: (() => unknown)[] = [];
@@ -19,8 +19,8 @@ async function serve(...[definition, implementation]: Parameters<Server['addServ
   return `127.0.0.1:${await port}`;
 }
 
-function connect(clock: TestClock, ...endpoints: string[]): RemoteBackend {
-  const backend = new RemoteBackend({ endpoints }, clock);
+function connect(clock: TestClock, ...endpoints: string[]): PortBackend {
+  const backend = new PortBackend({ endpoints }, clock);
   cleanups.push(() => backend.close());
   return backend;
 }

@@ -1,17 +1,14 @@
-import { SynodError } from '@synod/kernel';
 import { checkSignal } from '@synod/kernel/internal/arguments';
 import type { CallOptions } from '@synod/replica';
 import type { DownloadOptions } from './download.js';
-import { realClock, type KvClock } from '../../common/clock.js';
+import type { KvClock } from '../../common/clock.js';
 import type { RemoteOptions } from '../../protocol/options.js';
 import type { Backend, BackendOptions, Event, Method, pb, Request, Response } from '../../protocol/protocol.js';
-import { Channel } from './channel.js';
+import type { Channel } from './channel.js';
 import { Endpoints } from './endpoints.js';
-import type { Credentials } from './login.js';
 import { RemoteCall } from './remote-call.js';
 import { RemoteWatch, type WatchContext } from './remote-watch.js';
 import { invalid, optionCheck, rangeOf, type Keys } from '../../protocol/requests.js';
-import { GrpcTransport } from './transport.js';
 import { WatchReader } from './watch-reader.js';
 
 const defaultTimeoutMs = 10_000;
@@ -36,15 +33,9 @@ export class RemoteBackend implements Backend {
   readonly #watchContext: WatchContext;
   #probedAt = -Infinity;
 
-  /** Throws `SynodError` `config` if the endpoints, certificates or credentials are invalid. */
-  constructor(
-    options: RemoteOptions,
-    clock: KvClock = realClock,
-    dial = (address: string): Channel =>
-      new Channel(new GrpcTransport(address, options.tls, credentialsOf(options)), clock),
-  ) {
+  /** Throws `SynodError` `config` if the endpoints are invalid. Errors of `dial` pass through. */
+  constructor(options: RemoteOptions, clock: KvClock, dial: (address: string) => Channel) {
     checkOptions(options);
-    credentialsOf(options);
     this.#clock = clock;
     this.#endpoints = new Endpoints(options, clock, dial);
     this.#watchContext = {
@@ -119,24 +110,4 @@ export class RemoteBackend implements Backend {
     this.#probedAt = this.#clock.now();
     this.call('range', rangeOf(keys, { countOnly: true }), { timeoutMs: probeEveryMs }).catch(() => {});
   }
-}
-
-/** A remote backend whose endpoints are real ports, and not those of a simulation. */
-export class PortBackend extends RemoteBackend {
-  readonly #tls: RemoteOptions['tls'];
-
-  constructor(options: RemoteOptions) {
-    super(options);
-    this.#tls = options.tls;
-  }
-
-  writeBackup(file: string, options: CallOptions): Promise<void> {
-    return this.download(file, { addresses: this.addresses, tls: this.#tls }, options);
-  }
-}
-
-function credentialsOf({ user, password }: RemoteOptions): Credentials | undefined {
-  if (user === undefined && password === undefined) return undefined;
-  if (typeof user === 'string' && user !== '' && typeof password === 'string') return { name: user, password };
-  throw new SynodError('config', 'user and password: give both as strings, or neither');
 }

@@ -4,7 +4,7 @@ import { afterEach, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { statusOf } from '../../protocol/errors.js';
 import { pb } from '../../protocol/protocol.js';
-import { RemoteBackend } from './remote-backend.js';
+import { PortBackend } from './port-backend.js';
 import { keysOf, putOf } from '../../protocol/requests.js';
 
 const cleanups: (() => unknown)[] = [];
@@ -19,7 +19,7 @@ async function clientOf(...service: Parameters<Server['addService']>) {
   const port = await new Promise<number>((resolve) =>
     server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_, bound) => resolve(bound)),
   );
-  const backend = new RemoteBackend({ endpoints: Array<string>(2).fill(`127.0.0.1:${port}`) });
+  const backend = new PortBackend({ endpoints: Array<string>(2).fill(`127.0.0.1:${port}`) });
   cleanups.push(
     () => server.forceShutdown(),
     () => backend.close(),

@@ -13,7 +13,7 @@ import { EtcdServices } from '../../server/etcd-services.js';
 import { Channel } from './channel.js';
 import { KvClient } from '../kv-client.js';
 import { RemoteBackend } from './remote-backend.js';
-import { GrpcTransport } from './transport.js';
+import { GrpcTransport } from './grpc-transport.js';
 
 const opened = cleanup(afterEach);
 afterEach(() => void jest.restoreAllMocks());

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { cleanup } from '@synod/rpc/testing';
 import { pb } from '../../protocol/protocol.js';
-import { GrpcTransport } from './transport.js';
+import { GrpcTransport } from './grpc-transport.js';
 
 type Behaviour = (stream: ServerHttp2Stream, server: Http2Server) => void;
 

@@ -1,28 +1,19 @@
-import { Metadata, status, type ServiceError, type StatusObject } from '@grpc/grpc-js';
+// What the client needs of a connection, and the errors that every kind of connection reports. It loads no gRPC.
+import type { Metadata, ServiceError, StatusObject } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { restate } from '@synod/kernel/internal/error-fields';
-import { Connection, Delivery, fromServiceError, takeFastPath } from '@synod/rpc/internal/etcd-connection';
 import { connectionErrors } from '@synod/rpc/internal/error-fields';
-import { wireOf } from '../../protocol/wire.js';
-import { realClock } from '../../common/clock.js';
+import { fromServiceError } from '@synod/rpc/internal/errors/wire-errors';
+import { status } from '@synod/rpc/internal/grpc/status';
 import { catchingUp, errorIn, EtcdError } from '../../protocol/errors.js';
-import type { RemoteOptions } from '../../protocol/options.js';
-import { isLocal, isRead, pb, type Method, type Request, type Response } from '../../protocol/protocol.js';
-import { Login, type Credentials } from './login.js';
+import type { Method, Request, Response } from '../../protocol/protocol.js';
 
 /** An attempt waits this long for the connection, which goes on connecting afterwards. */
 export const connectMs = 1_500;
-/**
- * A connection is dropped after this long without a sign of life. The time is long, because the reply to gRPC's ping
- * waits behind a large response, and a connection that is only slow must not be dropped.
- */
-const lifeSignMs = 600_000;
 /** The largest message that Synod takes, and etcd by default. */
 const defaultRequestLimit = 2 << 20;
 
-/** Asks a server without a leader to refuse at once. */
-export const needsLeader: Metadata = new Metadata();
-needsLeader.set('hasleader', 'true');
+const noMetadata: Pick<Metadata, 'get'> = { get: () => [] };
 
 export interface UnaryOptions {
   readonly signal: AbortSignal | undefined;
@@ -45,7 +36,7 @@ export interface StreamListener {
   ended(error: SynodError | undefined): void;
 }
 
-/** One connection to one endpoint, over gRPC or simulated. It rejects with `SynodError`. */
+/** One connection to one endpoint, over gRPC, over frames, or simulated. It rejects with `SynodError`. */
 export interface Transport {
   unary<M extends Method>(method: M, request: Request<M>, options: UnaryOptions): Promise<Response<M>>;
   open(path: string, listener: StreamListener): Promise<Stream>;
@@ -57,115 +48,14 @@ export interface Transport {
   close(): void;
 }
 
-export class GrpcTransport implements Transport {
-  readonly #connection: Connection;
-  readonly #login: Login | undefined;
-
-  /** Throws `SynodError` `config` if the certificates cannot be used. */
-  constructor(address: string, tls: RemoteOptions['tls'], credentials?: Credentials) {
-    // Accept responses of any size. A limit on the response would report a write that has happened as refused.
-    const maxResponseBytes = 2 ** 31 - 1;
-    this.#connection = new Connection(address, { tls, connectTimeoutMs: connectMs, lifeSignMs, maxResponseBytes });
-    this.#login = credentials && new Login(this.#connection, credentials);
-  }
-
-  unary<M extends Method>(method: M, request: Request<M>, options: UnaryOptions): Promise<Response<M>> {
-    const [readOnly, metadata] = [isRead(method, request), isLocal(method, request) ? undefined : needsLeader];
-    return this.#signed(metadata, options, (signed) =>
-      this.#connection.unary(wireOf(method), request, { ...options, readOnly, ...signed }),
-    ).catch((error: unknown) => {
-      const sizeOfRequest = (): number => wireOf(method).requestSerialize(request).length;
-      throw error instanceof SynodError ? translated(error, sizeOfRequest) : error;
-    });
-  }
-
-  async open(path: string, listener: StreamListener): Promise<Stream> {
-    const same = (bytes: Buffer): Buffer => bytes;
-    const wire = { path, requestSerialize: same, responseDeserialize: same };
-    const login = this.#login;
-    const metadata = login ? await login.sign(needsLeader).catch(rethrow) : needsLeader;
-    const stream = await this.#connection.duplex(wire, connectMs, metadata).catch(rethrow);
-    if (login && path === pb.WatchService.watch.path)
-      listener = checking(listener, (message) => login.watchExpiry(message, metadata));
-    if (path === pb.BatchService.batch.path) takeFastPath(stream);
-    const delivery = new Delivery(stream);
-    stream.on('error', () => {}); // the `status` event below reports the failure
-    stream.on('data', (message: Buffer) => listener.received(message));
-    stream.once('status', (end: StatusObject) => {
-      while (stream.readableLength > 0) stream.read();
-      const expiry = login?.expiry(end.details, metadata);
-      if (expiry) return listener.ended(expiry);
-      if (end.code === status.OK) return listener.ended(undefined);
-      listener.ended(errorOf(end, false, { cancelled: this.#connection.closed, isUnread: delivery.isUnread(end) }));
-    });
-    return stream;
-  }
-
-  async clientUrls(): Promise<string[]> {
-    const request = { linearizable: false };
-    const { members } = await this.#signed(undefined, { signal: undefined, timeoutMs: 10_000 }, (signed) =>
-      this.#connection.unary(pb.ClusterService.memberList, request, { readOnly: true, ...signed }),
-    ).catch(rethrow);
-    return members.flatMap(({ isLearner, clientURLs }) => (isLearner ? [] : clientURLs));
-  }
-
-  setIdle(isIdle: boolean): void {
-    this.#connection.setIdle(isIdle);
-  }
-
-  close(): void {
-    this.#connection.close();
-  }
-
-  /** Makes a call with the token, if there is a login. */
-  #signed<T>(
-    base: Metadata | undefined,
-    options: UnaryOptions,
-    call: (signed: { metadata: Metadata | undefined; timeoutMs?: number }) => Promise<T>,
-  ): Promise<T> {
-    const login = this.#login;
-    if (!login) return call({ metadata: base });
-    const deadline = realClock.now() + options.timeoutMs;
-    return login.sign(base, options).then((metadata) =>
-      call({ metadata, timeoutMs: Math.max(1, deadline - realClock.now()) }).catch((error: Error) => {
-        throw login.expiry(error.message, metadata) ?? error;
-      }),
-    );
-  }
-}
-
-/** Passes messages on in their order, and ends the stream at the first for which `check` finds an error. */
-function checking(
-  listener: StreamListener,
-  check: (message: Buffer) => Promise<SynodError | undefined>,
-): StreamListener {
-  let last = Promise.resolve();
-  return {
-    received(message) {
-      last = last.then(async () => {
-        const error = await check(message).catch(() => undefined); // the listener reports what cannot be decoded
-        if (error) listener.ended(error);
-        else listener.received(message);
-      });
-    },
-    ended(error) {
-      last = last.then(() => listener.ended(error));
-    },
-  };
-}
-
 /** The error that a server's status stands for. */
 export function errorOf(
   end: Pick<StatusObject, 'code' | 'details'>,
   readOnly: boolean,
   stream = { cancelled: false, isUnread: false },
 ): SynodError {
-  const error = Object.assign(new Error(end.details), { metadata: new Metadata() }, end);
+  const error = Object.assign(new Error(end.details), { metadata: noMetadata as Metadata }, end);
   return translated(fromServiceError(error, { readOnly, ...stream }));
-}
-
-function rethrow(error: unknown): never {
-  throw error instanceof SynodError ? translated(error) : error;
 }
 
 /**

@@ -1,0 +1,106 @@
+// The two sockets of a shared store's owner. Workers use `frames`. Commands, backups and workers of releases up to 0.9.0
+// use `socket`, which speaks gRPC. Whoever reaches them could also open the data directory, so they need neither TLS nor
+// access rules.
+import { once } from 'node:events';
+import { createServer, type Server, type Socket } from 'node:net';
+import { SynodError } from '@synod/kernel';
+import { FaultBarrier } from '@synod/rpc/internal/host/fault-barrier';
+import { connectionsAtMost, defaultLimits } from '@synod/rpc/internal/server-parts';
+import { listenOnSocket, type SharedDirectory } from '@synod/server/internal/shared-directory';
+import type { KvNode } from '../node/kv-node.js';
+import { graceMs, maxCallsOf, openEtcdPort, type EtcdPort } from '../server/etcd-port.js';
+import { EtcdServices } from '../server/etcd-services.js';
+import { FramePort } from './frames/frame-port.js';
+import { LateLoad } from './late-load.js';
+
+export interface OwnerSockets {
+  readonly directory: Pick<SharedDirectory, 'socket' | 'framesSocket'>;
+  /** Whether to load gRPC before the sockets open, because that has failed before. */
+  readonly loadsGrpcFirst: boolean;
+  /** gRPC cannot be loaded, so this process cannot serve all clients. */
+  readonly onUnloadable: (cause: Error) => void;
+}
+
+interface Closable {
+  close(): Promise<void>;
+}
+
+/** Serves a node on both sockets, with one set of handlers and one bound on their memory. */
+export async function openSockets(node: KvNode, scheme: string, options: OwnerSockets): Promise<Closable> {
+  const { directory, loadsGrpcFirst, onUnloadable } = options;
+  const etcd = new EtcdServices(node, scheme);
+  const barrier = new FaultBarrier((...event) => node.replica.log(...event));
+  const limits = { ...defaultLimits, maxCalls: maxCallsOf(node) };
+  const frames = new FramePort({ services: etcd.services, backlog: etcd.backlog, barrier, limits });
+  const grpc = new LateLoad(async (): Promise<EtcdPort> => {
+    try {
+      return await openEtcdPort(node, scheme, { address: directory.socket, isSocket: true }, etcd);
+    } catch (error) {
+      onUnloadable(error as Error);
+      throw error;
+    }
+  });
+  // Above `most` connections, the gRPC host closes idle ones, which takes a moment.
+  const most = connectionsAtMost();
+  let framesSocket: Closable | undefined;
+  const closeRest = async (): Promise<void> => {
+    await framesSocket?.close();
+    const closing = [frames.close(graceMs), grpc.close().then((port) => port?.close())];
+    etcd.close();
+    await Promise.all(closing);
+  };
+  try {
+    if (loadsGrpcFirst) await grpc.get();
+    // A worker that finds `socket` served, but no `frames`, takes the owner for one of an earlier release. So `frames`
+    // opens first, and closes last.
+    framesSocket = await listen(directory.framesSocket, most / 2, barrier, (connection) => frames.accept(connection));
+    const grpcConnections = new Set<Socket>();
+    const socket = await listen(directory.socket, 1.5 * most, barrier, (connection) => {
+      grpcConnections.add(connection);
+      connection.once('close', () => grpcConnections.delete(connection));
+      passOnWhenUsed(connection, grpc);
+    });
+    return {
+      async close() {
+        await socket.close();
+        await closeRest();
+        for (const connection of grpcConnections) connection.destroy();
+      },
+    };
+  } catch (error) {
+    await closeRest();
+    throw error;
+  }
+}
+
+/** Processes connect and send nothing to find out whether the store is served, and that must not load gRPC. */
+function passOnWhenUsed(connection: Socket, grpc: LateLoad<EtcdPort>): void {
+  connection.on('error', () => {}); // `close` follows
+  connection.once('readable', () => {
+    if (connection.readableLength === 0) return void connection.destroy();
+    grpc.get().then(
+      (port) => port.accept(connection),
+      () => connection.destroy(),
+    );
+  });
+}
+
+/** Closing the result ends no connection. */
+function listen(
+  socket: string,
+  maxConnections: number,
+  barrier: FaultBarrier,
+  accept: (connection: Socket) => void,
+): Promise<Closable> {
+  return listenOnSocket(socket, async (path) => {
+    const server: Server = createServer(accept);
+    server.maxConnections = Math.ceil(maxConnections);
+    // In a worker of `node:cluster`, as under pm2, the primary would otherwise listen.
+    server.listen({ path, exclusive: true });
+    await once(server, 'listening').catch((cause: Error) => {
+      throw new SynodError('config', `address ${socket} cannot be bound: ${cause.message}`, { cause });
+    });
+    barrier.guardServer(server);
+    return { close: async () => void server.close() };
+  });
+}
