@@ -10,6 +10,12 @@ const rememberedMs = 500;
 /** Further tasks wait for the next turn, so that a chain of tasks cannot starve timers and sockets. */
 const tasksPerTurn = 32;
 
+/** Implements `Clock.afterCallback`. */
+export function afterCallback(task: () => void): void {
+  // A tick that a microtask asks for follows all other microtasks, so their calls still share a batch.
+  realTime.queueMicrotask(() => realTime.nextTick(task));
+}
+
 /**
  * Implements `Clock.hurry`. Waiting for the end of a turn gathers work into batches, and costs next to nothing on an
  * idle event loop. On a busy one, each such wait costs a whole step of the application's work.
@@ -39,8 +45,7 @@ export class BusyLoop {
     if (this.turnMs() === 0 || this.#tasksInTurn >= tasksPerTurn) return false;
     if (this.#tasksInTurn === 0) realTime.setImmediate(this.#endTurn);
     this.#tasksInTurn++;
-    // A tick that a microtask asks for follows all other microtasks, so their calls still share a batch.
-    realTime.queueMicrotask(() => realTime.nextTick(task));
+    afterCallback(task);
     return true;
   }
 

@@ -137,6 +137,13 @@ export interface Clock {
    * @internal
    */
   hurry?(task: () => void): boolean;
+  /**
+   * Runs `task` right after the current callback and its microtasks, ahead of inputs that are waiting. It is for work
+   * that no further input could join. A chain of such tasks would starve timers and sockets.
+   *
+   * @internal
+   */
+  afterCallback?(task: () => void): void;
   /** @internal About how long a turn of the event loop has lately taken, or 0 if it is not busy. */
   busyMs?(): number;
 }

@@ -1,4 +1,4 @@
-import { BusyLoop } from './busy-loop.js';
+import { afterCallback, BusyLoop } from './busy-loop.js';
 import type { Time } from './machine.js';
 import type { Clock } from './ports.js';
 import { cachedClock, hasOriginalTimers, realTime } from './real-time.js';
@@ -23,6 +23,7 @@ export const systemClock: Clock = {
   at: (time, task) => timerQueue().add(time, task, true),
   soon: (task) => void realTime.setImmediate(task),
   hurry: (task) => busyLoop.hurry(task),
+  afterCallback,
   busyMs: () => busyLoop.turnMs(),
 };
 

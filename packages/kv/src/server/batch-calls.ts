@@ -138,8 +138,15 @@ export class BatchCalls {
   #answer(answer: Answer): void {
     this.#answerBytes += answer.response.length;
     this.#answers.push(answer);
-    if (this.#answers.length === 1) this.#port.node.clock.soon(this.#flush);
+    if (this.#answers.length === 1) this.#flushSoon();
     if (this.#answerBytes >= responseBytes) this.#flush();
+  }
+
+  /** The answers of one block, or of one batch of reads, all come within one callback. */
+  #flushSoon(): void {
+    const { clock } = this.#port.node;
+    if (clock.afterCallback) clock.afterCallback(this.#flush);
+    else clock.soon(this.#flush);
   }
 
   readonly #flush = (): void => {
