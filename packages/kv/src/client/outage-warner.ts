@@ -1,3 +1,4 @@
+import { ChurnSet } from '../common/churn-set.js';
 import type { Key } from '../protocol/api.js';
 import { after, type KvClock } from '../common/clock.js';
 import { isTransient } from '../protocol/errors.js';
@@ -35,7 +36,7 @@ export class OutageWarner {
   readonly #clock: KvClock;
   readonly #reporter: Reporter | undefined;
   readonly #throttle: WarningThrottle<'outage'>;
-  readonly #open = new Set<Wait>();
+  readonly #open = new ChurnSet<Wait>();
   #stopProbes = (): void => {};
 
   /** Without a reporter, no probe is sent and no warning is given. */

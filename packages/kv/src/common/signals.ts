@@ -1,6 +1,7 @@
 import { checkSignal } from '@synod/kernel/internal/arguments';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import type { CallOptions } from '@synod/replica';
+import { ChurnSet } from './churn-set.js';
 import { after, type KvClock } from './clock.js';
 
 /** Aborts `controller` when one of the signals fires, with its reason. Returns the function that undoes the link. */
@@ -22,12 +23,12 @@ export function follow(
  * The callbacks that `follow` has registered for each signal. They share one listener, because Node walks over all
  * listeners of a signal to add another.
  */
-const followers = new WeakMap<AbortSignal, Set<() => void>>();
+const followers = new WeakMap<AbortSignal, ChurnSet<() => void>>();
 
-function followersOf(signal: AbortSignal): Set<() => void> {
+function followersOf(signal: AbortSignal): ChurnSet<() => void> {
   const known = followers.get(signal);
   if (known) return known;
-  const all = new Set<() => void>();
+  const all = new ChurnSet<() => void>();
   followers.set(signal, all);
   signal.addEventListener('abort', notifyFollowers);
   return all;

@@ -1,5 +1,6 @@
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import type { CheckPlace, Displacement, SharedDirectory, StoreWatch } from '@synod/server/internal/shared-directory';
+import { ChurnSet } from '../common/churn-set.js';
 import type { Transport } from '../client/remote/transport.js';
 
 const problems: Record<Displacement, string> = {
@@ -17,7 +18,7 @@ const problems: Record<Displacement, string> = {
  * last check is very recent. An open stream needs no check, because it stays with the server that it was opened to.
  */
 export class OwnStore {
-  readonly #listeners = new Set<() => void>();
+  readonly #listeners = new ChurnSet<() => void>();
   readonly #directory: SharedDirectory;
   readonly #warn: (message: string) => void;
   #watch: StoreWatch | undefined;

@@ -1,3 +1,4 @@
+import { ChurnSet } from '../../common/churn-set.js';
 import { follow } from '../../common/signals.js';
 
 interface Counted {
@@ -17,7 +18,7 @@ interface Counted {
 export class RunningAttempts {
   readonly #draining: AbortSignal;
   readonly #locksEnd = new AbortController();
-  readonly #running = new Set<Counted>();
+  readonly #running = new ChurnSet<Counted>();
 
   constructor(draining: AbortSignal, closing: AbortSignal) {
     this.#draining = draining;

@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { ChurnSet } from '../../common/churn-set.js';
 import { batchLimits } from '../../protocol/wire.js';
 import { BatchStream, type BatchListener, type BatchOffer } from './batch-stream.js';
 import type { StreamContext } from './client-stream.js';
@@ -26,10 +27,10 @@ export class CallQueue {
   readonly #context: StreamContext;
   readonly #offer: BatchOffer;
   readonly #deadlines: Deadlines;
-  #waiting = new Set<PendingCall>();
+  #waiting = new ChurnSet<PendingCall>();
   #waitingBytes = 0;
   /** The writes that were sent and have not ended. `#way` is the route on which they were sent. */
-  readonly #inFlight = new Set<PendingCall>();
+  readonly #inFlight = new ChurnSet<PendingCall>();
   #way: Way | undefined;
   #stream: BatchStream | undefined;
   /** The successor of `#stream`. It is opened ahead of need, so that a steady writer never waits for a first answer. */
@@ -138,7 +139,7 @@ export class CallQueue {
       this.#waitingBytes += call.encoded.length;
       this.#inFlight.delete(call);
     }
-    this.#waiting = new Set([...open, ...this.#waiting]);
+    this.#waiting = new ChurnSet([...open, ...this.#waiting]);
     this.#flush();
   }
 

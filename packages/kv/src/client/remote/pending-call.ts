@@ -1,6 +1,7 @@
 // One attempt of a call at one endpoint, and the timer that ends such attempts.
 import { SynodError } from '@synod/kernel';
 import { restate } from '@synod/kernel/internal/error-fields';
+import { ChurnSet } from '../../common/churn-set.js';
 import type { KvClock } from '../../common/clock.js';
 import { EtcdError, notOffered } from '../../protocol/errors.js';
 import { isRead, type Method, type Request, type Response } from '../../protocol/protocol.js';
@@ -108,7 +109,7 @@ export class PendingCall {
 export class Deadlines {
   readonly #clock: KvClock;
   readonly #expire: (call: PendingCall) => void;
-  readonly #calls = new Set<PendingCall>();
+  readonly #calls = new ChurnSet<PendingCall>();
   #sweepAt = Infinity;
   #cancelSweep = (): void => {};
 
