@@ -45,6 +45,8 @@ export interface Codec<Command> {
   decode(bytes: Uint8Array): Command;
   /** @internal Neither `decode` nor `apply` changes or keeps the bytes, so they need not be copied out of their block. */
   readonly decodesInPlace?: boolean;
+  /** @internal `encode` never touches the bytes again that it has returned, so they need not be copied. */
+  readonly encodesAnew?: boolean;
 }
 
 /** Options of a call that waits for the cluster. */

@@ -100,6 +100,7 @@ type Advertise = Extract<Command, { type: 'advertise' }>;
 /** The stored form of commands. */
 export const commandCodec: Codec<Command> = {
   decodesInPlace: true,
+  encodesAnew: true,
   encode(command) {
     const writer = new ByteWriter();
     if (command.type === 'put') {

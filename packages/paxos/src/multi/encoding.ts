@@ -172,18 +172,37 @@ export const multiMessageCodec = {
     return writer.finish();
   },
   /** Throws `SynodError` `invalid_argument` if the bytes are no message. */
-  decode(encoded: Uint8Array): Message {
-    try {
-      const reader = new ByteReader(encoded);
-      const from = { sender: sender.read(reader) };
-      const message = Object.assign(body.read(reader), from);
-      reader.done();
-      return message;
-    } catch (cause) {
-      throw new SynodError('invalid_argument', 'not a message of the replicated log', { cause });
-    }
-  },
+  decode: (encoded: Uint8Array): Message => readMessage(new ByteReader(encoded)),
 };
+
+/** @internal The same codec, for a transport that never reuses the bytes of a message. Large data is not copied. */
+export const inPlaceMessageCodec: typeof multiMessageCodec = {
+  ...multiMessageCodec,
+  decode: (encoded) => readMessage(new InPlaceReader(encoded)),
+};
+
+/** From this length on, a copy costs more than a view. */
+const leastViewBytes = 16 << 10;
+
+class InPlaceReader extends ByteReader {
+  /** The limits on memory count only the data, so a view must fill at least half of the buffer that it keeps alive. */
+  override bytes(): Uint8Array {
+    const view = this.bytesInPlace();
+    const isWorthView = view.length >= leastViewBytes && 2 * view.length >= view.buffer.byteLength;
+    return isWorthView ? view : Uint8Array.prototype.slice.call(view);
+  }
+}
+
+function readMessage(reader: ByteReader): Message {
+  try {
+    const from = { sender: sender.read(reader) };
+    const message = Object.assign(body.read(reader), from);
+    reader.done();
+    return message;
+  } catch (cause) {
+    throw new SynodError('invalid_argument', 'not a message of the replicated log', { cause });
+  }
+}
 
 export const multiRecordCodec: RecordCodec<MultiRecord> = {
   encode: (_key, value, writer) => record.write(writer, value),

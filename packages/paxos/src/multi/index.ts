@@ -7,7 +7,7 @@
 // Building blocks for other Synod packages.
 export type { Context } from './context.js';
 export { multiPaxos } from './definition.js';
-export { multiMessageCodec, multiMessageTypes, multiRecordCodec } from './encoding.js';
+export { inPlaceMessageCodec, multiMessageCodec, multiMessageTypes, multiRecordCodec } from './encoding.js';
 export type { MultiPaxos } from './machine.js';
 export { advance, firstHead, isMajority, memberOf } from './model.js';
 export type { Batch, Block, Config, Head, Manifest, Member, Role } from './model.js';

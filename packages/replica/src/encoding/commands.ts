@@ -82,7 +82,7 @@ export function encodeCommand<Command>(command: Command, codec: Codec<Command> |
     return data.length * 3 <= maxCommandBytes ? data : withinLimit(data, Buffer.byteLength(data));
   }
   // Copy the bytes, because a codec may reuse its buffer.
-  if (isUint8Array(data)) return withinLimit(Buffer.from(data), data.length);
+  if (isUint8Array(data)) return withinLimit(codec?.encodesAnew ? data : Buffer.from(data), data.length);
   const why = cause === undefined ? '' : `: ${messageOf(cause)}`;
   const problem = !codec
     ? `a command must be JSON-serializable, got ${typeof command}`

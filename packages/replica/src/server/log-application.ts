@@ -2,7 +2,7 @@
 import { SynodError, systemClock, type ServerEvent } from '@synod/kernel';
 import { ownBuild } from '@synod/kernel/internal/build-info';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
-import { multiMessageCodec, multiMessageTypes, type Config, type MultiProtocol } from '@synod/paxos/multi';
+import { inPlaceMessageCodec, multiMessageTypes, type Config, type MultiProtocol } from '@synod/paxos/multi';
 import { DataDirectoryError, replicaService, systemRandom } from '@synod/server/embed';
 import type { Application, Instruments } from '@synod/server/embed';
 import { isAlone, whenDamagedAlone } from '@synod/server/internal/alone';
@@ -123,7 +123,7 @@ export function logApplication<Command, Result>(
     },
     definition,
     observer: { released: driver.released },
-    codec: multiMessageCodec,
+    codec: inPlaceMessageCodec,
     subjectOf: ({ sender }) => `height ${sender.height}`,
     failpointTypes: multiMessageTypes,
     door,
