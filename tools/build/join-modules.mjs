@@ -1,9 +1,29 @@
 // Joins the modules of a package into a few files, because Node takes longer to find, read and link a small module than
-// to run it. Each entry point keeps its path in dist, and loads the same code as before. What several entry points share
-// goes to dist/chunks, so each module still exists once.
+// to run it. Each entry point keeps its path in dist. What several entry points share goes to dist/chunks, so each module
+// still exists once.
 import { readdirSync, readFileSync } from 'node:fs';
-import { isAbsolute, join, sep } from 'node:path';
+import { basename, isAbsolute, join, sep } from 'node:path';
 import { rollup } from 'rollup';
+
+/**
+ * By default there is a chunk for each combination of entry points that share code, and the start of a store would open
+ * dozens. So each of these modules gets one chunk with all that it imports, except for what an earlier one has taken.
+ * Whoever needs a part of such a chunk loads all of it, so none of them may import grpc-js, and the light ones come first.
+ *
+ * @type {Readonly<Record<string, readonly string[]>>}
+ */
+const wholeChunks = {
+  kv: [
+    'machine',
+    'index',
+    'client/remote/remote-backend',
+    'shared/open-shared',
+    'server/etcd-services',
+    'server/start-node',
+  ],
+  replica: ['check-options', 'node/driver', 'index'],
+  rpc: ['errors/wire-errors', 'etcd', 'server-parts'],
+};
 
 /** @param {string} folder of a package, whose modules `tsc` has written to dist/modules */
 export async function joinModules(folder) {
@@ -20,10 +40,12 @@ export async function joinModules(folder) {
       if (warning.code !== 'EMPTY_BUNDLE') throw new Error(warning.message);
     },
   });
+  const wholes = wholeChunks[basename(folder)] ?? [];
   await build.write({
     dir: dist,
     // Names must not change with the content: a process may import a chunk after a deploy has replaced the package.
     chunkFileNames: 'chunks/[name].js',
+    manualChunks: Object.fromEntries(wholes.map((name) => [basename(name), [join(dist, 'modules', `${name}.js`)]])),
     minifyInternalExports: false,
     hoistTransitiveImports: false,
     generatedCode: 'es2015',

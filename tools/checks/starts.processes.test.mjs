@@ -66,7 +66,7 @@ function expectAtMost(files, bound) {
 
 test('the only process of a shared store loads few files, and none after it has opened', async () => {
   const { atOpen, atExit } = await loadsOfScript();
-  expectAtMost(atOpen, 370);
+  expectAtMost(atOpen, 200);
   // This CommonJS module shows that the list would have those of grpc-js.
   expect(atOpen).toContainEqual(expect.stringContaining('/classic-level/index.js'));
   expect(atOpen).not.toContainEqual(expect.stringContaining('/grpc-js/'));
@@ -76,7 +76,7 @@ test('the only process of a shared store loads few files, and none after it has 
 test('a worker beside an owner loads few files, and none after it has opened', async () => {
   owner = await openKv({ dataDirectory: directory, shared: true });
   const { atOpen, atExit } = await loadsOfScript();
-  expectAtMost(atOpen, 170);
+  expectAtMost(atOpen, 85);
   expect(atOpen).not.toContainEqual(expect.stringContaining('/grpc-js/'));
   expect(atExit).toEqual(atOpen);
 });
