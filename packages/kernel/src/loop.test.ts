@@ -274,51 +274,6 @@ describe('messages to oneself', () => {
   });
 });
 
-describe('with a clock that can run a task after the current callback, a message to oneself', () => {
-  async function echoing() {
-    const node = new ScriptedNode();
-    const tasks: (() => void)[] = [];
-    Object.assign(node.clock, { afterCallback: (task: () => void) => tasks.push(task) });
-    await node.open();
-    const received: unknown[] = [];
-    node.react = (input, effects) => {
-      if (input.kind !== 'deliver') return;
-      received.push(input.message);
-      if (input.message === 'first') effects.to('S1', 'second');
-    };
-    return { node, tasks, received };
-  }
-
-  test('needs no further turn, but the next one in a chain does', async () => {
-    const { node, tasks, received } = await echoing();
-    node.ask('ask', send('first', 'S1'));
-    node.clock.turn();
-    expect(node.clock.turn()).toBe(false);
-    tasks.shift()!();
-    expect([received, tasks]).toEqual([['first'], []]);
-    node.clock.turn();
-    expect(received).toEqual(['first', 'second']);
-  });
-
-  test('waits for the next turn if a peer was told something too', async () => {
-    const { node, tasks, received } = await echoing();
-    node.ask('ask', (effects) => effects.toAll(['S1', 'S2'], 'first'));
-    node.clock.turn();
-    expect([received, tasks]).toEqual([[], []]);
-  });
-
-  test('is still handled by a loop that stops meanwhile', async () => {
-    const { node, tasks, received } = await echoing();
-    node.ask('ask', send('first', 'S1'));
-    node.clock.turn();
-    const stopped = node.loop.stop();
-    tasks.shift()!();
-    node.settle();
-    await stopped;
-    expect(received).toEqual(['first', 'second']);
-  });
-});
-
 describe('reading records', () => {
   test('sees what is unwritten, what is being written and what is durable', async () => {
     const node = await new ScriptedNode().open();

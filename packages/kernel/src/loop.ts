@@ -123,8 +123,6 @@ export class NodeLoop<P extends Protocol> {
   #turnScheduled = false;
   /** The inputs will be stepped ahead of the scheduled turn. */
   #isHurried = false;
-  /** Whether the messages to this node itself may be stepped within this turn. That is allowed once for each turn. */
-  #mayFollowUp = false;
   /** `wakeAt` has come. */
   #wakeDue = false;
   /** One group is being written or released; the next one gathers meanwhile. */
@@ -268,20 +266,6 @@ export class NodeLoop<P extends Protocol> {
     this.#isHurried ||= this.#clock.hurry?.(this.#stepEarly) ?? false;
   }
 
-  /** Without a message to a peer, no answer of one could join these in the next turn, so they need not wait for it. */
-  #takeOwn(inputs: readonly Input<P>[], hasToldPeers: boolean): void {
-    const clock = this.#clock;
-    const isAlone = !hasToldPeers && !this.#turnScheduled && this.#state === 'running';
-    if (isAlone && this.#mayFollowUp && clock.afterCallback) {
-      this.#mayFollowUp = false;
-      this.#isHurried = true;
-      this.#inputs = this.#inputs.concat(inputs);
-      clock.afterCallback(this.#stepEarly);
-    } else {
-      for (const input of inputs) this.#take(input);
-    }
-  }
-
   #scheduleTurn(): void {
     if (this.#turnScheduled) return;
     this.#turnScheduled = true;
@@ -290,7 +274,6 @@ export class NodeLoop<P extends Protocol> {
 
   #turn(): void {
     this.#turnScheduled = false;
-    this.#mayFollowUp = true;
     // The wake comes last: after a stall, the machine must see what has arrived before it judges timeouts.
     if (this.#wakeDue) this.#inputs.push({ kind: 'wake' });
     this.#wakeDue = false;
@@ -371,18 +354,16 @@ export class NodeLoop<P extends Protocol> {
 
   #release(group: readonly Stepped<P>[]): void {
     const outgoing: Outgoing<P['message']>[] = [];
-    const own: Input<P>[] = [];
     for (const stepped of group) {
       // A peer judges a message by the cluster id under which it arrives. The word of a blank disk would then pass for
       // that of a member, so it is dropped like a lost message if the disk has got an id since.
       const wasBlank = this.#blankSteps.delete(stepped);
       const isOutdated = wasBlank && !this.#history!.isBlank;
       for (const item of stepped.output.send) {
-        if (item.to === this.#self) own.push({ kind: 'deliver', from: this.#self, message: item.message });
+        if (item.to === this.#self) this.#take({ kind: 'deliver', from: this.#self, message: item.message });
         else if (!isOutdated) outgoing.push(item);
       }
     }
-    if (own.length > 0) this.#takeOwn(own, outgoing.length > 0);
     if (outgoing.length > 0) this.#transport.send(outgoing, this.#number);
     for (const { input, output } of group) {
       for (const { id, result } of output.complete) {
@@ -438,7 +419,7 @@ export class NodeLoop<P extends Protocol> {
 
   #endIfIdle(): void {
     if (this.#state === 'running') return;
-    if (this.#state === 'stopping' && (this.#turnScheduled || this.#isHurried || this.#writeInFlight)) return;
+    if (this.#state === 'stopping' && (this.#turnScheduled || this.#writeInFlight)) return;
     if (this.#state === 'stopping' && this.#peerDisks.hasNews && this.#writeMemory()) return;
     this.#state = 'stopped';
     for (const resolve of this.#stopped.splice(0)) resolve();

@@ -144,6 +144,13 @@ export interface Clock {
    * @internal
    */
   afterCallback?(task: () => void): void;
+  /**
+   * Like `soon`, for a task that passes on what the turn has gathered. The tasks that it gives to `soon` itself follow
+   * in the same turn, because the inputs that could join them have all arrived.
+   *
+   * @internal
+   */
+  gather?(task: () => void): void;
   /** @internal About how long a turn of the event loop has lately taken, or 0 if it is not busy. */
   busyMs?(): number;
 }

@@ -62,3 +62,17 @@ test('what is done in one go has one time, what follows an await has another', a
   await Promise.resolve();
   expect(cachedNow()).toBeGreaterThan(first);
 });
+
+test('what a gathering task asks for follows in its turn, and what that asks for waits for the next', async () => {
+  const order: string[] = [];
+  await new Promise<void>((resolve) => {
+    systemClock.gather!(() => {
+      setImmediate(() => order.push('next turn'));
+      systemClock.soon(() => {
+        order.push('step');
+        systemClock.soon(() => resolve(void order.push('later step')));
+      });
+    });
+  });
+  expect(order).toEqual(['step', 'next turn', 'later step']);
+});

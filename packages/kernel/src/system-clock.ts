@@ -8,6 +8,18 @@ const busyLoop = new BusyLoop();
 const sharedQueue = newTimerQueue();
 const cachedGlobalNow = cachedClock(() => performance.now());
 
+/** Whether a task of `Clock.gather` is running. */
+let isGathering = false;
+
+function runGathering(task: () => void): void {
+  isGathering = true;
+  try {
+    task();
+  } finally {
+    isGathering = false;
+  }
+}
+
 function newTimerQueue(): TimerQueue {
   return new TimerQueue((dueAt, now) => busyLoop.timerRan(dueAt, now));
 }
@@ -21,7 +33,8 @@ function timerQueue(): TimerQueue {
 export const systemClock: Clock = {
   now: () => realTime.now(),
   at: (time, task) => timerQueue().add(time, task, true),
-  soon: (task) => void realTime.setImmediate(task),
+  soon: (task) => (isGathering ? afterCallback(task) : void realTime.setImmediate(task)),
+  gather: (task) => void realTime.setImmediate(runGathering, task),
   hurry: (task) => busyLoop.hurry(task),
   afterCallback,
   busyMs: () => busyLoop.turnMs(),

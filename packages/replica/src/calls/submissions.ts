@@ -147,7 +147,9 @@ export class Submissions implements NoticePort {
     if (this.#isScheduled || (this.#queue.length === 0 && this.#syncs.size === 0)) return;
     this.#isScheduled = true;
     const { clock } = this.#ports;
-    if (!clock.hurry?.(this.#sendWaiting)) clock.soon(this.#sendWaiting);
+    if (clock.hurry?.(this.#sendWaiting)) return;
+    if (clock.gather) clock.gather(this.#sendWaiting);
+    else clock.soon(this.#sendWaiting);
   }
 
   readonly #sendWaiting = (): void => {
