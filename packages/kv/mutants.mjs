@@ -41,6 +41,14 @@ const naive = { file: 'src/store/key-index.test.ts', test: 'are those of a naive
 
 export const mutants = [
   {
+    name: 'an empty operation that reaches the log',
+    rule: 'a command of the wrong shape fails alone',
+    file: 'src/store/commands.ts',
+    find: '  checkOperations(failure);',
+    replace: '  checkOperations(failure.slice(0, 0));',
+    killedBy: { file: 'src/store/wrong-commands.test.ts', test: 'is refused' },
+  },
+  {
     name: 'a batched write that fails as if it had not been sent',
     rule: 'an unknown outcome is said to be so',
     file: 'src/client/remote/pending-call.ts',

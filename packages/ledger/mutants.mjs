@@ -39,6 +39,14 @@ const neverConfirmed = {
 
 export const mutants = [
   {
+    name: 'a transfer of a number that is not checked',
+    rule: 'a command of the wrong shape fails alone',
+    file: 'src/command-shape.ts',
+    find: 'amount: bigint,',
+    replace: "amount: (name, value) => (typeof value === 'number' ? value : bigint(name, value)),",
+    killedBy: { file: 'src/wrong-commands.test.ts', test: 'is refused' },
+  },
+  {
     name: 'a statement that asks nobody',
     rule: 'a statement holds every transfer committed before the call, or warns',
     file: 'src/rounds/majority-reads.ts',

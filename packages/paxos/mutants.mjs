@@ -14,6 +14,22 @@ const slowLinks = 'src/slow-links.test.ts';
 
 export const mutants = [
   {
+    name: 'a batch whose data is not checked',
+    rule: 'a command of the wrong shape fails alone',
+    file: 'src/multi/command-shape.ts',
+    find: 'count: natural, data: bytes',
+    replace: 'count: natural',
+    killedBy: { file: 'src/wrong-commands.test.ts', test: 'Multi-Paxos' },
+  },
+  {
+    name: 'a value that only the write to disk encodes',
+    rule: 'a command of the wrong shape fails alone',
+    file: 'src/replicated-log.ts',
+    find: 'codec.write(writer, value);',
+    replace: 'if (!codec.size) codec.write(writer, value);',
+    killedBy: { file: 'src/wrong-commands.test.ts', test: 'the replicated log' },
+  },
+  {
     name: 'a large payload that is resent by the timer alone',
     rule: 'a large payload is not sent again while it is in transit',
     file: 'src/transits.ts',

@@ -35,6 +35,14 @@ const byChance = (name, test) => alsoKilledBy(name, 'among others', { file: simu
 
 const directed = [
   {
+    name: 'a write of text that is acknowledged',
+    rule: 'a command of the wrong shape fails alone',
+    file: 'src/checks.ts',
+    find: 'key: text, value: valueShape',
+    replace: "key: text, value: (name, value) => (typeof value === 'string' ? value : valueShape(name, value))",
+    killedBy: { file: 'src/wrong-commands.test.ts', test: 'is refused' },
+  },
+  {
     name: 'a quorum of half the nodes',
     rule: 'known mistake: quorum N/2',
     file: '../kernel/src/quorum.ts',

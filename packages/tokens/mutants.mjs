@@ -5,6 +5,14 @@ const manager = 'src/token-manager.test.ts';
 
 export const mutants = [
   {
+    name: 'a name that need not be text',
+    rule: 'a command of the wrong shape fails alone',
+    file: 'src/token.ts',
+    find: "if (typeof text !== 'string')",
+    replace: 'if (text === undefined)',
+    killedBy: { file: 'src/wrong-commands.test.ts', test: 'is refused' },
+  },
+  {
     name: 'the greatest x on ties',
     rule: 'ties take the least x',
     file: 'src/arg-min.ts',

@@ -15,7 +15,8 @@ export function withExactNames(command: LedgerCommand, accounts: Accounts): Ledg
     const isExact = from === transfer.from && to === transfer.to;
     return isExact ? command : { ...command, transfer: { ...transfer, from, to } };
   }
-  if (!('account' in command)) return command;
+  // A command that has no account by its type may still carry such a field, which its shape has not checked.
+  if (!('account' in command) || typeof command.account !== 'string') return command;
   const account = exactSubject(command.account, accounts);
   return account === command.account ? command : { ...command, account };
 }

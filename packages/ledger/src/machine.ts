@@ -1,6 +1,7 @@
 import {
   Effects,
   quorumSize,
+  SynodError,
   type Input,
   type Machine,
   type MachineDefinition,
@@ -8,11 +9,12 @@ import {
   type OperationId,
   type Output,
   type RecordReader,
-  type SynodError,
   type Time,
 } from '@synod/kernel';
+import { readCommand } from '@synod/kernel/internal/shapes';
 import { Consensus, liveKeys, Replacing, type Application, type RoundEnd } from '@synod/paxos';
 import { AccountRequests } from './account-requests.js';
+import { commandShape } from './command-shape.js';
 import { withExactNames } from './exact-names.js';
 import type { LedgerTimers } from './internal/timers.js';
 import { LedgerState } from './state/ledger-state.js';
@@ -293,7 +295,9 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer>, L
    * Runs a command, unless `AccountWaiters` must hold it for a round, which may bring the opening of an account that
    * this server does not know yet.
    */
-  #invoke(id: OperationId, command: LedgerCommand, now: Time): void {
+  #invoke(id: OperationId, given: LedgerCommand, now: Time): void {
+    const command = readCommand(commandShape, given);
+    if (command instanceof SynodError) return this.#refuse(id, command);
     // An `open` command always runs at once, because it must log its openings before it waits for their block.
     if (command.type === 'open' || !this.#waiters.mustWait(command)) this.#run(id, command, now);
     else if (this.#unready) this.#refuse(id, this.#unready);

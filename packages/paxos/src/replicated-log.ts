@@ -1,5 +1,6 @@
 import {
   ByteReader,
+  ByteWriter,
   compareNatural,
   Effects,
   SynodError,
@@ -13,7 +14,9 @@ import {
   type RecordReader,
   type Time,
 } from '@synod/kernel';
-import { sizeOf, type Block, type Change, type Entry, type ValueCodec } from './block.js';
+import { showArgument, textOf } from '@synod/kernel/internal/arguments';
+import { objectOf, readCommand, text, unionOf } from '@synod/kernel/internal/shapes';
+import type { Block, Change, Entry, ValueCodec } from './block.js';
 import { Consensus } from './consensus.js';
 import type { PaxosMessage } from './messages.js';
 import type { Application, ConsensusOptions, RoundEnd } from './options.js';
@@ -105,6 +108,15 @@ export function paxosRecordCodec<T>(codec: ValueCodec<T>): RecordCodec<PaxosReco
     },
   };
 }
+
+/** The shape of each command. `#read` checks a height, and `#validate` a value. */
+const commandShape = unionOf<LogProtocol<unknown>['command']['type']>({
+  append: objectOf({}),
+  read: objectOf({}),
+  sync: objectOf({}),
+  status: objectOf({}),
+  replace: objectOf({ change: objectOf({ server: text, disk: text, address: text }) }),
+});
 
 class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
   readonly #options: ReplicatedLogOptions<T>;
@@ -200,7 +212,9 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
     this.#effects.answer(id, { type: 'appended', height, sequence });
   }
 
-  #invoke(id: OperationId, command: LogProtocol<T>['command'], now: Time): void {
+  #invoke(id: OperationId, given: LogProtocol<T>['command'], now: Time): void {
+    const command = readCommand(commandShape, given);
+    if (command instanceof SynodError) return this.#refuse([id], command);
     switch (command.type) {
       case 'read':
         return this.#effects.answer(id, this.#read(command.from));
@@ -231,13 +245,26 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
     }
     return {
       type: 'error',
-      error: new SynodError('invalid_argument', `height must be a whole number of at least 1, got ${from}`),
+      error: new SynodError(
+        'invalid_argument',
+        `height must be a whole number of at least 1, got ${showArgument(from)}`,
+      ),
     };
   }
 
   #validate(value: T): SynodError | undefined {
     const { messageBytes } = this.#consensus.limits;
-    const bytes = sizeOf(value, this.#options.codec);
+    const { codec } = this.#options;
+    let bytes: number;
+    try {
+      // Encode the value even if the codec knows its size. A failure in the later write to disk would stop the node.
+      const writer = new ByteWriter();
+      codec.write(writer, value);
+      bytes = codec.size ? codec.size(value) : writer.length;
+    } catch (cause) {
+      const why = cause instanceof Error ? cause.message : textOf(cause);
+      return new SynodError('invalid_argument', `the codec cannot encode the value: ${why}`, { cause });
+    }
     if (bytes <= messageBytes) return undefined;
     return new SynodError(
       'invalid_argument',

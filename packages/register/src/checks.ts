@@ -1,12 +1,49 @@
 import { isText, SynodError, type NodeId } from '@synod/kernel';
+import { bytes, listOf, number, objectOf, optional, text, unionOf, type Shape } from '@synod/kernel/internal/shapes';
 import type { Configuration, Replacement } from './membership/configuration.js';
 import type { Incarnation } from './membership/incarnation.js';
-import type { KeyCommand, ReplaceCommand } from './protocol.js';
+import type { KeyCommand, RegisterCommand, ReplaceCommand } from './protocol.js';
 import type { MemberState } from './replica/records.js';
 import type { ReplicaSet } from './replica-set.js';
 
 /** The longest key, in UTF-16 code units. Keys are limited because each becomes part of the name of a stored record. */
 const longestKey = 512;
+
+const layoutNodes = listOf(objectOf({ id: text, address: text, disk: optional(text), version: optional(number) }));
+const patterns = listOf(objectOf({ key: text, writer: text, replicas: listOf(text), initial: optional(text) }));
+const placement = { nodes: layoutNodes, registers: patterns, tokens: patterns };
+const layoutFields = objectOf({
+  ...placement,
+  fingerprints: listOf(text),
+  previous: optional(objectOf(placement)),
+  replaced: optional(layoutNodes),
+});
+
+function layoutShape(name: string, value: unknown): unknown {
+  const layout = layoutFields(name, value);
+  // A layout is stored as JSON, together with any further fields. This throws if one of them has no such form.
+  JSON.stringify(layout);
+  return layout;
+}
+
+function valueShape(name: string, value: unknown): Uint8Array {
+  const checked = bytes(name, value);
+  // An array whose buffer was transferred to another thread looks empty. Copying it throws.
+  return checked.length === 0 ? new Uint8Array(checked) : checked;
+}
+
+/** The shape of each command. The functions below check the values of a well-formed one. */
+export const commandShape: Shape = unionOf<RegisterCommand['type']>({
+  read: objectOf({ key: text }),
+  write: objectOf({ key: text, value: valueShape }),
+  delete: objectOf({ key: text }),
+  inspect: objectOf({ key: text }),
+  consult: objectOf({ keys: listOf(text) }),
+  cells: objectOf({ from: number, limit: number }),
+  replace: objectOf({ node: text, disk: text, address: text }),
+  layout: objectOf({ learn: optional(layoutShape), ballot: optional(text), proposal: optional(layoutShape) }),
+  status: objectOf({}),
+});
 
 /** Returns an error if the key is invalid. */
 export function validateKey(key: string): SynodError | undefined {

@@ -1,5 +1,6 @@
-import type { Effects, NodeId, OperationId, Time } from '@synod/kernel';
-import { unknownKey, validateKey, validateOperation, validatePage } from './checks.js';
+import { SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
+import { readCommand } from '@synod/kernel/internal/shapes';
+import { commandShape, unknownKey, validateKey, validateOperation, validatePage } from './checks.js';
 import type { Reader } from './coordinator/reader.js';
 import type { Writer } from './coordinator/writer.js';
 import type { LayoutKeeper } from './layout/layout-keeper.js';
@@ -32,7 +33,9 @@ export class Commands {
     this.#parts = parts;
   }
 
-  invoke(id: OperationId, command: RegisterCommand, effects: Effects<RegisterProtocol>, now: Time): void {
+  invoke(id: OperationId, given: RegisterCommand, effects: Effects<RegisterProtocol>, now: Time): void {
+    const command = readCommand(commandShape, given);
+    if (command instanceof SynodError) return effects.answer(id, { type: 'error', error: command });
     const { membership, keeper, replica, restart, relocate } = this.#parts;
     switch (command.type) {
       case 'status':

@@ -1,8 +1,17 @@
 import { SynodError } from '@synod/kernel';
+import { checkNotNull, checkSignal } from '@synod/kernel/internal/arguments';
 
 export interface SearchOptions {
   /** Aborted when nobody waits for the answer any longer. */
   readonly signal?: AbortSignal | undefined;
+}
+
+/** Returns the signal in a caller's options, or throws `invalid_argument`. A signal of `null` counts as absent. */
+export function signalIn(options: SearchOptions): AbortSignal | undefined {
+  checkNotNull('options', options);
+  const signal = options.signal ?? undefined;
+  checkSignal(signal);
+  return signal;
 }
 
 export function cancelled(): SynodError {

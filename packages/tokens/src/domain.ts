@@ -1,5 +1,6 @@
+import { checkObject } from '@synod/kernel/internal/shapes';
 import { invalidField } from './invalid-field.js';
-import { checkUint64, parseUint64 } from './uint64.js';
+import { checkUint64, parseUint64, toBigInt } from './uint64.js';
 
 /** The numbers a token searches: partial over [low, mid), final over [low, high). low <= mid < high, uint64. */
 export interface Domain {
@@ -8,8 +9,15 @@ export interface Domain {
   readonly high: bigint;
 }
 
+/** Returns a copy of a caller's domain, in which each bound is a bigint. */
+export function toDomain(domain: Domain): Domain {
+  const { low, mid, high } = checkObject('domain', domain);
+  return { low: toBigInt(low, 'low'), mid: toBigInt(mid, 'mid'), high: toBigInt(high, 'high') };
+}
+
 /** Throws `invalid_argument` that names what is wrong first. */
-export function checkDomain({ low, mid, high }: Domain): void {
+export function checkDomain(domain: Domain): void {
+  const { low, mid, high } = toDomain(domain);
   checkUint64(low, 'low');
   checkUint64(mid, 'mid');
   checkUint64(high, 'high');

@@ -1,8 +1,9 @@
 import { compareNatural, SynodError, type NodeId } from '@synod/kernel';
+import { checkObject } from '@synod/kernel/internal/shapes';
 import { checkAccess, mayAccess, type Access } from './access.js';
 import type { Hashed } from './arg-min.js';
-import { refuseIfAborted, type SearchOptions } from './cancelled.js';
-import { checkDomain } from './domain.js';
+import { refuseIfAborted, signalIn, type SearchOptions } from './cancelled.js';
+import { checkDomain, toDomain } from './domain.js';
 import { FinalStates } from './final-states.js';
 import { unknownToken } from './internal-vocabulary.js';
 import type { RegisterPort, RegisterState, RegisterTag } from './register-port.js';
@@ -90,7 +91,8 @@ export class TokenManager {
   }
 
   /** Creates a token anew that was dropped. Configured tokens exist from the start: `exists`. */
-  async create(id: string, { signal }: SearchOptions = {}): Promise<{ readonly tag: RegisterTag }> {
+  async create(id: string, options: SearchOptions = {}): Promise<{ readonly tag: RegisterTag }> {
+    const signal = signalIn(options);
     this.#check(id, 'change');
     return this.#inTurn(id, signal, async () => {
       const { kind } = await this.#read(id);
@@ -102,7 +104,8 @@ export class TokenManager {
   }
 
   /** Drops a token: it has neither name nor domain nor state any more. */
-  async drop(id: string, { signal }: SearchOptions = {}): Promise<{ readonly tag: RegisterTag }> {
+  async drop(id: string, options: SearchOptions = {}): Promise<{ readonly tag: RegisterTag }> {
+    const signal = signalIn(options);
     this.#check(id, 'change');
     return this.#inTurn(id, signal, async () => {
       await this.#checkLive(id);
@@ -113,11 +116,15 @@ export class TokenManager {
 
   /** Gives a token its name and domain, and returns its partial state: undefined when low = mid. */
   async write(
-    { id, name, domain }: Pick<Token, 'id' | 'name' | 'domain'>,
-    { signal }: SearchOptions = {},
+    token: Pick<Token, 'id' | 'name' | 'domain'>,
+    options: SearchOptions = {},
   ): Promise<{ readonly partial: Hashed | undefined; readonly tag: RegisterTag }> {
+    const signal = signalIn(options);
+    checkObject('token', token);
+    const { id, name } = token;
     this.#check(id, 'change');
     checkName(name);
+    const domain = toDomain(token.domain);
     checkDomain(domain);
     this.#pool.checkRange(domain.low, domain.high);
     return this.#inTurn(id, signal, async () => {
@@ -128,10 +135,8 @@ export class TokenManager {
   }
 
   /** The whole token. Its final state is computed here, and remembered. */
-  async read(
-    id: string,
-    { signal }: SearchOptions = {},
-  ): Promise<{ readonly token: Token; readonly tag: RegisterTag }> {
+  async read(id: string, options: SearchOptions = {}): Promise<{ readonly token: Token; readonly tag: RegisterTag }> {
+    const signal = signalIn(options);
     this.#check(id, 'read');
     refuseIfAborted(signal);
     const state = await this.#read(id);
@@ -149,7 +154,8 @@ export class TokenManager {
    * Writes the initial name and domain of each unwritten token of which this node is the writer. It tries all of them,
    * and then rejects if any failed. It can be called again.
    */
-  async writeInitial({ signal }: SearchOptions = {}): Promise<void> {
+  async writeInitial(options: SearchOptions = {}): Promise<void> {
+    const signal = signalIn(options);
     const writes = await Promise.allSettled(
       [...this.#configs.values()].map((config) => this.#initiate(config, signal)),
     );

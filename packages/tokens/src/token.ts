@@ -1,4 +1,5 @@
 import { isText } from '@synod/kernel';
+import { invalid } from '@synod/kernel/internal/arguments';
 import type { Hashed } from './arg-min.js';
 import type { Domain } from './domain.js';
 import { invalidField } from './invalid-field.js';
@@ -35,6 +36,7 @@ export function checkName(name: string): void {
 }
 
 function checkText(text: string, field: 'id' | 'name', maxBytes: number): void {
+  if (typeof text !== 'string') throw invalid(field, 'be a string', text);
   const bytes = Buffer.byteLength(text);
   if (bytes > maxBytes) throw invalidField(field, `has ${bytes} bytes: the limit is ${maxBytes}`);
   if (/\p{Surrogate}/u.test(text)) throw invalidField(field, 'is not well-formed Unicode');

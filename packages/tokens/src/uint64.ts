@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { invalid } from '@synod/kernel/internal/arguments';
 
 const maxUint64 = 2n ** 64n - 1n;
 
@@ -6,6 +7,14 @@ const maxUint64 = 2n ** 64n - 1n;
 export function parseUint64(text: string, field: string): bigint {
   if (!/^\d{1,20}$/.test(text) || BigInt(text) > maxUint64) throw notUint64(field, text);
   return BigInt(text);
+}
+
+/** Converts a whole number or its text to a bigint. Throws `invalid_argument` for any other value. */
+export function toBigInt(value: unknown, field: string): bigint {
+  if (typeof value === 'bigint') return value;
+  if (typeof value === 'number' && Number.isInteger(value)) return BigInt(value);
+  if (typeof value === 'string' && /^\s*\d+\s*$/.test(value)) return BigInt(value);
+  throw invalid(field, 'be a bigint', value);
 }
 
 /** Throws `invalid_argument` unless the number fits 64 bits without sign. */

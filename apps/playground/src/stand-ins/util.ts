@@ -1,4 +1,4 @@
-// Stands in for `node:util`, which only words the refusal of a malformed history.
+// Stands in for `node:util`, which only words the refusal of a malformed history or command.
 export function inspect(value: unknown): string {
   return JSON.stringify(value);
 }

@@ -1,5 +1,7 @@
 import { Buffer, isUtf8 } from 'node:buffer';
 import { SynodError } from '../errors.js';
+import { checkString } from '../input/arguments.js';
+import { bytes as checkBytes } from '../input/shapes.js';
 import { invariant } from '../invariant.js';
 import { stringInterner } from './string-interner.js';
 import { isOneByte, writeVarint } from './varint.js';
@@ -57,19 +59,23 @@ export class ByteWriter {
 
   /** Well-formed Unicode: a lone surrogate has no UTF-8 and is written as U+FFFD. */
   text(value: string): this {
+    if (typeof value !== 'string') return this.text(checkString('text', value));
     if (value.length < 128 && this.#ascii(value)) return this;
     return this.bytes(Buffer.from(value, 'utf8'));
   }
 
   bytes(value: Uint8Array): this {
-    return this.number(value.length).raw(value);
+    const checked = checkBytes('value', value);
+    return this.number(checked.length).raw(checked);
   }
 
   /** What another writer has finished, without its length. */
   raw(written: Uint8Array): this {
-    const { length } = written;
+    // Without this check, `set` would store a zero for each letter of a string.
+    const checked = checkBytes('value', written);
+    const { length } = checked;
     this.#reserve(length);
-    this.#bytes.set(written, this.#length);
+    this.#bytes.set(checked, this.#length);
     this.#length += length;
     return this;
   }

@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter, SynodError } from '@synod/kernel';
+import { invalid } from '@synod/kernel/internal/arguments';
 import type { Codec } from '@synod/replica';
 import { pb, type Request } from '../protocol/protocol.js';
 import { wireOf } from '../protocol/wire.js';
@@ -97,6 +98,32 @@ interface Poll {
 
 type Advertise = Extract<Command, { type: 'advertise' }>;
 
+const operationCases: readonly unknown[] = ['requestRange', 'requestPut', 'requestDeleteRange', 'requestTxn'];
+const targetCases: readonly unknown[] = ['version', 'createRevision', 'modRevision', 'value', 'lease'];
+
+/**
+ * Throws if a transaction has an operation or a comparison of an unknown kind. Protobuf would silently leave that part
+ * out, and an empty operation in the log would stop every server that applies it.
+ */
+function checkTxn({ compare, success, failure }: pb.TxnRequest): void {
+  for (const { targetUnion } of compare) {
+    if (targetUnion && !targetCases.includes(targetUnion.$case)) {
+      throw invalid('targetUnion', `have one of the cases ${targetCases.join(', ')}`, targetUnion);
+    }
+  }
+  checkOperations(success);
+  checkOperations(failure);
+}
+
+function checkOperations(operations: pb.TxnRequest['success']): void {
+  for (const { request } of operations) {
+    if (!operationCases.includes(request?.$case)) {
+      throw invalid('request', `have one of the cases ${operationCases.join(', ')}`, request);
+    }
+    if (request?.$case === 'requestTxn') checkTxn(request.value);
+  }
+}
+
 /** The stored form of commands. */
 export const commandCodec: Codec<Command> = {
   decodesInPlace: true,
@@ -126,6 +153,7 @@ export const commandCodec: Codec<Command> = {
       const request = pb.ImportRequest.encode(command.request).finish();
       return writer.number(importType).number(command.quotaBytes).raw(request).finish();
     }
+    if (command.type === 'txn') checkTxn(command.request);
     const isOfLock = command.type === 'lockJoin' || command.type === 'lockLeave';
     const type = isOfLock ? lockTypes[command.type] : requests.findIndex(([name]) => name === command.type);
     const request = wireOf(command.type).requestSerialize(command.request);

@@ -1,4 +1,6 @@
-import type { OperationId } from '@synod/kernel';
+import { SynodError, type OperationId } from '@synod/kernel';
+import { readCommand } from '@synod/kernel/internal/shapes';
+import { commandShape } from './command-shape.js';
 import type { Context } from './context.js';
 import type { Election } from './election.js';
 import type { Founding } from './instances/founding.js';
@@ -30,7 +32,9 @@ export class Commands {
     this.#parts = parts;
   }
 
-  invoke(id: OperationId, command: MultiProtocol['command']): void {
+  invoke(id: OperationId, given: MultiProtocol['command']): void {
+    const command = readCommand(commandShape, given);
+    if (command instanceof SynodError) return this.#context.fail(id, command);
     const { log, snapshots } = this.#context;
     const { election, requests, presence } = this.#parts;
     switch (command.type) {
