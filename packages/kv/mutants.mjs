@@ -41,6 +41,38 @@ const naive = { file: 'src/store/key-index.test.ts', test: 'are those of a naive
 
 export const mutants = [
   {
+    name: 'an earlier election that counts against an attempt',
+    rule: 'a job can finish while its client closes',
+    file: 'src/client/locks/running-attempts.ts',
+    find: 'number <= lastNumber',
+    replace: 'number <= lastNumber + 1',
+    killedBy: { file: 'src/jobs/closing.test.ts', test: 'from before a blind job' },
+  },
+  {
+    name: 'a refused run that no attempt learns of',
+    rule: 'a task whose call a close has refused is not done',
+    file: 'src/jobs/queue/run-call.ts',
+    find: 'this.#store.context.attempts.callFailed(error);',
+    replace: '',
+    killedBy: { file: 'src/jobs/closing.test.ts', test: 'run of another job is refused' },
+  },
+  {
+    name: 'an ended watch that no attempt learns of',
+    rule: 'a task whose call a close has refused is not done',
+    file: 'src/client/watches.ts',
+    find: 'callFailed(closing.reason);',
+    replace: 'void callFailed;',
+    killedBy: { file: 'src/jobs/closing.test.ts', test: 'watch the close has cut short' },
+  },
+  {
+    name: 'a refused election that no attempt learns of',
+    rule: 'a task whose call a close has refused is not done',
+    file: 'src/client/locks/lock.ts',
+    find: '    callFailed(error);\n    throw error;',
+    replace: '    throw error;',
+    killedBy: { file: 'src/jobs/closing.test.ts', test: 'call of elect is refused' },
+  },
+  {
     name: 'an empty operation that reaches the log',
     rule: 'a command of the wrong shape fails alone',
     file: 'src/store/commands.ts',

@@ -12,7 +12,7 @@ import { jobsOf } from './jobs/client-jobs.js';
  * A task counts as complete if it returns before its signal fires. After a lost lock it also counts as complete if it returns
  * without ever having read `signal`, `guard` or `token`, because it then cannot have stopped early. That does not apply
  * if it has called `setValue`, or the caller's signal has fired. A task never counts as complete if the closing
- * client has refused a call of `lock`, `runOnce`, `lease` or `register` while it ran.
+ * client has refused a call, such as one of `lock` or `elect`, while it ran.
  *
  * @param kv - A client from {@link openKv} or `startTestKv`.
  * @throws Whatever `task` threw, or a {@link SynodError}: `cancelled` by the signal or by `close`, `deadline` or the

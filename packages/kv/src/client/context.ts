@@ -30,7 +30,7 @@ export interface ClientContext {
   readonly jobsCommand: (...args: string[]) => string | undefined;
   /**
    * Fires when `close` is called or the embedded server ends, and in a job's context also by the job's signal. No
-   * election and no run of a job begins afterwards; for locks, see `attempts.locksEnd`.
+   * run of a job begins afterwards; for locks and elections, see `attempts.locksEnd`.
    */
   readonly draining: AbortSignal;
   /** Fires when the client closes, after the grace period of its tasks, or when the embedded server ends. */

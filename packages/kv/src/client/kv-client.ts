@@ -143,9 +143,9 @@ export class KvClient implements api.FullKv {
     };
     const cleanups = new Cleanups(this.#backend, clock);
     const waits = new OutageWarner(backend, clock, reporter);
-    this.#watches = new Watches(this.#closing.signal, this.#order, waits);
     const draining = this.#draining.signal;
     const attempts = new RunningAttempts(draining, this.#closing.signal);
+    this.#watches = new Watches(this.#closing.signal, this.#order, waits, attempts);
     this.#context = {
       backend: this.#backend,
       clock,
@@ -322,7 +322,10 @@ export class KvClient implements api.FullKv {
 
   async lease(options: api.LeaseOptions = {}): Promise<api.Lease> {
     check.lease(options);
-    this.#refuseIfClosed();
+    return this.#unlessClosed(() => this.#startLease(options));
+  }
+
+  async #startLease(options: api.LeaseOptions): Promise<api.Lease> {
     const lease = new RenewedLease(this.#context, options.ttl);
     const revoke = (): void => void lease.revoke().catch(() => {});
     try {
@@ -354,8 +357,7 @@ export class KvClient implements api.FullKv {
 
   async register(key: api.Key, value: api.Value, options: api.LeaseOptions = {}): Promise<api.Registration> {
     check.register(options);
-    this.#refuseIfClosed();
-    return register(this.#context, key, value, options);
+    return this.#unlessClosed(() => register(this.#context, key, value, options));
   }
 
   async leases(options: CallOptions = {}): Promise<bigint[]> {
@@ -414,14 +416,15 @@ export class KvClient implements api.FullKv {
     if (!isTimeoutValid) throw invalid('timeoutMs', 'be a positive number', timeoutMs);
     const write = this.#store.writeBackup?.bind(this.#store);
     if (!write) throw new SynodError('refused', 'a simulated store has no backups: use `memory: true`');
-    this.#closing.signal.throwIfAborted();
     const path = resolve(file);
     const cancel = new AbortController();
     const { signal } = cancel;
     const unfollow = follow(cancel, options.signal, this.#closing.signal);
     try {
-      const { saveBackup } = await import('./save-backup.js');
-      await saveBackup(path, (partial) => write(partial, { signal, timeoutMs }), signal);
+      await this.#unlessClosed(async () => {
+        const { saveBackup } = await import('./save-backup.js');
+        await saveBackup(path, (partial) => write(partial, { signal, timeoutMs }), signal);
+      });
     } finally {
       unfollow();
     }
@@ -470,13 +473,18 @@ export class KvClient implements api.FullKv {
   }
 
   /**
-   * Throws if the client is closed. The running attempts of jobs are notified first, because a task whose call was refused
-   * may have left out work, and must not count as done.
+   * Makes a call that a closed client refuses. If the close refuses it or cuts it short, the running attempts of jobs
+   * are notified, because a task may have left out that work, and must not count as done.
    */
-  #refuseIfClosed(): void {
+  async #unlessClosed<T>(call: () => Promise<T>): Promise<T> {
     const { attempts, closing } = this.#context;
-    if (closing.aborted) attempts.callFailed(closing.reason);
-    closing.throwIfAborted();
+    try {
+      closing.throwIfAborted();
+      return await call();
+    } catch (error) {
+      if (closing.aborted) attempts.callFailed(error);
+      throw error;
+    }
   }
 
   /**

@@ -2,6 +2,7 @@ import type { SynodError } from '@synod/kernel';
 import type { WriteOrder } from '../protocol/write-order.js';
 import type { Listing } from '../protocol/scans.js';
 import { follow } from '../common/signals.js';
+import type { RunningAttempts } from './locks/running-attempts.js';
 import type { OutageWarner } from './outage-warner.js';
 
 /** Turns a client's watches into iterators that end by their signal, by `return`, and when the client closes. */
@@ -9,11 +10,13 @@ export class Watches {
   readonly #closing: AbortSignal;
   readonly #order: WriteOrder;
   readonly #waits: OutageWarner;
+  readonly #attempts: RunningAttempts;
 
-  constructor(closing: AbortSignal, order: WriteOrder, waits: OutageWarner) {
+  constructor(closing: AbortSignal, order: WriteOrder, waits: OutageWarner, attempts: RunningAttempts) {
     this.#closing = closing;
     this.#order = order;
     this.#waits = waits;
+    this.#attempts = attempts;
   }
 
   /**
@@ -35,6 +38,7 @@ export class Watches {
     const { leave } = this.#order.take();
     start.then(leave, leave);
     const waits = this.#waits;
+    const callFailed = this.#attempts.beginLongCall();
     const items = (async function* () {
       const endWait = waits.begin('the watch of', key);
       // Reading `signal.aborted` for each item is slow among thousands of signals.
@@ -59,7 +63,10 @@ export class Watches {
         endWait();
         unfollow();
       }
-      if (signal.reason === closing.reason && (closing.reason as SynodError).code !== 'cancelled') throw closing.reason;
+      if (signal.reason !== closing.reason) return;
+      // A task that reads this watch goes on as if it had seen all that it was waiting for.
+      callFailed(closing.reason);
+      if ((closing.reason as SynodError).code !== 'cancelled') throw closing.reason;
     })();
     // Make `return` abort the watch first. A generator's own `return` would wait until the next item arrives.
     const end = items.return.bind(items);

@@ -4,12 +4,16 @@ import { describe, expect, test } from '@jest/globals';
 import { gate } from '../../test/cluster.js';
 import { never, settled, startWorkers } from '../../test/workers.js';
 import type { FullKv } from '../protocol/api.js';
+import { KvClient, partsOf } from '../client/kv-client.js';
+import { withJobs } from './client-jobs.js';
 import { defineJob } from '../define-job.js';
 import { listRuns } from '../list-runs.js';
 import { runOnce } from '../run-once.js';
+import { scheduleJob } from '../schedule-job.js';
 
 const innerCalls: [string, (kv: FullKv) => Promise<unknown>][] = [
   ['lock', (kv) => kv.lock('invoice', () => 'sent')],
+  ['elect', (kv) => kv.elect('invoice', () => 'sent')],
   ['runOnce', (kv) => runOnce(kv, 'invoice', () => 'sent')],
 ];
 
@@ -68,10 +72,22 @@ describe('in the grace period', () => {
     expect(await outcomesOf(observer)).toEqual(['done']);
   });
 
-  test('an election and a new run end at once, and do not count against the attempt', async () => {
+  test('an election from before the task ends at once', async () => {
+    const { store, observer, worker } = await startWorkers();
+    const { kv } = worker();
+    void settled(observer.elect('leader', never));
+    await store.advance(100);
+    const election = settled(kv.elect('leader', never));
+    const begun = gate();
+    void settled(runOnce(kv, 'invoices', () => (begun.open(), never())));
+    await store.advanceUntil(begun);
+    void kv.close({ graceMs: 20_000 });
+    expect(await store.advanceUntil(election, 100)).toMatchObject({ code: 'cancelled' });
+  });
+
+  test('the wait for a new run ends at once, and does not count against the attempt', async () => {
     const { store, observer, kv, job, go } = await startJob(async () => {});
     const closed = kv.close({ graceMs: Infinity });
-    await expect(kv.elect('leader', never)).rejects.toMatchObject({ code: 'cancelled' });
     await expect(job.run('tuesday')).rejects.toThrow('the run stays queued');
     go.open();
     await store.advanceUntil(closed);
@@ -98,6 +114,8 @@ describe('after the grace period', () => {
     ...innerCalls,
     ['lease', (kv) => kv.lease()],
     ['register', (kv) => kv.register('invoice', 'sending')],
+    ['defineJob', async (kv) => defineJob(kv, 'mail', () => {})],
+    ['scheduleJob', async (kv) => scheduleJob(kv, 'mail', '0 6 * * *', () => {})],
   ];
 
   test.each(refusedCalls)('a blind job whose call of %s is refused is interrupted', async (_, call) => {
@@ -110,22 +128,81 @@ describe('after the grace period', () => {
     expect(await outcomesOf(observer)).toEqual(['interrupted']);
   });
 
-  test('a blind job whose inner lock has obeyed the close is interrupted', async () => {
-    const { store, observer, kv, go } = await startJob((own) =>
-      own.lock('invoice', ({ signal }) => once(signal, 'abort')),
-    );
+  test('a blind job whose run of another job is refused is interrupted', async () => {
+    const { store, observer, kv, go, inner } = await startJob(() => mail.run('monday'));
+    const mail = defineJob(kv, 'mail', () => {});
+    const closed = kv.close({ graceMs: 1_000 });
+    await store.advance(1_500);
+    go.open();
+    await store.advanceUntil(closed);
+    expect(await inner).toMatchObject({ code: 'cancelled' });
+    expect(await outcomesOf(observer)).toEqual(['interrupted']);
+  });
+
+  test('a blind job whose backup is refused is interrupted', async () => {
+    const { store, observer } = await startWorkers();
+    const { backend, clock } = partsOf(store.client()).context;
+    const kv = withJobs(new KvClient({ ...backend, writeBackup: never }, undefined, clock));
+    const job = defineJob(kv, 'invoices', () => (void kv.close(), settled(kv.backup('refused.backup'))));
+    await store.advanceUntil(settled(job.run('monday')));
+    await store.advance(1_000);
+    expect(await outcomesOf(observer)).toEqual(['interrupted']);
+  });
+
+  test('an election and a watch from before a blind job do not count against it', async () => {
+    const { store, observer, worker } = await startWorkers();
+    const { kv } = worker();
+    const leading = settled(kv.elect('leader', ({ signal }) => once(signal, 'abort')));
+    const watching = kv.watch('settings').next();
+    void settled(defineJob(kv, 'invoices', () => Promise.all([leading, watching])).run('monday'));
+    await store.advance(1_000);
+    await store.advanceUntil(kv.close());
+    expect(await outcomesOf(observer)).toEqual(['done']);
+  });
+
+  test.each<(typeof innerCalls)[number]>([
+    ['lock', (kv) => kv.lock('invoice', ({ signal }) => once(signal, 'abort'))],
+    ['elect', (kv) => kv.elect('invoice', ({ signal }) => once(signal, 'abort'))],
+    ['watch', (kv) => kv.watch('invoice').next()],
+    [
+      'observe',
+      async (kv) => {
+        for await (const leader of kv.observe('invoice')) if (leader) return;
+      },
+    ],
+  ])('a blind job whose %s the close has cut short is interrupted', async (_, call) => {
+    const { store, observer, kv, go } = await startJob(call);
     go.open();
     await store.advance(100);
     await store.advanceUntil(kv.close({ graceMs: 1_000 }));
     expect(await outcomesOf(observer)).toEqual(['interrupted']);
   });
 
-  test('a blind job without such a call is done', async () => {
-    const { store, observer, kv, go } = await startJob((own) => own.put('invoice', 'sent'));
+  test.each<(typeof innerCalls)[number]>([
+    ['get', (kv) => kv.get('invoice')],
+    ['list', (kv) => kv.list('invoice')],
+    ['put', (kv) => kv.put('invoice', 'sent')],
+    ['put with a ttl', (kv) => kv.put('invoice', 'sent', { ttl: 60 })],
+    ['delete', (kv) => kv.delete('invoice')],
+    ['compareAndSet', (kv) => kv.compareAndSet('invoice', undefined, 'sent')],
+    ['update', (kv) => kv.update('invoice', () => 'sent')],
+    ['increment', (kv) => kv.increment('invoices', 1, { ttl: 60 })],
+    ['transaction', (kv) => kv.transaction({ then: [{ put: 'invoice', value: 'sent' }] })],
+    ['revision', (kv) => kv.revision()],
+    ['compact', (kv) => kv.compact(2)],
+    ['leases', (kv) => kv.leases()],
+    ['timeToLive', (kv) => kv.timeToLive(1n)],
+    ['revoke', (kv) => kv.revoke(1n)],
+    ['holder', (kv) => kv.holder('invoice')],
+    ['breakLock', (kv) => kv.breakLock('invoice')],
+    ['listRuns', (kv) => listRuns(kv, 'invoices')],
+  ])('a blind job can still call %s, and is done', async (_, call) => {
+    const { store, observer, kv, go, inner } = await startJob(call);
     const closed = kv.close({ graceMs: 1_000 });
     await store.advance(1_500);
     go.open();
     await store.advanceUntil(closed);
+    expect(await inner).not.toBeInstanceOf(Error);
     expect(await outcomesOf(observer)).toEqual(['done']);
   });
 });

@@ -25,10 +25,7 @@ export async function lock<T>(context: ClientContext, name: string, task: Task<T
     const holder = await acquire(context, name, options, context.attempts.locksEnd);
     const outcome = await runTask(holder, `the task of the lock ${name}`, task);
     if ('lost' in outcome) throw outcome.lost;
-    // A task that stops early because the client closes may return as if it had done its work. If a job's task has
-    // called this `lock`, that attempt of the job must not count as done.
-    const mayBeCutShort = context.closing.aborted && holder.isSignalObserved;
-    if (mayBeCutShort) context.attempts.callFailed(context.closing.reason);
+    if (mayBeCutShort(context, holder)) context.attempts.callFailed(context.closing.reason);
     return outcome.value;
   } catch (error) {
     context.attempts.callFailed(error);
@@ -38,11 +35,31 @@ export async function lock<T>(context: ClientContext, name: string, task: Task<T
 
 export async function elect<T>(context: ClientContext, name: string, lead: Task<T>, options: LockOptions): Promise<T> {
   checkWait(lead, options);
-  for (;;) {
-    const holder = await acquire(context, name, { ...options, timeoutMs: Infinity }, context.draining);
-    const outcome = await runTask(holder, `the leader's task of ${name}`, lead);
-    if ('value' in outcome) return outcome.value;
+  const { attempts, draining, closing } = context;
+  // The task of a job or of `runOnce` may need this election to finish within the grace period, as it may need a lock.
+  // Any other candidate withdraws as soon as the client begins to close.
+  const closed = attempts.isAnyRunning ? attempts.locksEnd : draining;
+  const callFailed = attempts.beginLongCall();
+  try {
+    for (;;) {
+      const holder = await acquire(context, name, { ...options, timeoutMs: Infinity }, closed);
+      const outcome = await runTask(holder, `the leader's task of ${name}`, lead);
+      if ('lost' in outcome) continue;
+      if (mayBeCutShort(context, holder)) callFailed(closing.reason);
+      return outcome.value;
+    }
+  } catch (error) {
+    callFailed(error);
+    throw error;
   }
+}
+
+/**
+ * A task that stops early because the client closes may return as if it had done its work. If a job's task has called
+ * this `lock` or `elect`, that attempt of the job must not count as done.
+ */
+function mayBeCutShort({ closing }: ClientContext, holder: Contender): boolean {
+  return closing.aborted && holder.isSignalObserved;
 }
 
 async function runTask<T>(holder: Contender, subject: string, task: Task<T>): ReturnType<typeof holder.run<T>> {

@@ -61,7 +61,10 @@ export class JobWorker<T> {
   #cancelBacklogWarning = (): void => {};
 
   constructor(store: RecordStore, job: Definition<T>, order: TickOrder) {
-    store.context.closing.throwIfAborted();
+    const { attempts, closing } = store.context;
+    // A task may define a job in order to run it, and then leaves out that work.
+    if (closing.aborted) attempts.callFailed(closing.reason);
+    closing.throwIfAborted();
     this.warnings = new JobWarnings(store, job);
     this.#store = store;
     this.#job = job;

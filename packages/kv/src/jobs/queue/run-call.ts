@@ -67,7 +67,14 @@ export class RunCall<T> {
   }
 
   async run(): Promise<RunOnceResult<T>> {
-    this.#take(await this.#queue());
+    try {
+      this.#take(await this.#queue());
+    } catch (error) {
+      // A task that has asked for this run has left out work. That is not so if a close ends only the wait below,
+      // because the run then stays queued.
+      this.#store.context.attempts.callFailed(error);
+      throw error;
+    }
     if (!this.#ended) await this.#wait();
     return this.#resultOf(this.#ended!);
   }
