@@ -314,7 +314,8 @@ tests:
   # The job a fails until its retry, and b only for one look. The file of the store x is frozen, and that of y is deleted.
   - interval: 1m
     input_series:
-      - { series: 'synod_job_check_ok{job_name="a"}', values: 1 0x5 1x9 }
+      - { series: 'synod_job_check_ok{job_name="a",store="w"}', values: 1 0x5 1x9 }
+      - { series: 'synod_job_check_ok{store="w"}', values: 1 0x5 1x9 }
       - { series: 'synod_job_check_ok{job_name="b"}', values: 1 1 1 0 1x9 }
       - { series: 'synod_job_paused{job_name="a"}', values: 1x1450 }
       - { series: 'synod_job_paused{job_name="b"}', values: 1x60 0x1390 }
@@ -327,8 +328,10 @@ tests:
       - alertname: SynodJobFailing
         eval_time: 3m
         exp_alerts:
-          - exp_labels: { severity: warning, job_name: a }
-            exp_annotations: { summary: The job a fails its check }
+          - exp_labels: { severity: warning, job_name: a, store: w }
+            exp_annotations: { summary: '`synod kv jobs --check` fails for the job a in the store w' }
+          - exp_labels: { severity: warning, store: w }
+            exp_annotations: { summary: '`synod kv jobs --check` fails for the store w' }
       - { alertname: SynodJobFailing, eval_time: 7m }
       - { alertname: SynodJobPaused, eval_time: 23h }
       - alertname: SynodJobPaused

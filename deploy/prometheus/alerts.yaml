@@ -108,7 +108,7 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: 'The job {{ $labels.job_name }} fails its check'
+          summary: '`synod kv jobs --check` fails for {{ with $labels.job_name }}the job {{ . }} in {{ end }}the store {{ $labels.store }}'
       - alert: SynodJobPaused
         expr: last_over_time(synod_job_paused[15m]) == 1
         for: 1d

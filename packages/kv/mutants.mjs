@@ -41,6 +41,14 @@ const naive = { file: 'src/store/key-index.test.ts', test: 'are those of a naive
 
 export const mutants = [
   {
+    name: 'a time without milliseconds that orders no runs',
+    rule: 'making up an older run hides no failure',
+    file: 'src/jobs/run-time.ts',
+    find: 'Number.isNaN(time) ? undefined : time',
+    replace: 'Number.isNaN(time) ? undefined : tickInId(id)',
+    killedBy: { file: 'src/jobs/run-time.test.ts', test: 'leaves a newer failure' },
+  },
+  {
     name: 'an earlier election that counts against an attempt',
     rule: 'a job can finish while its client closes',
     file: 'src/client/locks/running-attempts.ts',

@@ -13,6 +13,8 @@ const secondLookMs = 2_000;
 /** The runs of one job, or with `job: null` the names of `runOnce`. */
 export interface Series {
   readonly job: string | null;
+  /** Whether the store has a schedule for the job. Only then are its ticks known to be the times of its runs. */
+  readonly hasSchedule: boolean;
   /** Resolves to the newest runs, newest first. */
   readonly read: (limit: number) => Promise<JobRun[]>;
 }
@@ -66,12 +68,15 @@ export async function problemsOf(
   return problems;
 }
 
-/** The time of the newest of these runs that is done. A name of `runOnce` has no tick, so its end counts. */
+/**
+ * The time of the newest of these runs that is done: its tick if the job has a schedule, and otherwise its end. Without
+ * a schedule, an id may name any time, such as the start of the day that the run has processed.
+ */
 export function lastSuccessIn(series: Series, runs: readonly JobRun[]): number | undefined {
   const done = runs.filter(({ state }) => state === 'done');
   const newest = newestOf(series, done);
   if (!newest) return undefined;
-  return series.job === null ? newest.endedAt : timeOfRun(newest);
+  return series.hasSchedule ? timeOfRun(newest) : newest.endedAt;
 }
 
 /** `runs` are in the order of the list, in which the run that was queued last comes first. */

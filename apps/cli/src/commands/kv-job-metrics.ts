@@ -12,6 +12,8 @@ export interface JobFacts {
 
 export interface StoreFacts {
   readonly hasAnswered: boolean;
+  /** Whether `--check` with the same arguments would exit with 0. */
+  readonly passesCheck: boolean;
   readonly jobs: readonly JobFacts[];
 }
 
@@ -26,18 +28,20 @@ interface Sample {
   readonly value: number | boolean | undefined;
 }
 
-export function metricsText(subject: Subject, { hasAnswered, jobs }: StoreFacts, now: number): string {
+export function metricsText(subject: Subject, { hasAnswered, passesCheck, jobs }: StoreFacts, now: number): string {
   const ofEachJob = (valueOf: (job: JobFacts) => Sample['value']): Sample[] =>
     jobs.map((job) => ({ subject: { ...subject, name: job.name }, value: valueOf(job) }));
   const lastSuccesses = ofEachJob(({ lastSuccess }) => (lastSuccess === undefined ? undefined : lastSuccess / 1000));
-  const checks = ofEachJob((job) => job.passesCheck);
+  // The check as a whole has the labels of the command. If that names a job, this is the job's own sample.
+  const ofJobs = subject.name === undefined ? ofEachJob((job) => job.passesCheck) : [];
+  const checks = [{ subject, value: passesCheck }, ...ofJobs];
   const waiting = ofEachJob((job) => job.waiting);
   const pauses = ofEachJob((job) => job.isPaused);
   return [
     gauge('synod_jobs_store_up', 'Whether the store answered', [{ subject, value: hasAnswered }]),
     gauge('synod_jobs_checked_timestamp_seconds', 'When these metrics were made', [{ subject, value: now / 1000 }]),
     gauge('synod_job_last_success_timestamp_seconds', 'The time of the newest run that is done', lastSuccesses),
-    gauge('synod_job_check_ok', 'Whether the job passes --check', checks),
+    gauge('synod_job_check_ok', 'Whether the job, or without job_name the store, passes --check', checks),
     gauge('synod_job_waiting_runs', 'Runs that wait for their turn', waiting),
     gauge('synod_job_paused', 'Whether the job is paused', pauses),
   ].join('');

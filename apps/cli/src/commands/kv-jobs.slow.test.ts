@@ -4,6 +4,7 @@ import { createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import fc from 'fast-check';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
 import { defineJob, openKv, runOnce, scheduleJob, type FullKv, type JobContext } from '@synod/kv';
@@ -265,14 +266,36 @@ describe('--check', () => {
   });
 
   test.each([
-    ['fails', 0, [expect.stringContaining('has failed'), expect.stringContaining('was last done at')]],
-    ['passes', 12, []],
-  ])('%s by the newest tick, however many older ones are made up', async (_, failingDay, expected) => {
-    const ticks = Array.from({ length: 13 }, (_, day) => new Date(longAgo - day * 86_400_000).toISOString());
-    const task = ({ id }: JobContext) => (id === ticks[failingDay] ? Promise.reject(new Error('bad row')) : undefined);
-    const job = defineJob(kv, 'invoices', task, { attempts: 1 });
-    await Promise.allSettled(ticks.map((id) => job.run(id)));
-    expect(await json('invoices', '--max-age', '2h')).toMatchObject({ problems: expected });
+    ['fails', '.000Z', 0, [expect.stringContaining('has failed'), expect.stringContaining('was last done at')]],
+    ['fails', 'Z', 0, [expect.stringContaining('has failed'), expect.stringContaining('was last done at')]],
+    ['passes', '.000Z', 12, []],
+    ['passes', '+00:00', 12, []],
+  ])(
+    '%s by the newest tick that ends in %s, however many older ones are made up',
+    async (_, end, failingDay, expected) => {
+      await kv.put('run-once/schedule/invoices', { pattern: '0 6 * * *', timeZone: 'UTC', lastTick: Date.now() });
+      const times = Array.from({ length: 13 }, (_, day) => new Date(longAgo - day * 86_400_000).toISOString());
+      const ticks = times.map((time) => time.replace(/\.\d+Z/, end));
+      const task = ({ id }: JobContext) =>
+        id === ticks[failingDay] ? Promise.reject(new Error('bad row')) : undefined;
+      const job = defineJob(kv, 'invoices', task, { attempts: 1 });
+      await Promise.allSettled(ticks.map((id) => job.run(id)));
+      expect(await json('invoices', '--max-age', '2h')).toMatchObject({ problems: expected });
+    },
+  );
+
+  test('without a schedule, counts the age from the end of the run with the newest tick', async () => {
+    const job = defineJob(kv, 'invoices', () => {});
+    const newest = '2020-01-02T00:00:00.000Z';
+    await job.run(newest);
+    expect(await json('--max-age', '2m')).toMatchObject({ problems: [] });
+    const key = `run-once/ended/invoices/${newest}`;
+    const record = JSON.parse((await kv.get(key))!.value) as object;
+    await kv.put(key, { ...record, end: { state: 'done', at: longAgo } });
+    await job.run('2020-01-01T00:00:00.000Z');
+    const late = `the job invoices was last done at ${new Date(longAgo).toISOString().slice(0, 19)}Z`;
+    expect(await json('--max-age', '2m')).toMatchObject({ problems: [late] });
+    expect((await jobs('--metrics')).stdout).toContain(`"} ${longAgo / 1000}\n`);
   });
 
   test('fails for a stuck run', async () => {
@@ -330,6 +353,7 @@ describe('--metrics', () => {
     const odd = 'a"\\\n\u001b';
     await defineJob(kv, '007', () => {}).run('2020-01-01T00:00:00.000Z');
     await Promise.allSettled([defineJob(kv, odd, failsOnce, { attempts: 1 }).run('bad')]);
+    await kv.put('run-once/schedule/007', { pattern: '0 0 * * *', timeZone: 'UTC', lastTick: Date.now() });
     await pauseJob(kv, '007', Date.now);
     await queueRun(kv, '007', 'later', Date.now);
     const { code, stdout } = await jobs('--metrics');
@@ -338,6 +362,7 @@ describe('--metrics', () => {
     expect(samplesIn(stdout)).toEqual([
       'synod_jobs_store_up{} 1',
       'synod_job_last_success_timestamp_seconds{job_name="007"} 1577836800',
+      'synod_job_check_ok{} 0',
       'synod_job_check_ok{job_name="007"} 1',
       `synod_job_check_ok${label} 0`,
       'synod_job_waiting_runs{job_name="007"} 1',
@@ -349,6 +374,49 @@ describe('--metrics', () => {
     expect(samplesIn(strict.stdout)).toContain('synod_job_check_ok{job_name="007"} 0');
   });
 
+  test('gives the verdict of --check for any store, name and flags', async () => {
+    const fail = () => Promise.reject(new Error('bad row'));
+    const [a, b] = ['a', 'b'].map((name) => defineJob(kv, name, failsOnce, { attempts: 1 }));
+    const schedule = (lastTick: number) => ({ pattern: '0 6 * * *', timeZone: 'UTC', lastTick });
+    const steps = {
+      'a is done': () => a!.run('good'),
+      'a fails': () => a!.run('bad').catch(() => {}),
+      'b is done for an old day': () => b!.run('2020-01-01T00:00:00Z'),
+      'b has a schedule': () => kv.put('run-once/schedule/b', schedule(Date.now())),
+      'c is overdue': () => kv.put('run-once/schedule/c', schedule(0)),
+      'c is paused': () => kv.put('run-once/paused/c', { since: 1 }),
+      'c has a waiting run': () => kv.put('run-once/open/c/x', { queuedAt: Date.now(), attempts: [], failures: 0 }),
+      'runOnce is done': () => runOnce(kv, 'migration-1', () => {}),
+      'runOnce fails': () => runOnce(kv, 'migration-2', fail).catch(() => {}),
+    };
+    type Step = keyof typeof steps;
+    const histories = fc.shuffledSubarray(Object.keys(steps) as Step[], { maxLength: 4 });
+    const names = fc.constantFrom<string[]>([], [], [], ['a'], ['b'], ['c'], ['migration-'], ['typo']);
+    const flags = fc.constantFrom<string[]>([], ['--max-age', '1h'], ['--max-waiting', '0'], ['--limit', '1']);
+    const verdicts = new Set<boolean>();
+    const agrees = fc.asyncProperty(histories, names, flags, async (history, name, flag) => {
+      await kv.delete('run-once/', { prefix: true });
+      for (const step of history) await steps[step]();
+      const passes = async (...words: string[]) => (await jobs(...words, '--check', ...flag)).code === exitCodes.done;
+      const samples = samplesIn((await jobs(...name, '--metrics', ...flag)).stdout)!;
+      const checks = samples.filter((sample) => sample.startsWith('synod_job_check_ok'));
+      const verdict = await passes(...name);
+      verdicts.add(verdict);
+      const labels = name.map((job) => `job_name="${job}"`).join('');
+      expect(checks[0]).toBe(`synod_job_check_ok{${labels}} ${Number(verdict)}`);
+      for (const sample of checks.slice(1)) {
+        const job = /job_name="(.*)"/.exec(sample)![1]!;
+        expect(sample).toBe(`synod_job_check_ok{job_name="${job}"} ${Number(await passes(job))}`);
+      }
+    });
+    const examples: [Step[], string[], string[]][] = [
+      [[], [], []],
+      [['a is done', 'runOnce fails'], [], []],
+    ];
+    await fc.assert(agrees, { seed: 1, numRuns: 60, examples });
+    expect(verdicts.size).toBe(2);
+  }, 120_000);
+
   test('fails the check of a misspelt name', async () => {
     expect(samplesIn((await jobs('typo', '--metrics')).stdout)).toContain('synod_job_check_ok{job_name="typo"} 0');
   });
@@ -357,7 +425,10 @@ describe('--metrics', () => {
     await defineJob(kv, 'invoices', () => {}).run('good');
     await kv.close();
     const remote = await jobs('--metrics', '--timeout', '1');
-    expect([remote.code, samplesIn(remote.stdout)]).toEqual([exitCodes.done, ['synod_jobs_store_up{} 0']]);
+    expect([remote.code, samplesIn(remote.stdout)]).toEqual([
+      exitCodes.done,
+      ['synod_jobs_store_up{} 0', 'synod_job_check_ok{} 0'],
+    ]);
     const copy = await runMain('kv', 'jobs', '--metrics', '--data', folder, '--timeout', '1');
     const expected = expect.arrayContaining(['synod_jobs_store_up{} 0', 'synod_job_check_ok{job_name="invoices"} 0']);
     expect([copy.code, samplesIn(copy.stdout)]).toEqual([exitCodes.done, expected]);

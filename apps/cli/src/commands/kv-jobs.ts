@@ -1,28 +1,19 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { SynodError } from '@synod/kernel';
 import type { FullKv, JobRun, Kv } from '@synod/kv';
-import { describeAttempt, jobNames, lastOutcomeOf, onceRunsOf, runsOf } from '@synod/kv/internal/job-history';
-import { isJob, pauseOf, scheduleOf, type ScheduleStatus } from '@synod/kv/internal/job-history';
+import { describeAttempt } from '@synod/kv/internal/job-history';
 import { shownName, table } from '@synod/lab/internal/text';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
 import { countOf, wholeNumber } from './arguments.js';
-import { backToLastDone, lastSuccessIn, problemsOf, timeOf, waitingRunsOf, type Series } from './kv-job-checks.js';
+import { backToLastDone, lastSuccessIn, timeOf, waitingRunsOf, type Series } from './kv-job-checks.js';
 import { changeJob, jobWords } from './kv-job-commands.js';
 import type { JobSource } from './kv-copy.js';
 import type { JobFacts, StoreFacts } from './kv-job-metrics.js';
-import { overdueProblem, pauseLine, scheduleLine, type PausedJob } from './kv-job-schedules.js';
-import { clientOf, keyText, onStore, storeIn, useAndClose, withStore, type StoreChoices } from './kv-store.js';
+import { pauseLine, scheduleLine } from './kv-job-schedules.js';
+import { asksForCheck, noRunOf, survey, type Survey, type SurveyChoices } from './kv-job-survey.js';
+import { clientOf, keyText, onStore, storeIn, useAndClose, withStore } from './kv-store.js';
 import { request } from './request.js';
 import { writeErr, writeFound, writeOut } from './write-out.js';
-
-interface JobsChoices extends StoreChoices {
-  readonly limit: number;
-  readonly check?: boolean;
-  readonly metrics?: boolean;
-  /** In milliseconds. */
-  readonly maxAge?: number;
-  readonly maxWaiting?: number;
-}
 
 /** The owner of a shared store may exit just as it is asked, and the next one may be slow to step in. */
 const takeoverTries = 3;
@@ -48,7 +39,7 @@ export function addJobCommands(group: Command, end: (code: ExitCode) => void): v
     )
     .option('--max-waiting <n>', 'like --check, and also if more runs of a job than this are waiting', wholeNumber)
     .addOption(new Option('--metrics', 'print the facts of --check for Prometheus, and exit with 0').conflicts('json'))
-    .action((words: string[], choices: JobsChoices) => {
+    .action((words: string[], choices: SurveyChoices) => {
       if (choices.metrics) return request(() => printMetrics(words, choices), { json: false, end });
       if (words.length <= 1) {
         const list = async (source: JobSource): Promise<void> =>
@@ -60,7 +51,7 @@ export function addJobCommands(group: Command, end: (code: ExitCode) => void): v
 }
 
 /** Somebody asks about jobs above all when no worker runs. So with `--data`, the store's files stand in for its socket. */
-async function withSource(choices: JobsChoices, use: (source: JobSource) => Promise<void>): Promise<void> {
+async function withSource(choices: SurveyChoices, use: (source: JobSource) => Promise<void>): Promise<void> {
   const deadline = performance.now() + choices.timeout;
   let kv: FullKv | undefined;
   for (let tries = 1; !kv; tries++) {
@@ -81,42 +72,24 @@ async function withSource(choices: JobsChoices, use: (source: JobSource) => Prom
   await useAndClose(kv, (client) => use({ kv: client, look: async () => client, outage: undefined }));
 }
 
-function asksForCheck({ check, metrics, maxAge, maxWaiting }: JobsChoices): boolean {
-  return check === true || metrics === true || maxAge !== undefined || maxWaiting !== undefined;
-}
-
-async function listRuns(
-  { kv, look, outage }: JobSource,
-  name: string | undefined,
-  choices: JobsChoices,
-): Promise<ExitCode> {
+async function listRuns(source: JobSource, name: string | undefined, choices: SurveyChoices): Promise<ExitCode> {
   const { limit, json } = choices;
   const isCheck = asksForCheck(choices);
-  const runs: (JobRun & Pick<Series, 'job'>)[] = [];
-  const problems: string[] = isCheck && outage ? [outage] : [];
+  const { outage } = source;
+  const surveyed = await survey(source, name, choices);
+  const { findings } = surveyed;
+  const problems = surveyed.problems.map(({ text }) => text);
+  const runs = findings.flatMap((each) => each.runs.map((run) => ({ job: each.series.job, ...run })));
+  const schedules = findings.flatMap(({ schedule }) => schedule ?? []);
+  const paused = findings.flatMap(({ pause }) => pause ?? []);
+  const shortened = findings.filter(({ hasMoreRuns }) => hasMoreRuns).map(({ series }) => series.job);
   const backlogs: string[] = [];
-  const schedules: ScheduleStatus[] = [];
-  const paused: PausedJob[] = [];
-  const shortened: Series['job'][] = [];
-  for (const series of await seriesIn(kv, name)) {
-    const withOneMore = await series.read(limit + 1);
-    const newest = withOneMore.slice(0, limit);
-    if (withOneMore.length > limit) shortened.push(series.job);
-    const pause = series.job === null ? undefined : await pauseOf(kv, series.job);
-    if (pause) paused.push({ job: series.job!, ...pause, waiting: await waitingRunsOf(kv, series.job!) });
-    runs.push(...newest.map((run) => ({ job: series.job, ...run })));
+  for (const { series, runs: newest } of findings) {
     const mayHideBacklog = newest.length === limit && newest.at(-1)!.state === 'waiting';
     if (mayHideBacklog && !json) backlogs.push(await backlogOf(series));
-    const schedule = series.job === null ? undefined : await scheduleOf(kv, series.job, Date.now());
-    if (schedule) schedules.push(schedule);
-    const seen = { hasRuns: newest.length > 0, isPaused: pause !== undefined, schedule };
-    if (isCheck) problems.push(...(await checkSeries(look, series, seen, choices)));
   }
-  const nothing = name === undefined ? 'the store knows no run' : `the store knows no run of ${shownName(name)}`;
-  // A misspelt name, or a job that has never run, must not pass for a healthy one.
-  if (runs.length === 0 && schedules.length === 0 && paused.length === 0 && isCheck) problems.push(nothing);
   const header = ['job', 'run', 'state', 'queued', 'ended', 'last attempt'];
-  const listed = runs.length > 0 || isCheck ? [...table(header, runs.map(rowOf)), ...backlogs] : [nothing];
+  const listed = runs.length > 0 || isCheck ? [...table(header, runs.map(rowOf)), ...backlogs] : [noRunOf(name)];
   const notes = shortened.map(
     (job) => `the list of ${shownName(job ?? 'runOnce')} is shortened to its newest ${limit}; --limit shows more`,
   );
@@ -137,37 +110,20 @@ async function listRuns(
   return problems.length > 0 ? exitCodes.failed : exitCodes.done;
 }
 
-/** The facts about a job that the caller of `checkSeries` has read already. */
-interface Seen {
-  readonly hasRuns: boolean;
-  readonly isPaused: boolean;
-  readonly schedule: ScheduleStatus | undefined;
-}
-
-async function checkSeries(
-  look: JobSource['look'],
-  series: Series,
-  seen: Seen,
-  choices: JobsChoices,
-): Promise<string[]> {
-  const { hasRuns, isPaused, schedule } = seen;
-  const { maxAge, maxWaiting } = choices;
-  const problems = hasRuns ? await problemsOf(look, series, { maxAgeMs: maxAge, maxWaiting, isPaused }) : [];
-  // `--max-age` says how late a job may be. Until there is a run to measure, the ticks decide.
-  const checksTicks = maxAge === undefined || !hasRuns;
-  if (checksTicks && schedule?.overdueTick !== undefined) problems.push(overdueProblem(schedule, choices));
-  return problems;
-}
-
 /** A store that fails is reported as a metric, because an error would leave the last good file in place. */
-async function printMetrics(words: readonly string[], choices: JobsChoices): Promise<void> {
+async function printMetrics(words: readonly string[], choices: SurveyChoices): Promise<void> {
   if (words.length > 1) throw new SynodError('invalid_argument', '--metrics takes at most the name of one job');
   const [name] = words.map(keyText);
-  let facts: StoreFacts = { hasAnswered: false, jobs: [] };
+  let facts: StoreFacts = { hasAnswered: false, passesCheck: false, jobs: [] };
   try {
     await withSource(choices, async (source) => {
       if (source.outage) writeErr(`synod: ${source.outage}\n`);
-      facts = { hasAnswered: source.outage === undefined, jobs: await factsOfJobs(source, name, choices) };
+      const surveyed = await survey(source, name, choices);
+      facts = {
+        hasAnswered: source.outage === undefined,
+        passesCheck: surveyed.problems.length === 0,
+        jobs: await factsOfJobs(source.kv, name, surveyed),
+      };
     });
   } catch (error) {
     if (!(error instanceof SynodError) || error.code === 'config') throw error;
@@ -177,49 +133,23 @@ async function printMetrics(words: readonly string[], choices: JobsChoices): Pro
   await writeOut(metricsText({ store: choices.data ?? choices.connect, name }, facts, Date.now()));
 }
 
-async function factsOfJobs(
-  { kv, look, outage }: JobSource,
-  name: string | undefined,
-  choices: JobsChoices,
-): Promise<JobFacts[]> {
+async function factsOfJobs(kv: Kv, name: string | undefined, { findings, problems }: Survey): Promise<JobFacts[]> {
   const facts: JobFacts[] = [];
-  for (const series of await seriesIn(kv, name)) {
+  for (const { series, pause } of findings) {
     const { job } = series;
     // The names of `runOnce` are no job. They get a label only if the caller has named their beginning.
     const label = job ?? name;
     if (label === undefined) continue;
     const runs = await backToLastDone(series);
-    const hasRuns = runs.length > 0;
-    const isPaused = job !== null && (await pauseOf(kv, job)) !== undefined;
-    const schedule = job === null ? undefined : await scheduleOf(kv, job, Date.now());
-    const problems = await checkSeries(look, series, { hasRuns, isPaused, schedule }, choices);
-    const isKnown = hasRuns || isPaused || schedule !== undefined;
     facts.push({
       name: label,
       lastSuccess: lastSuccessIn(series, runs),
-      passesCheck: isKnown && outage === undefined && problems.length === 0,
+      passesCheck: !problems.some((problem) => problem.series === undefined || problem.series === series),
       waiting: job === null ? runs.filter(({ state }) => state === 'waiting').length : await waitingRunsOf(kv, job),
-      isPaused,
+      isPaused: pause !== undefined,
     });
   }
   return facts;
-}
-
-/** A name means its job if there is one, and otherwise the names of `runOnce` that begin with it. */
-async function seriesIn(kv: Kv, name: string | undefined): Promise<Series[]> {
-  const ofJob = (job: string): Series => ({ job, read: (limit) => runsWithLastOutcome(kv, job, limit) });
-  const once: Series = { job: null, read: (limit) => onceRunsOf(kv, name ?? '', limit) };
-  if (name === undefined) return [...(await jobNames(kv)).map(ofJob), once];
-  return [(await isJob(kv, name)) ? ofJob(name) : once];
-}
-
-/** The last outcome stands in for its run once `keep` has passed. */
-async function runsWithLastOutcome(kv: Kv, job: string, limit: number): Promise<JobRun[]> {
-  // It is read first, so that a run which ends meanwhile is among the others.
-  const last = await lastOutcomeOf(kv, job);
-  const runs = await runsOf(kv, job, limit);
-  const isMissing = last !== undefined && runs.length < limit && !runs.some(({ id }) => id === last.id);
-  return isMissing ? [...runs, last] : runs;
 }
 
 async function backlogOf(series: Series): Promise<string> {

@@ -22,8 +22,7 @@ import type { JobWarnings } from '../job-warnings.js';
 import type { OpenRun } from './open-runs.js';
 import type { RecordStore, Try } from '../record-store.js';
 import type { ExtraClauses } from './run-queue.js';
-import { supersedes, timeOfRun } from '../run-time.js';
-import { tickInId } from '../schedule/ticks.js';
+import { supersedes, timeInId, timeOfRun } from '../run-time.js';
 
 const longestPauseMs = 300_000;
 /** An attempt without `limitMs` is reported as stuck after this time. Its signal does not fire. */
@@ -251,7 +250,7 @@ export class QueuedRun<T> implements Run<T> {
     const replace = { conditions: [], writes: [this.#putAsLast(ended)] };
     // Runs end in the order in which they were queued. So only a retried run, or one whose id is a scheduled time (a
     // tick), can be older than the stored last outcome. Any other run replaces it without a read.
-    if (ended.order === place && tickInId(id) === undefined) return replace;
+    if (ended.order === place && timeInId(id) === undefined) return replace;
 
     const key = this.#job.keys.last;
     const { kv: stored } = await this.#request(hold, (limits) => this.#store.read(key, limits));
