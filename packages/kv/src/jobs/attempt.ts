@@ -135,6 +135,11 @@ export interface Run<T> {
 export interface AttemptOptions extends OutcomeRules {
   /** The task does not start once this has fired. */
   readonly closed: AbortSignal;
+  /**
+   * Whether the attempt ends only once its lock is released. The caller of `runOnce` may exit at once, and would leave
+   * the lock behind. A job's worker goes on to the next run instead, so that both requests share a round trip.
+   */
+  readonly awaitsRelease: boolean;
   /** The signal that the caller of `runOnce` has given. */
   readonly callerSignal?: AbortSignal | undefined;
   /** After this time the attempt is overdue, and `onExceeded` is called. With `isStuck`, the record then says so at once. */
@@ -186,10 +191,11 @@ export class Attempt<T> {
     // Keep renewing the lease after its deadline. The task may be unable to stop, and if the lease survives an outage,
     // the lock still keeps other workers from starting the task a second time.
     contender.keepRenewingInDoubt();
-    const end = await contender.run((held) => {
+    const whileHolding = (held: Holding): Promise<void> => {
       const record = this.#run.recordUnder(held.guard);
       return this.#whileHolding({ contender, held, record });
-    });
+    };
+    const end = await contender.run(whileHolding, this.#options.awaitsRelease);
     return 'lost' in end ? end.lost : undefined;
   }
 

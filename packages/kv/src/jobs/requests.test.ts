@@ -1,5 +1,6 @@
 // The requests that a run takes, and the cases in which a saved round trip must be made after all.
 import { expect, jest, test } from '@jest/globals';
+import { gate } from '../../test/cluster.js';
 import { startWorkers } from '../../test/workers.js';
 import type { FullKv } from '../protocol/api.js';
 import { KvClient, partsOf } from '../client/kv-client.js';
@@ -37,6 +38,42 @@ test('a run of a busy job reads nothing, and its caller waits for five round tri
   expect(requests).toEqual(['txn', 'lockJoin', 'txn', 'leaseGrant', 'txn', 'lockLeave']);
   expect(Math.floor((ended - began) / 20)).toBe(5);
 });
+
+test('a worker with a backlog takes four round trips for each run, because it does not await its release', async () => {
+  const { store, worker } = await startWorkers();
+  const { kv, faults, requests } = worker();
+  const { clock } = partsOf(kv).context;
+  const starts: { time: number; requests: number }[] = [];
+  const job = defineJob(kv, 'mail', () => void starts.push({ time: clock.now(), requests: requests.length }));
+  await store.advance(5_000);
+  faults.delay(10);
+  await store.advanceUntil(Promise.all(Array.from({ length: 30 }, (_, id) => job.run(`${id}`))));
+  const [first, last] = [starts[9]!, starts[29]!];
+  const perRun = { roundTrips: (last.time - first.time) / 20 / 20, requests: (last.requests - first.requests) / 20 };
+  expect(perRun).toEqual({ roundTrips: 4, requests: 5 });
+});
+
+test.each([0, 10_000])(
+  'close with a grace period of %i ms waits for the release of the lock of a job',
+  async (graceMs) => {
+    const released = gate();
+    const { store, observer, kv } = await startWith((backend) => ({
+      async call(method, ...rest) {
+        if (method === 'lockLeave') await released;
+        return backend.call(method, ...rest);
+      },
+    }));
+    await store.advanceUntil(defineJob(kv, 'mail', () => 'sent').run('monday'));
+    await store.advance(100);
+    let isClosed = false;
+    const closed = kv.close({ graceMs }).then(() => (isClosed = true));
+    await store.advance(500);
+    expect(isClosed).toBe(false);
+    released.open();
+    await store.advanceUntil(closed);
+    expect(await observer.list('run-once/job-lock/')).toEqual([]);
+  },
+);
 
 test.each([
   [1, 'failed', ['lost']],

@@ -149,8 +149,12 @@ export class Contender {
     this.#wait?.abort();
   }
 
-  /** Runs the task, and releases the lock. */
-  async run<T>(task: Task<T>): Promise<{ value: T } | { lost: SynodError }> {
+  /**
+   * Runs the task, and releases the lock.
+   *
+   * @param awaitsRelease - If false, the release goes on in the background, and only the client's `close` waits for it.
+   */
+  async run<T>(task: Task<T>, awaitsRelease = true): Promise<{ value: T } | { lost: SynodError }> {
     const { clock, closing, tasks, spareLeases } = this.#context;
     this.#hasHeld = true;
     const abort = (reason: unknown): void => {
@@ -171,7 +175,11 @@ export class Contender {
       unfollow();
       endTask();
       this.#wantsSpare = spareLeases.released(this.#ttl, this.#followsRelease);
-      await this.release();
+      // `release` marks the lease as lost, so ask first. After a real loss, the wait keeps the caller from queueing
+      // again at once.
+      const mustWait = awaitsRelease || this.isLost;
+      const released = this.release();
+      if (mustWait) await released;
     }
   }
 

@@ -98,6 +98,7 @@ export class OnceCall<T> implements Run<T> {
     const attempt = new Attempt(this.#store, this, {
       blindTaskIsDoneAfter: 'lostLock',
       closed: this.#store.context.attempts.locksEnd,
+      awaitsRelease: true,
       callerSignal: this.#options.signal,
     });
     const lost = await attempt.make();

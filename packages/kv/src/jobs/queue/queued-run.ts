@@ -86,6 +86,7 @@ export class QueuedRun<T> implements Run<T> {
     this.wasStartRefused = false;
     const attempt = new Attempt(this.#store, this, {
       blindTaskIsDoneAfter: 'anySignal',
+      awaitsRelease: false,
       closed: this.#store.context.draining,
       limit: this.#limit(),
     });
