@@ -1556,8 +1556,8 @@ export const mutants = [
     name: "a command that shares the codec's buffer",
     rule: 'the log gets the command that was submitted',
     file: 'src/encoding/commands.ts',
-    find: 'withinLimit(Buffer.from(data), data.length)',
-    replace: 'withinLimit(data, data.length)',
+    find: 'codec?.encodesAnew ? data : Buffer.from(data)',
+    replace: 'data',
     killedBy: applying('if the codec reuses its buffer'),
   },
   {

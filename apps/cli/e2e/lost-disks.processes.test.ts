@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { connect, type SynodClient } from '@synod/client';
 import { freeAddresses } from '@synod/cluster';
-import { ByteWriter } from '@synod/kernel';
+import { ByteWriter, invariant } from '@synod/kernel';
 import { until } from '@synod/kernel/testing';
 import { registerKeys, registerRecordCodec } from '@synod/register';
 import { startRegisterServer, type RegisterServer } from '@synod/register-server';
@@ -119,7 +119,9 @@ async function markAsForgetful(id: string) {
   const vote = { number: 0, state: { promised: '', accepted: undefined, mayHaveForgotten: true } };
   const layouts = { layout: undefined, isInHistory: false, copiedLayout: 0, vote };
   const writer = new ByteWriter();
-  registerRecordCodec.encode(key, { ...registerRecordCodec.decode(key, storage.get(key)!), layouts }, writer);
+  const record = registerRecordCodec.decode(key, storage.get(key)!);
+  invariant(record.kind === 'node', 'that key holds the record of the node');
+  registerRecordCodec.encode(key, { ...record, layouts }, writer);
   await new Promise((resolve) => storage.write([{ key, value: writer.finish() }], resolve));
   await storage.close();
 }

@@ -76,6 +76,17 @@ describe('a message that a blank disk has prepared', () => {
     expect(node.log).toContain('answer first');
   });
 
+  test('is prepared anew if it answers a peer, so that the peer does not wait', async () => {
+    const node = await blank();
+    node.react = (input, effects) => {
+      if (input.kind === 'deliver') effects.to('S2', node.hasHistory ? 'answer of a member' : 'answer of a blank disk');
+    };
+    node.network.deliver('S2', 'question');
+    bind(node);
+    node.settle();
+    expect(sent(node)).toEqual(['send S2 as a member', 'send S2 answer of a member']);
+  });
+
   test('is dropped if the disk gets a cluster id during its write, unless it is for the node itself', async () => {
     const node = await blank();
     const received: unknown[] = [];

@@ -6,6 +6,7 @@ import type { Machine, NodeId, OperationId, Outgoing, Protocol, Time, Input } fr
 import type {
   Clock,
   Failpoints,
+  HistoryClaim,
   MachineDefinition,
   Observer,
   Stepped,
@@ -107,8 +108,8 @@ export class NodeLoop<P extends Protocol> {
   readonly #announcement: Alarm;
   readonly #peerDisks: PeerDisks;
   readonly #history: ClusterGuard | undefined;
-  /** The unreleased steps after which the disk still belonged to no cluster. */
-  readonly #blankSteps = new Set<Stepped<P>>();
+  /** The unreleased steps after which the disk still belonged to no cluster, each with the claim of its sender. */
+  readonly #blankSteps = new Map<Stepped<P>, HistoryClaim | undefined>();
 
   /**
    * The number of the last write of the machine, which is what peers hear. Writes that only remember peers are left out, or two
@@ -316,7 +317,7 @@ export class NodeLoop<P extends Protocol> {
     for (const put of output.persist) this.#unwritten.set(put.key, put.value);
     const stepped = { input, output };
     this.#group.push(stepped);
-    if (this.#history?.isBlank && !this.#machine.hasHistory) this.#blankSteps.add(stepped);
+    if (this.#history?.isBlank && !this.#machine.hasHistory) this.#blankSteps.set(stepped, this.#history.sender);
     this.#groupIsQuiet &&= input.kind === 'invoke' && output.send.length + output.complete.length === 0;
     this.#observer?.stepped?.(input, output, now);
   }
@@ -355,10 +356,7 @@ export class NodeLoop<P extends Protocol> {
   #release(group: readonly Stepped<P>[]): void {
     const outgoing: Outgoing<P['message']>[] = [];
     for (const stepped of group) {
-      // A peer judges a message by the cluster id under which it arrives. The word of a blank disk would then pass for
-      // that of a member, so it is dropped like a lost message if the disk has got an id since.
-      const wasBlank = this.#blankSteps.delete(stepped);
-      const isOutdated = wasBlank && !this.#history!.isBlank;
+      const isOutdated = this.#blankSteps.size > 0 && this.#retractIfOutdated(stepped);
       for (const item of stepped.output.send) {
         if (item.to === this.#self) this.#take({ kind: 'deliver', from: this.#self, message: item.message });
         else if (!isOutdated) outgoing.push(item);
@@ -377,6 +375,23 @@ export class NodeLoop<P extends Protocol> {
     this.#writeInFlight = false;
     this.#hold(false);
     this.#writeGroup();
+  }
+
+  /**
+   * A peer judges a message by the cluster id under which it arrives, so the word of a blank disk would pass for that of
+   * a member. Returns whether the step's messages to peers must be dropped, because the disk has got an id since. A
+   * message that they answer is then handled again, like a duplicate, so that its sender need not wait and repeat it.
+   */
+  #retractIfOutdated(stepped: Stepped<P>): boolean {
+    const { input, output } = stepped;
+    const claim = this.#blankSteps.get(stepped);
+    const wasBlank = this.#blankSteps.delete(stepped);
+    if (!wasBlank || this.#history!.isBlank) return false;
+    if (input.kind === 'deliver' && input.from !== this.#self && output.send.length > 0) {
+      if (claim) this.#history!.arrivedAgain(input, claim);
+      this.#take(input);
+    }
+    return true;
   }
 
   #armWake(): void {

@@ -165,6 +165,16 @@ export class ClusterGuard implements HistoryGate, ClusterIdSource {
     if (!link.isCleared || isEmpty(link.claim)) this.#doubtfulMessages.set(input, link.claim);
   }
 
+  /** A message waits for a second step. It keeps the claim under which it first arrived. */
+  arrivedAgain(input: Input<Protocol>, claim: HistoryClaim): void {
+    this.#doubtfulMessages.set(input, claim);
+  }
+
+  /** The claim under which the message of the running step has arrived. A blank disk knows it for every link that has one. */
+  get sender(): HistoryClaim | undefined {
+    return this.#sender;
+  }
+
   /** Whether this disk has yet to get the id of a cluster. */
   get isBlank(): boolean {
     return this.#state === 'blank';
