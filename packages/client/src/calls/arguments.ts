@@ -45,7 +45,20 @@ export function allowManyListeners(signal: AbortSignal): void {
   }
 }
 
-/** A signal that fires with the caller's, or with the library's own. */
+/**
+ * Aborts `controller` when the signal fires, until the returned function is called. With `AbortSignal.any`, Node would
+ * keep some memory for each call for as long as the signal lives.
+ */
+export function abortWith(controller: AbortController, signal: AbortSignal | undefined): () => void {
+  if (!signal) return () => {};
+  allowManyListeners(signal);
+  const abort = (): void => controller.abort(signal.reason);
+  if (signal.aborted) abort();
+  signal.addEventListener('abort', abort);
+  return () => signal.removeEventListener('abort', abort);
+}
+
+/** A signal that fires with the caller's, or with the library's own. It is for a stream; a call uses `abortWith`. */
 export function eitherSignal(given: AbortSignal | undefined, own: AbortSignal): AbortSignal {
   try {
     return given ? AbortSignal.any([given, own]) : own;

@@ -1,13 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError } from '@synod/kernel';
-import { eitherSignal } from './arguments.js';
+import { abortWith } from './arguments.js';
 
 /** A timer of Node that is set for longer runs at once. */
 const longestTimerMs = 2 ** 31 - 1;
 
 /** Rejects with `cancelled` when one of the signals is aborted. */
 export async function pause(ms: number, given: AbortSignal | undefined, closed: AbortSignal): Promise<void> {
-  const signal = eitherSignal(given, closed);
+  const either = new AbortController();
+  const { signal } = either;
+  const undo = [abortWith(either, given), abortWith(either, closed)];
   try {
     let leftMs = ms;
     while (leftMs > longestTimerMs) {
@@ -18,5 +20,7 @@ export async function pause(ms: number, given: AbortSignal | undefined, closed: 
   } catch {
     const who = closed.aborted ? 'the client was closed' : 'cancelled by the caller';
     throw new SynodError('cancelled', `${who} before anything was sent`);
+  } finally {
+    for (const each of undo) each();
   }
 }

@@ -1,23 +1,37 @@
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/transport/client';
-import { eitherSignal } from '../calls/arguments.js';
+import { abortWith } from '../calls/arguments.js';
 import { isPassing } from '../calls/retry.js';
 import type { ServerLink } from './server-link.js';
 
 /** A server that has not answered after this time keeps its chance, but the next one is asked too. */
 const waitLimitMs = 250;
+/** A server that was overtaken is tried again in the background at most this often. */
+const probeMs = 1_000;
+
+/**
+ * The servers that a later one has overtaken, for example because they are frozen, each with the time of its next
+ * probe. They are asked last until they answer again, so that they do not delay every call.
+ */
+const overtaken = new WeakMap<ServerLink, number>();
+
+type Ask<T> = (link: ServerLink, options: CallOptions) => Promise<T>;
 
 /**
  * Asks one server after the other, the next one as soon as one fails or lets us wait; the first answer wins and the
  * others are given up. Rejects with `unavailable` if none answers and any of them might later.
  */
 export async function firstAnswer<T>(
-  links: readonly ServerLink[],
+  preferred: readonly ServerLink[],
   { timeoutMs, signal }: CallOptions,
-  ask: (link: ServerLink, options: CallOptions) => Promise<T>,
+  ask: Ask<T>,
 ): Promise<T> {
   const enough = new AbortController();
-  const until = eitherSignal(signal, enough.signal);
+  const undo = abortWith(enough, signal);
+  const late = preferred.filter((link) => overtaken.has(link));
+  const links = [...preferred.filter((link) => !overtaken.has(link)), ...late];
+  /** The servers that were asked and have not answered, in that order. */
+  const awaited = new Set<ServerLink>();
   const end = performance.now() + (timeoutMs ?? Infinity);
   const problems: Error[] = [];
   let timer: NodeJS.Timeout | undefined;
@@ -31,7 +45,13 @@ export async function firstAnswer<T>(
         asked++;
         timer = setTimeout(askNext, waitLimitMs);
         const rest = Math.max(1, end - performance.now());
-        ask(link, { timeoutMs: rest, signal: until }).then(resolve, (problem: Error) => {
+        const answered = (answer: T): void => {
+          if (!enough.signal.aborted) noteWinner(link, awaited);
+          resolve(answer);
+        };
+        awaited.add(link);
+        ask(link, { timeoutMs: rest, signal: enough.signal }).then(answered, (problem: Error) => {
+          awaited.delete(link);
           problems.push(problem);
           if (problems.length === links.length) reject(whatWentWrong(problems));
           else askNext();
@@ -41,8 +61,29 @@ export async function firstAnswer<T>(
     });
   } finally {
     clearTimeout(timer);
+    undo();
     enough.abort();
+    for (const link of late) probeIfDue(link, ask);
   }
+}
+
+function noteWinner(winner: ServerLink, awaited: ReadonlySet<ServerLink>): void {
+  overtaken.delete(winner);
+  for (const link of awaited) {
+    if (link === winner) return;
+    overtaken.set(link, performance.now() + probeMs);
+  }
+}
+
+/** Repeats the question at an overtaken server, which gets its place back if it answers in time. */
+function probeIfDue<T>(link: ServerLink, ask: Ask<T>): void {
+  const now = performance.now();
+  if (now < (overtaken.get(link) ?? Infinity)) return;
+  overtaken.set(link, now + probeMs);
+  ask(link, { timeoutMs: waitLimitMs }).then(
+    () => overtaken.delete(link),
+    () => {}, // it stays last
+  );
 }
 
 /** Servers of another kind refuse what they do not serve: they say nothing of those that are away. */
