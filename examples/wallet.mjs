@@ -62,16 +62,36 @@ async function forward({ id, from, amount, memo = '' }) {
 
 /** Forwards whatever reaches the clearing account, so that a payment is finished even if its caller never returns. */
 async function finishPayments() {
-  // Whenever the account was empty, all earlier payments had been forwarded.
+  const open = new Map();
   let after = 0;
   await untilDecided('reading the clearing account', async () => {
-    for await (const { number, balance } of ledger.statement('clearing', { last: 1000, onWarning })) {
-      if (balance === 0n) after = number;
+    for await (const movement of ledger.statement('clearing', { after, onWarning })) {
+      match(movement, open);
+      after = movement.number;
     }
   });
-  for await (const { id, other, amount, memo } of ledger.statement('clearing', { after, follow: true, onWarning })) {
-    if (amount > 0n) await untilDecided(`forwarding ${other}/${id}`, () => forward({ id, from: other, amount, memo }));
+  for (const { payment } of open.values()) await finish(payment);
+  for await (const movement of ledger.statement('clearing', { after, follow: true, onWarning })) {
+    if (movement.amount > 0n) await finish(movement);
   }
+}
+
+/** Keeps in `open` the payments into the clearing account that have not left it in full, by the id that `forward` derives. */
+function match(movement, open) {
+  const { id, other, amount } = movement;
+  if (amount > 0n) {
+    open.set(`${other}/${id}`, { payment: movement, left: amount });
+    return;
+  }
+  const key = open.has(id) ? id : id.replace(/\/(fee|rest)$/, '');
+  const matched = open.get(key);
+  if (!matched) return;
+  matched.left += amount;
+  if (matched.left === 0n) open.delete(key);
+}
+
+function finish({ id, other, amount, memo }) {
+  return untilDecided(`forwarding ${other}/${id}`, () => forward({ id, from: other, amount, memo }));
 }
 
 async function hold({ id, from, to, amount }) {

@@ -70,6 +70,26 @@ test('a payment that a crash left in the clearing account is finished without it
   expect(await balancesOf(['ann', 'bob', 'fees', 'clearing'])).toEqual({ ann: 67, bob: 30, fees: 1, clearing: 2 });
 }, 60_000);
 
+test('a restart forwards only what is open, although the clearing account was never empty', async () => {
+  await openCustomers();
+  await ask('deposit', { id: 'card', to: 'ann', amount: 100 });
+  await kill('wallet');
+  const commit = (transfer) => client.ledger.transfer(transfer, { durability: 'committed' });
+  const payIn = (id) => commit({ id, from: 'ann', to: 'clearing', amount: 11n, memo: 'to bob, fee 1' });
+  await payIn('pay/done');
+  await payIn('pay/half');
+  // This payment has left in one piece, so forwarding it again would fail with a line on stderr.
+  await commit({ id: 'ann/pay/done', from: 'clearing', to: 'cy', amount: 11n });
+  await commit({ id: 'ann/pay/half', from: 'clearing', to: 'bob', amount: 10n });
+  await payIn('pay/last');
+  start('wallet');
+  let errors = '';
+  processes.get('wallet').stderr.on('data', (chunk) => (errors += chunk));
+  await collect(client.ledger.statement('fees', { follow: true, limit: 2 }));
+  expect(await balancesOf(['bob', 'fees', 'clearing'])).toEqual({ bob: 20, fees: 2, clearing: 0 });
+  expect(errors).not.toContain('pay/done');
+}, 60_000);
+
 test('a wrong request moves no money', async () => {
   await openCustomers();
   await ask('deposit', { id: 'card', to: 'ann', amount: 100 });
@@ -252,7 +272,11 @@ test(`1,000 operations under kills leave right balances, one release per hold an
 function start(name) {
   const server = ['bin/synod-paxos-server.js', '--config', 'wallet.yaml', '--id', name, '--data', `data/${name}`];
   const [program, ...args] = name === 'wallet' ? ['examples/wallet.mjs', String(port), addresses.join()] : server;
-  const child = spawn(process.execPath, [join(repository, program), ...args], { cwd: folder, stdio: 'ignore' });
+  const child = spawn(process.execPath, [join(repository, program), ...args], {
+    cwd: folder,
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  child.stderr.resume();
   writeFileSync(join(folder, `${name}.pid`), String(child.pid));
   processes.set(name, { child, exited: once(child, 'exit') });
 }
