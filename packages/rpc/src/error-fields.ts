@@ -3,7 +3,10 @@ import { errorFields, type FieldsOfErrors } from '@synod/kernel/internal/error-f
 export interface ConnectionErrorFields {
   /** One side has refused the other's certificate, or only one side uses TLS. */
   readonly isAboutTls?: boolean;
-  /** A gRPC server has answered that it lacks the method. A client port lacks all those of a peer port. */
+  /**
+   * A gRPC server has answered that it does not have the method. For example, a client port has none of the methods
+   * that only a peer port serves.
+   */
   readonly isUnknownMethod?: boolean;
   /** The service that was called, if the server lacks it or its method. */
   readonly unservedService?: 'ledger' | 'register' | 'token' | 'kv';

@@ -1,5 +1,6 @@
 /**
- * gRPC that knows no application: a host, connections, peer links, sessions, and the node, admin and replica services.
+ * The gRPC parts that do not depend on an application: a host, connections, peer links, sessions, and the node, admin
+ * and replica services.
  *
  * @packageDocumentation
  */

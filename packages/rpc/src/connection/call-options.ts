@@ -19,7 +19,10 @@ export interface ConnectionOptions {
   readonly useProxy?: boolean;
   /** Connects with TLS. Default: plain text, unless `setDefaultTls` says otherwise. */
   readonly tls?: TlsOptions | TlsSource;
-  /** Accepts the certificate of any server of the CA, whatever it names. For a server that looks for its peers. */
+  /**
+   * Accepts any server certificate that the CA has signed, whatever name it has. A server uses this while it looks for
+   * its peers.
+   */
   readonly anyServer?: boolean;
   /** A call waits at most this long for the connection, so that the caller has time left for another server. */
   readonly connectTimeoutMs?: number;
@@ -36,7 +39,10 @@ export function usesProxy({ useProxy }: ConnectionOptions): boolean {
 
 let defaultTls: (address: string) => TlsOptions | undefined = () => undefined;
 
-/** Chooses the TLS of every later connection of this process that has no `tls` option. For executables, not libraries. */
+/**
+ * Sets the function that chooses the TLS options of all later connections in this process that have no `tls` option. It
+ * affects the whole process, so only executables should call it, and not libraries.
+ */
 export function setDefaultTls(choose: (address: string) => TlsOptions | undefined): void {
   defaultTls = choose;
 }
@@ -45,9 +51,9 @@ export function setDefaultTls(choose: (address: string) => TlsOptions | undefine
 export function tlsOf({ tls }: ConnectionOptions, address: string): ConnectionOptions['tls'] {
   if ((tls as unknown) === false) return undefined;
   if (tls !== undefined) return tls;
-  const isLocalSocket = address.startsWith('unix:/'); // guarded by the rights of its folder
+  const isLocalSocket = address.startsWith('unix:/'); // the permissions of its directory protect it
   return isLocalSocket ? undefined : defaultTls(address);
 }
 
-/** Deadline of calls that name none. */
+/** The timeout of a call that does not set `timeoutMs`. */
 export const defaultTimeoutMs = 10_000;

@@ -38,14 +38,14 @@ const channelOptions = {
   'grpc.enable_retries': 0,
   // A TXT record must not configure calls, and looking for one delays the end of a process.
   'grpc.service_config_disable_resolution': 1,
-  // A connection of its own, so that closing it closes nobody else's.
+  // Each channel has its own connection, so that closing one channel does not affect another.
   'grpc.use_local_subchannel_pool': 1,
   'grpc.enable_channelz': 0, // no service exposes its counters
 };
 
 /**
- * How often a call is sent at most, if its attempts are unread or refused. The limit leaves the caller time for another
- * server.
+ * The most times that a call is sent, if no server reads its attempts or they get `REFUSED_STREAM`. The limit leaves
+ * the caller time to try another server.
  */
 const maxAttempts = 3;
 
@@ -55,7 +55,7 @@ const keepalive = (lifeSignMs: number) => ({
   'grpc.keepalive_timeout_ms': lifeSignMs / 3,
 });
 
-/** A method as its generated service definition has it. */
+/** The parts of a method's generated definition that a client needs. */
 export type Method<Request, Response> = Pick<
   MethodDefinition<Request, Response>,
   'path' | 'requestSerialize' | 'responseDeserialize'
@@ -68,7 +68,7 @@ export interface UnaryOptions extends CallOptions {
   readonly isIdempotent?: boolean;
   /** Sent in place of the connection's own metadata. */
   readonly metadata?: Metadata | undefined;
-  /** The response has begun to arrive. */
+  /** Called when the response begins to arrive. */
   readonly onBegin?: (() => void) | undefined;
 }
 
@@ -78,9 +78,9 @@ type Attempt<Response> =
   | { readonly error: ServiceError; readonly delivery: Delivery };
 
 /**
- * One channel to one server. It never starts a call before the channel is connected: an error that comes earlier is
- * definite whatever the call would have done, because nothing was sent. It sends a call again if no server has read it,
- * and after `REFUSED_STREAM` only if the call does no harm when it runs twice.
+ * A gRPC channel to one server. It starts a call only once the channel is connected. An error before that is therefore
+ * definite for any call, because nothing was sent. It sends a call again if no server has read it. After
+ * `REFUSED_STREAM` it does so only if the call can safely run twice.
  */
 export class Connection {
   readonly address: string;
@@ -201,7 +201,7 @@ export class Connection {
         return;
       } catch (caught) {
         const error = caught as ServiceError;
-        // In both cases no response has begun, so no page comes twice.
+        // If the call was unread or refused, no response has begun, so repeating it yields no page twice.
         const isUnread = delivery.isUnread(error);
         if ((isUnread || delivery.wasRefused) && attempts < maxAttempts) continue;
         this.#ended(error);
@@ -239,7 +239,10 @@ export class Connection {
     return call;
   }
 
-  /** Lets the process end although streams of `duplex` are open. Undo it before the next call. */
+  /**
+   * While the connection is idle, the open streams of `duplex` do not keep the process alive. Call `setIdle(false)`
+   * before the next call.
+   */
   setIdle(isIdle: boolean): void {
     for (const stream of this.#streams) http2StreamOf(stream)?.session?.[isIdle ? 'unref' : 'ref']();
   }
@@ -290,7 +293,10 @@ export class Connection {
     });
   }
 
-  /** Reports `UNAVAILABLE`: a server that is down, or that has another id, may have moved. */
+  /**
+   * Calls the `unreachable` option if a call has ended with `UNAVAILABLE`. The server is then down, or another server
+   * has its address, and in both cases it may have moved.
+   */
   #ended(end: Pick<StatusObject, 'code'>): void {
     if (end.code === status.UNAVAILABLE) this.#unreachable();
   }
@@ -315,7 +321,10 @@ export class Connection {
     }
   }
 
-  /** Certificates that never worked are a mistake that no retry mends. Otherwise another server may still answer. */
+  /**
+   * Builds the error for a failed connection. If TLS failed and these certificates have never worked, a retry cannot
+   * help, so the code is `refused`. Otherwise it is `unavailable`, because another server may still answer.
+   */
   #whyUnreachable(): SynodError {
     const failure = this.#credentials?.failure;
     if (failure === undefined) return new SynodError('unavailable', `${this.address} cannot be reached`);

@@ -4,17 +4,23 @@ import { realTime } from '@synod/kernel/internal/real-time';
 import { backgroundClock } from '@synod/kernel/internal/system-clock';
 
 /**
- * The longest timeout that goes to grpc-js: 24 days. Its timers take 2^31 - 1 milliseconds, and so do the servers of earlier
- * releases, which get the timeout rounded up to seconds.
+ * The longest timeout that is passed to grpc-js: 24 days. Its timers allow at most 2^31 - 1 milliseconds. Servers of
+ * earlier releases have the same limit, and they receive the timeout rounded up to seconds.
  */
 const longestGrpcMs = 24 * 24 * 3_600_000;
 
-/** The deadline to give to grpc-js. It is a whole number, because a fraction can round up to a header of nine digits. */
+/**
+ * Returns the deadline to give to grpc-js, or Infinity if the timeout is too long for it. The timeout is rounded to a
+ * whole number, because grpc-js could round a fraction up to nine digits, which its header does not allow.
+ */
 export function deadlineIn(timeoutMs: number): number {
   return timeoutMs > longestGrpcMs ? Infinity : Date.now() + Math.ceil(timeoutMs);
 }
 
-/** Ends a call at a timeout that is too long for `deadlineIn`, as grpc-js does at a shorter one. Returns what cancels that. */
+/**
+ * Ends a call when its timeout passes, if that timeout is too long for grpc-js (see `deadlineIn`). Returns a function
+ * that cancels the timer.
+ */
 export function enforceLongTimeout({ call }: Pick<ClientUnaryCall, 'call'>, timeoutMs: number): () => void {
   if (timeoutMs <= longestGrpcMs || timeoutMs === Infinity) return () => {};
   const expire = (): void => call?.cancelWithStatus(status.DEADLINE_EXCEEDED, 'Deadline exceeded');

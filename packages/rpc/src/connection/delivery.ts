@@ -38,14 +38,14 @@ export class Delivery {
 
   /** Whether it is certain that no server has read the call, which has ended with this status. */
   isUnread(end: StatusObject): boolean {
-    // A proxy may use any words in a status of its own, but that status comes with HTTP headers.
+    // A proxy's status could have the same text as one of grpc-js. Unlike those, it comes with HTTP headers.
     if (this.#hasResponse || Object.keys(end.metadata.getMap()).length > 0) return false;
     const stream = http2StreamOf(this.#call);
     if (!stream) return noStream.test(end.details);
     return this.#wasHeldBack || this.#isBeyondGoaway(stream);
   }
 
-  /** Whether the call got `REFUSED_STREAM` in place of a response. A server may have run it all the same. */
+  /** Whether the call got `REFUSED_STREAM` instead of a response. A server may still have run it. */
   get wasRefused(): boolean {
     return !this.#hasResponse && http2StreamOf(this.#call)?.rstCode === constants.NGHTTP2_REFUSED_STREAM;
   }

@@ -3,7 +3,9 @@ import { textOf } from '@synod/kernel/internal/arguments';
 
 /** The metadata key under which a client names the intended cluster. */
 export const clusterKey = 'synod-cluster';
-/** The same for the intended server. A different server at that address refuses the call. */
+/**
+ * The metadata key under which a client names the intended server. A different server at that address refuses the call.
+ */
 export const serverKey = 'synod-server';
 
 /** Percent-encodes the name, because metadata can hold only printable ASCII. */

@@ -1,7 +1,7 @@
 import type { ConnectionOptions } from './call-options.js';
 import { Connection } from './connection.js';
 
-/** The calls of one service of one server. Connects on first use. */
+/** The base class for the client of one service on one server. It connects on first use. */
 export abstract class ServiceConnection {
   protected readonly connection: Connection;
 

@@ -3,7 +3,10 @@ import type { Connection, Method } from './connection.js';
 import { endQuietly } from './end-quietly.js';
 import { latestOnly } from './latest-only.js';
 
-/** The pages of a stream of reports; a slow reader gets only the latest. Ends with the signal. */
+/**
+ * Yields the pages of a stream of reports. A slow reader gets only the latest page. It ends without an error when the
+ * signal is aborted.
+ */
 export async function* watchLatest<Request, Page>(
   connection: Connection,
   method: Method<Request, Page>,

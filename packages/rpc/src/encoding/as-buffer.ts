@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 
-/** The same bytes, not copied, with Buffer's methods. */
+/** Returns the same bytes as a `Buffer`, without copying them. */
 export function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

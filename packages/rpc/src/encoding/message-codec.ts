@@ -1,6 +1,6 @@
 /**
- * Turns one protocol's messages into bytes and back. The links between nodes carry the bytes and know nothing of the
- * protocol: with a codec of its own, any machine's messages travel on them.
+ * Turns one protocol's messages into bytes and back. The links between nodes carry only bytes and know nothing of the
+ * protocol, so they can carry the messages of any protocol that has a codec.
  */
 export interface MessageCodec<M> {
   encode(message: M): Uint8Array;

@@ -8,12 +8,13 @@ const maxNameLength = 128;
 export const maxKeyLength = 512;
 
 /*
- * Control characters would forge lines in logs and terminals. U+FFFD is what a decoder makes of bytes that are not
- * UTF-8, and lone surrogates are what an encoder would turn into it: two such names could become one.
+ * The characters that a name must not contain. Control characters could forge lines in logs and terminals. A decoder
+ * turns invalid UTF-8 into U+FFFD, and an encoder does the same with lone surrogates, so two different names that
+ * contain either could become the same name.
  */
 const forbidden = /[\p{Cc}\p{Cs}\uFFFD]/u;
 
-/** A name of an account, a server or a transfer. Throws `SynodError` `invalid_argument`, naming the field. */
+/** Checks the name of an account, a server or a transfer. Throws `SynodError` `invalid_argument`, naming the field. */
 export function checkName(name: string, field: string): string {
   if (name === '') reject(field, 'is empty');
   if (name.length > maxNameLength) reject(field, `is longer than ${maxNameLength} characters`);
@@ -22,8 +23,9 @@ export function checkName(name: string, field: string): string {
 }
 
 /**
- * U+FFFD is what a decoder makes of bytes that are not UTF-8, and lone surrogates are what an encoder would turn into
- * it: two such keys could become one. Throws `SynodError` `invalid_argument`, naming the field.
+ * Checks a key. It must not contain U+FFFD or lone surrogates: a decoder turns invalid UTF-8 into U+FFFD, and an
+ * encoder does the same with lone surrogates, so two different keys could become the same key. Throws `SynodError`
+ * `invalid_argument`, naming the field.
  */
 export function checkKey(key: string, field = 'key'): string {
   if (key === '') reject(field, 'is empty');

@@ -2,15 +2,21 @@ import { Buffer } from 'node:buffer';
 import { invariant, isOneByte, stringInterner, writeVarint } from '@synod/kernel';
 import { reject } from './wire-checks.js';
 
-/** Node is asked to write, read and copy what is longer: here it would take longer. */
+/**
+ * Texts up to this length are written, and bytes up to twice this length are copied, by a loop in JavaScript. For
+ * longer ones, Node's native functions are faster.
+ */
 const short = 64;
 
-/** Writes one packed message after the other into the same memory. Protobuf has numbers and texts of the same form. */
+/**
+ * Writes packed binary messages, one at a time, and reuses its buffer for each. Numbers and texts have the same
+ * encoding as in Protobuf.
+ */
 export class PackedWriter {
   #bytes = Buffer.allocUnsafeSlow(4096);
   #length = 0;
 
-  /** Forgets what was written before. `type`: the first byte, if it has one. */
+  /** Starts a new message, and discards what was written before. If `type` is given, it becomes the first byte. */
   begin(type?: number): void {
     this.#length = 0;
     if (type !== undefined) this.byte(type);
@@ -21,13 +27,13 @@ export class PackedWriter {
     this.#bytes[this.#length++] = value;
   }
 
-  /** From 0 to 2^53-1, as a varint. */
+  /** Writes a whole number from 0 to 2^53-1 as a varint. */
   number(value: number): void {
     if (isOneByte(value)) this.byte(value);
     else this.#varint(value);
   }
 
-  /** Its length in bytes, then UTF-8. */
+  /** Writes the length of a text in bytes, and then the text as UTF-8. */
   text(value: string): void {
     this.#reserve(3 * value.length + 8);
     if (value.length <= short && this.#ascii(value)) return;
@@ -36,7 +42,7 @@ export class PackedWriter {
     this.#length += this.#bytes.write(value, this.#length, 'utf8');
   }
 
-  /** As they are, without their number. */
+  /** Writes the bytes as they are, without a length before them. */
   raw(value: Uint8Array): void {
     const { length } = value;
     this.#reserve(length);
@@ -44,7 +50,7 @@ export class PackedWriter {
     this.#length += length;
   }
 
-  /** Begins a part whose length will stand before it. Returns what `close` needs to know. */
+  /** Begins a part that is prefixed with its length. Returns the offset of the part, to be passed to `close`. */
   open(): number {
     this.#reserve(1);
     return ++this.#length;
@@ -53,7 +59,7 @@ export class PackedWriter {
   /** Ends the part that was opened last. */
   close(start: number): void {
     const length = this.#length - start;
-    // One byte was kept for its length: nearly all parts are short.
+    // `open` reserved one byte for the length, which is enough for nearly all parts. A longer part is moved.
     if (length < 0x80) return void (this.#bytes[start - 1] = length);
     let size = 1;
     for (let limit = 0x80; length >= limit; limit *= 0x80) size++;
@@ -64,7 +70,7 @@ export class PackedWriter {
     this.#length += length;
   }
 
-  /** The message, in memory of its own. */
+  /** Returns a copy of the message, which later writes do not change. */
   finish(): Buffer {
     return copyOf(this.#bytes, 0, this.#length);
   }
@@ -75,7 +81,7 @@ export class PackedWriter {
     this.#length = writeVarint(this.#bytes, this.#length, value);
   }
 
-  /** Whether all of it is, and so is written. */
+  /** Writes a short text with its length if all of it is ASCII, and returns whether it did. */
   #ascii(value: string): boolean {
     const bytes = this.#bytes;
     const start = this.#length + 1;
@@ -105,13 +111,16 @@ export class PackedReader {
   readonly #bytes: Buffer;
   #at: number;
 
-  /** `bytes`: of one message. `at`: where to begin; by default its first byte was looked at. */
+  /**
+   * `bytes` holds one message, and `at` is the offset at which reading begins. The default skips the first byte, which
+   * the caller has already looked at.
+   */
   constructor(bytes: Buffer, at = 1) {
     this.#bytes = bytes;
     this.#at = at;
   }
 
-  /** Where the next byte stands. */
+  /** The offset of the next byte to read. */
   get at(): number {
     return this.#at;
   }
@@ -125,7 +134,7 @@ export class PackedReader {
     return this.#bytes[this.#at++]!;
   }
 
-  /** Whether this byte comes next; then it is read. */
+  /** Consumes the next byte if it has this value, and returns whether it did. */
   take(value: number): boolean {
     if (this.#bytes[this.#at] !== value) return false;
     this.#at++;
@@ -150,34 +159,37 @@ export class PackedReader {
     return stringInterner.read(this.#bytes, start, end);
   }
 
-  /** A text that will hardly come again, and so shall not take the place of one that does. */
+  /**
+   * Reads a text that is unlikely to occur again. It bypasses the cache of strings, so that it does not evict a
+   * frequent one.
+   */
   rareText(): string {
     return this.#bytes.toString('utf8', this.skip(this.number()), this.#at);
   }
 
-  /** Where so many bytes begin, which are passed over. */
+  /** Skips `length` bytes, and returns the offset at which they begin. */
   skip(length: number): number {
     const start = this.#at;
     this.#at = this.#end(length);
     return start;
   }
 
-  /** So many bytes, where they lie. */
+  /** Reads `length` bytes, and returns a view of them without copying. */
   part(length: number): Buffer {
     return this.#bytes.subarray(this.skip(length), this.#at);
   }
 
-  /** So many bytes, in memory of their own. */
+  /** Reads `length` bytes, and returns a copy of them. */
   raw(length: number): Buffer {
     return copyOf(this.#bytes, this.skip(length), length);
   }
 
-  /** Where the part ends whose length comes next. */
+  /** Reads the length prefix of a part, and returns the offset at which that part ends. */
   end(): number {
     return this.#end(this.number());
   }
 
-  /** All is read. */
+  /** Throws unless the whole message has been read. */
   done(): void {
     if (this.#at !== this.#bytes.length) reject('message', `has ${this.#bytes.length - this.#at} bytes too many`);
   }

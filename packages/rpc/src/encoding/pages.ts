@@ -1,4 +1,4 @@
-/** Characters; as UTF-8 at most three times as many bytes. */
+/** The size of a page in characters. In UTF-8 it takes at most three times as many bytes. */
 const pageSize = 64 * 1024;
 
 /** Splits a list into pages of about 64 KiB, each with at least one item. `size` measures an item in characters. */

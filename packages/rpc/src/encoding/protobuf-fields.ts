@@ -18,7 +18,7 @@ export const field = {
   sized5: 0x2a,
 } as const;
 
-/** Writes Protobuf by hand, the same bytes as generated code. */
+/** Writes Protobuf by hand. It produces the same bytes as the generated code. */
 export class FieldWriter extends PackedWriter {
   /** Omits the field if the value is 0. */
   numberField(tag: number, value: number): void {
@@ -67,7 +67,7 @@ export class FieldReader extends PackedReader {
     if (this.byte() !== tag) reject('message', 'has an unexpected field');
   }
 
-  /** Whether this field comes next, before the end of its message. */
+  /** Consumes this tag if it comes next and before `end`, the end of its message. Returns whether it did. */
   has(tag: number, end: number): boolean {
     return this.at < end && this.take(tag);
   }

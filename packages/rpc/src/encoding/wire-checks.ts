@@ -19,12 +19,12 @@ export function nonEmpty(text: string, field: string): string {
   return text === '' ? reject(field, 'is empty') : text;
 }
 
-/** A whole number from 1. (Decoding itself refuses what is above 2^53-1.) */
+/** Checks that a number is at least 1. The decoder has already refused numbers above 2^53-1. */
 export function positive(value: number, field: string): number {
   return value < 1 ? reject(field, 'must be at least 1') : value;
 }
 
-/** Bytes of a fixed length, as lower-case hexadecimal digits. */
+/** Checks that there are exactly `length` bytes, and returns them as lower-case hexadecimal digits. */
 export function hex(bytes: Uint8Array, length: number, field: string): string {
   if (bytes.length !== length) reject(field, `has ${bytes.length} bytes instead of ${length}`);
   return asBuffer(bytes).toString('hex');

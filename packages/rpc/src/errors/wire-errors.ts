@@ -11,7 +11,7 @@ const definiteKey = 'synod-definite';
 /** Present if the error has the field `isAboutTls`. It is for Synod's own clients, and no part of the public protocol. */
 const tlsKey = 'synod-tls';
 
-/** What a client that knows only gRPC sees of each error. */
+/** The gRPC status for each error code. A client that does not read Synod's metadata sees only this status. */
 const statusOf: Readonly<Record<ErrorCode, status>> = {
   invalid_argument: status.INVALID_ARGUMENT,
   unknown_server: status.NOT_FOUND,
@@ -105,7 +105,7 @@ export interface Failed {
   readonly isUnread?: boolean;
 }
 
-/** The error of a call that was sent. */
+/** Converts the gRPC error of a call that was sent into a `SynodError`. */
 export function fromServiceError(error: ServiceError, failed: Failed): SynodError {
   const converted = convert(error, failed);
   const service = unservedService(error);
@@ -133,9 +133,9 @@ function convert(error: ServiceError, { readOnly, cancelled, isUnread }: Failed)
 }
 
 /**
- * Whether the other end has reset the call's stream, or has died. grpc-js derives a status from the code of the reset,
- * and only its text tells most of these from the statuses that a server sends. `ENHANCE_YOUR_CALM` is left out, because
- * Synod's servers report an overload with it.
+ * Whether the other end has reset the call's stream, or has died. grpc-js turns a reset into a status. Most such
+ * statuses differ from those that a server sends only in their text. A reset with `ENHANCE_YOUR_CALM` does not count,
+ * because Synod's servers use it to report an overload.
  */
 function wasReset({ code, details }: ServiceError, cancelled: boolean): boolean {
   if (code === status.CANCELLED) return !cancelled;
@@ -149,7 +149,10 @@ function notServed(error: ServiceError): string | undefined {
   return `this server does not serve ${service === 'ledger' ? service : `${service}s`}: ${error.details}`;
 }
 
-/** The server's gRPC library refuses an unknown method, and names it only in its text. */
+/**
+ * Returns the Synod service that was called, if the server lacks the method. The server's gRPC library names the method
+ * only in the text of its refusal.
+ */
 function unservedService({ code, details }: ServiceError): ConnectionErrorFields['unservedService'] {
   if (code !== status.UNIMPLEMENTED) return undefined;
   return /method \/synod\.(ledger|register|token)\./.exec(details)?.[1] as ConnectionErrorFields['unservedService'];
@@ -157,11 +160,14 @@ function unservedService({ code, details }: ServiceError): ConnectionErrorFields
 
 function isAboutTls({ metadata, details }: ServiceError): boolean {
   if (metadata.get(tlsKey).length > 0) return true;
-  // Releases up to 0.3.0, and proxies, say so only in their text.
+  // Proxies, and releases up to 0.3.0, send no such metadata. Only their text shows that TLS is the cause.
   return /\bTLS\b|certificate/.test(details);
 }
 
-/** A status has one text, in which every released server includes the outcome. */
+/**
+ * Splits an error message into its summary and its outcome. A gRPC status has only one text, so every released server
+ * appends the outcome to the message.
+ */
 function outcomeIn(message: string): ErrorFields {
   const outcome = Object.values(outcomes).find((words) => message.endsWith(`; ${words}`));
   if (outcome === undefined) return {};

@@ -1,6 +1,6 @@
-// A single-node store builds the same links and services as any server, but opens no port, and must not pay for loading
-// grpc-js. Those parts therefore do not import the library. They get it from here when they dial or answer, which they
-// do only beside a `GrpcHost`, whose module provides it.
+// A single-node store builds the same links and services as any server, but it opens no port, so it should not spend
+// time on loading grpc-js. The links and services therefore do not import that library, but get it from here when they
+// dial or answer. They do that only in a process with a `GrpcHost`, whose module calls `provideGrpc`.
 import type { Client, credentials, Metadata } from '@grpc/grpc-js';
 import { invariant } from '@synod/kernel';
 import type { TlsCredentials } from '../tls/tls-credentials.js';
@@ -9,7 +9,7 @@ export interface GrpcLibrary {
   readonly Client: typeof Client;
   readonly credentials: typeof credentials;
   readonly Metadata: typeof Metadata;
-  /** It extends a class of the library. */
+  /** This class is Synod's own. It is provided here because it extends a class of grpc-js. */
   readonly TlsCredentials: typeof TlsCredentials;
 }
 
