@@ -2,7 +2,10 @@ interface Holder {
   cut(): void;
 }
 
-/** Bounds the memory of messages that wait for clients. Above the bound, or after `ms`, the oldest holder is cut. */
+/**
+ * Bounds the memory of messages that wait for clients to send or read them. While the total is above the bound, the
+ * oldest holders are cut off. A holder that has not released its message after `ms` is cut off too.
+ */
 export class Budget {
   readonly #held = new Map<Holder, { bytes: number; readonly timer: NodeJS.Timeout }>();
   readonly #ms: number;

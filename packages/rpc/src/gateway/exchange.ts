@@ -8,7 +8,7 @@ import type { Budget } from './budget.js';
 import { encodeRequest, JsonSplitter } from './request-json.js';
 import { ResponseConverter, type JsonPart } from './response-json.js';
 
-/** What HTTP/1.1 and HTTP/2 have in common. */
+/** The parts of a request and of a response that HTTP/1.1 and HTTP/2 have in common. */
 export type Request = Readable & { readonly headers: IncomingHttpHeaders; method?: string; url?: string };
 export type Response = Writable & { statusCode: number; setHeader(name: string, value: string): unknown };
 
@@ -24,7 +24,9 @@ const unaryChunkBytes = 64 << 10;
 const lineChunkBytes = 16 << 20;
 /** A client that takes this long to read a chunk counts as stalled. */
 const stalledMs = 1_000;
-/** What arrives for an open call while nothing reads it: HTTP/2's window, and the buffer of Node's stream. */
+/**
+ * The bytes that can arrive for an open call while nothing reads it: HTTP/2's window plus the buffer of Node's stream.
+ */
 const windowBytes = 80 << 10;
 
 /** The HTTP status for each gRPC status. */
@@ -97,7 +99,10 @@ export class Exchange {
     return this.#method.methodKind === 'unary' ? this.#answerUnary() : this.#answerStream();
   }
 
-  /** For gRPC's health check. If the call fails, it answers with the error and resolves to undefined. */
+  /**
+   * Reads the result of a gRPC health check. If the call fails, it sends the error to the HTTP client and resolves to
+   * undefined.
+   */
   async health(): Promise<'serving' | 'not serving' | undefined> {
     let json = '';
     for await (const { text } of this.#results()) json += text;
@@ -119,7 +124,7 @@ export class Exchange {
   async #answerUnary(): Promise<void> {
     for await (const { text, isLast } of this.#results()) {
       this.#append(text);
-      // The end waits for the call's status, so that only a success looks complete.
+      // The last part is held back until the call's status is known, so that a failed call never looks complete.
       if (isLast || this.#chunkBytes < unaryChunkBytes) continue;
       this.#isInsideObject = true;
       await this.#flush();
@@ -185,7 +190,7 @@ export class Exchange {
     const { requests, requestBytes } = this.#bounds;
     const isStream = this.#method.methodKind === 'bidi_streaming';
     const splitter = new JsonSplitter();
-    // A single request waits for the end of the body, so that a refused body has no effect.
+    // A unary request is sent only when the body has ended, so that a body which is refused has no effect.
     let only = '';
     for await (const piece of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
       if (this.#call.destroyed) return;
@@ -211,7 +216,7 @@ export class Exchange {
     this.#bounds.requests.release(this);
   }
 
-  /** The JSON of the call's responses. When it ends, `#status` says why. */
+  /** Yields the JSON of the call's responses. Once it has ended, `#status` holds the status of the call. */
   async *#results(): AsyncGenerator<JsonPart> {
     const converter = new ResponseConverter(this.#method.output);
     try {

@@ -56,7 +56,10 @@ export class Gateway {
     };
   }
 
-  /** Takes the HTTP/2 requests that are not gRPC from a bare listener. Returns the handler for HTTP/1 connections. */
+  /**
+   * Makes a listener serve the HTTP/2 requests that are not gRPC. Call it while the listener has only the handlers of
+   * grpc-js. Returns the handler for HTTP/1 connections.
+   */
   attach(listener: Listener, barrier: FaultBarrier): (socket: Socket) => void {
     const [accept] = listener.listeners('connection');
     const [serveGrpc] = listener.listeners('stream');
@@ -81,7 +84,8 @@ export class Gateway {
         new Http2ServerResponse(stream),
       );
     });
-    // The gRPC server closes connections that are idle, or too many, or when it stops. Responses are sent out first.
+    // The gRPC server closes its connections when they are idle or too many, and when it stops. The HTTP/1 socket
+    // behind such a connection is closed too, but only after its response has been sent.
     const answering = new WeakMap<Socket, Response>();
     const closeIfDone = (socket: Socket): void => {
       if (sessions.get(socket)!.destroyed && !answering.has(socket)) socket.destroy();
@@ -103,7 +107,10 @@ export class Gateway {
     };
   }
 
-  /** A request has a large flow-control window if its connection also makes gRPC calls. */
+  /**
+   * Counts the unread data of a request against the budget, if there is much of it. That can happen because a request
+   * has a large flow-control window if its connection also makes gRPC calls.
+   */
   #countReceiveBuffer(stream: ServerHttp2Stream): void {
     const { requests } = this.#bounds;
     const holder = { cut: () => stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM) };
@@ -134,7 +141,8 @@ export class Gateway {
     if (verb === 'POST' && ('origin' in request.headers || 'sec-fetch-site' in request.headers)) {
       return refuse(response, status.PERMISSION_DENIED, 'requests from web pages are refused');
     }
-    // It makes no call, so that neither access rules nor a flood of other calls can get the server restarted.
+    // A liveness probe is answered without a gRPC call. Otherwise the access rules or a flood of other calls could fail
+    // the probe, and get the server restarted.
     if (isLiveness) return answerLiveness(response, path, query);
     if (!method) {
       const version = { etcdserver: this.#version, etcdcluster: this.#version.replace(/\d+$/, '0') };

@@ -3,10 +3,13 @@ import { getHeapStatistics } from 'node:v8';
 import { ownHeapLimit } from '@synod/kernel/internal/own-heap';
 import type { Response } from './exchange.js';
 
-/** An open request takes up to 40 KiB of the heap with its connection, so all of them take less than a third. */
+/**
+ * The heap size is divided by this to get the limit on open requests. A request and its connection use up to 40 KiB, so
+ * at the limit all requests together use less than a third of the heap.
+ */
 const heapBytesPerRequest = 128 << 10;
 
-/** Bun's heap has no limit, but its requests need one. */
+/** The heap size from which the limit on requests is derived. It is finite even on Bun, whose heap has no limit. */
 function heapBytes(): number {
   return Math.min(ownHeapLimit(), getHeapStatistics().heap_size_limit);
 }
@@ -34,7 +37,7 @@ export class OpenRequests {
   #follow(session: ClientHttp2Session): Set<Response> {
     const responses = new Set<Response>();
     this.#ofSession.set(session, responses);
-    // A pipelined response of HTTP/1.1 that has not had its turn does not close with its connection.
+    // An HTTP/1.1 response that still waits in a pipeline does not emit `close` when its connection closes.
     session.once('close', () => {
       this.#count -= responses.size;
       responses.clear();

@@ -3,10 +3,10 @@ import type { Response } from './exchange.js';
 
 /** What the probes need to know beside gRPC's health status. */
 export interface ProbedState {
-  /** Why the server does not serve even stale reads, if so. */
+  /** Why the server does not serve even stale reads; undefined if it serves them. */
   readonly whyClosed: string | undefined;
   readonly isLearner: boolean;
-  /** What a majority has found against the server's state, if anything. */
+  /** Set if a majority has found that the server's state differs from its own. It describes the difference. */
   readonly whyDiverged?: string | undefined;
   /** Set while the server's writes do not become durable. */
   readonly whyStalled?: string | undefined;
@@ -34,8 +34,8 @@ export const readinessPaths: readonly string[] = [
 ];
 
 /**
- * Whether a probe asks only if the process should be restarted. Any answer says no: a restart helps neither a server
- * without a majority, nor one that is catching up or importing.
+ * Whether a probe asks only if the process should be restarted. A process that can answer always passes such a probe,
+ * because a restart does not help a server that has no majority, is catching up or is importing.
  */
 export function asksForLiveness(path: string, query: URLSearchParams): boolean {
   return livenessPaths.includes(path) || (path === '/health' && query.get('serializable') === 'true');

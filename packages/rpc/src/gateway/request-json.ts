@@ -1,12 +1,15 @@
-// Reads requests in the JSON form of Protobuf. The library's reader is not used: it turns text that is no base64 into
-// bytes, and takes '' or '0x10' for an integer.
+// Reads requests in the JSON form of Protobuf. It does not use the Protobuf library's reader, because that accepts
+// invalid base64 as bytes, and accepts '' or '0x10' as an integer.
 import { create, ScalarType, toBinary, type DescField, type DescMessage, type JsonValue } from '@bufbuild/protobuf';
 
-/** Parsing takes time and memory for each value, however short it is. */
+/** The most JSON values in one request. Parsing takes time and memory for each value, however short it is. */
 const maxValues = 20_000;
-/** More than any request that a service accepts, and little enough for the stack. */
+/** The deepest nesting of a request. No service accepts a deeper one, and this depth does not overflow the stack. */
 const maxDepth = 256;
-/** No integer needs more characters or a larger exponent, and `BigInt` would take long to find that out. */
+/**
+ * The limit on the length and on the exponent of a number. No valid integer exceeds it, and `BigInt` would take long to
+ * convert a number that does.
+ */
 const maxDigits = 100;
 
 const stringOrNumber = /"[^"\\]*(?:\\[^][^"\\]*)*"|[-+.\deE]+/g;
@@ -75,7 +78,10 @@ export function encodeRequest(type: DescMessage, text: string): Uint8Array {
 
 /** Converts the JSON of one request into the fields of its message. */
 class RequestReader {
-  /** The numbers as they were written. `JSON.parse` would round a lease ID, so it gets their indexes here instead. */
+  /**
+   * The request's numbers as they were written. `JSON.parse` would round a large one, such as a lease ID, so each
+   * number is replaced by its index in this list before the text is parsed.
+   */
   readonly #numbers: string[] = [];
 
   read(type: DescMessage, text: string): Record<string, unknown> {
@@ -127,7 +133,7 @@ class RequestReader {
       return this.#message(field.message, json, depth + 1);
     }
     if (field.enum) {
-      // As in gRPC, a number without a name is for the service to judge.
+      // As in gRPC, a number that the enum does not define is passed on, and the service decides about it.
       if (typeof json === 'number') return Number(this.#integer(field, json, int32));
       const named = field.enum.values.find(({ name }) => name === json);
       if (!named) throw mustBe(field, `one of ${field.enum.values.map(({ name }) => name).join(', ')}`);
@@ -167,7 +173,10 @@ function mustBe({ name }: DescField, expected: string): Error {
   return new Error(`${name}: must be ${expected}`);
 }
 
-/** The exact value of a JSON number, such as `1.0` or `1e2`. Undefined if the text is none, or has a fraction. */
+/**
+ * Returns the exact value of a JSON number, such as `1.0` or `1e2`. Returns undefined if the text is not a number, or
+ * not a whole one.
+ */
 function toInteger(text: string): bigint | undefined {
   const parts = text.length <= maxDigits ? jsonNumber.exec(text) : null;
   if (!parts) return undefined;
@@ -181,8 +190,8 @@ function toInteger(text: string): bigint | undefined {
 }
 
 /**
- * Decodes the standard or the URL alphabet, with all its padding or none, and ignores line breaks. Returns undefined
- * for any other text, of which Node would skip what it cannot read.
+ * Decodes base64 in the standard or the URL alphabet, with full padding or none, and ignores line breaks. Returns
+ * undefined for any other text, whereas Node's decoder would silently skip the invalid characters.
  */
 function fromBase64(text: string): Buffer | undefined {
   const padded = text.replace(/[\r\n]+/g, '');

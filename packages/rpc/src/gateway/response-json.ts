@@ -74,7 +74,10 @@ export class ResponseConverter {
     return { text, isLast };
   }
 
-  /** Converts a little. Like the methods that it calls, it returns false and writes nothing if it needs more bytes. */
+  /**
+   * Converts the next small part of the input. Like the methods that it calls, it returns false and writes nothing if
+   * it needs more bytes.
+   */
   #step(): boolean {
     const message = this.#open.at(-1);
     if (!message) return this.#beginResponse();
@@ -101,7 +104,7 @@ export class ResponseConverter {
   #beginField(message: OpenMessage): boolean {
     const tag = this.#varint();
     if (tag === undefined) return false;
-    // Each field of etcd's responses goes on with a varint: its value, or its length.
+    // In etcd's responses every tag is followed by a varint, which is the field's value or its length.
     const varint = this.#varint();
     if (varint === undefined) return false;
     const fieldNumber = Number(tag) >>> 3;
@@ -126,7 +129,9 @@ export class ResponseConverter {
     return true;
   }
 
-  /** Writes what stands between the last value of a message and the next one. */
+  /**
+   * Writes the JSON between the previous value of a message and the next one: a comma, brackets and the field's name.
+   */
   #writeName(message: OpenMessage, field: DescField): void {
     const { lastField } = message;
     message.lastField = field;
@@ -180,7 +185,7 @@ function jsonOfVarint(field: DescField, value: number | bigint): string {
   }
   switch (field.scalar) {
     case ScalarType.INT64:
-      // A negative number has all 64 bits, so it is never short.
+      // A negative number uses all 64 bits, so it always arrives as a `bigint`.
       return `"${typeof value === 'bigint' ? BigInt.asIntN(64, value) : value}"`;
     case ScalarType.UINT64:
       return `"${value}"`;

@@ -12,7 +12,8 @@ const exclusiveScheme = 'synod-exclusive';
  * `SynodError` `config`.
  */
 export async function bind(server: Server, address: string): Promise<number> {
-  // grpc-js prints a line of its own to stderr when a bind fails, and only a logger for the whole process could stop that.
+  // The address is tried first, because grpc-js prints its own line to stderr when a bind fails. Only replacing its
+  // logger for the whole process could prevent that.
   const refusal = await whyUnbindable(address);
   if (refusal) throw bindError(address, refusal);
   return new Promise((resolve, reject) => {
@@ -29,7 +30,10 @@ function bindError(address: string, cause: Error): SynodError {
   return new SynodError('config', `address ${address} ${problem}`, { cause });
 }
 
-/** As for grpc-js, one address of the host is enough. A host that cannot be resolved is left to it. */
+/**
+ * Returns the error if none of the host's IP addresses can be bound. One is enough, as it is for grpc-js. If the host
+ * cannot be resolved, it returns undefined and leaves the error to grpc-js.
+ */
 async function whyUnbindable(address: string): Promise<Error | undefined> {
   const [, host, port] = /^\[?(.+?)\]?:([1-9]\d*)$/.exec(address) ?? [];
   if (host === undefined) return undefined;
@@ -62,9 +66,10 @@ function targetOf(address: string): string {
 }
 
 /**
- * In a worker of `node:cluster`, as under pm2, Node lets the primary listen, and deals the connections out to all workers
- * that asked for the address. Two servers would then pass for one. grpc-js has no option against that, but it passes
- * each resolved address to `listen` as it is. So this adds `exclusive` to those of the resolver that the authority names.
+ * Makes a worker of `node:cluster`, as under pm2, listen on its port alone. By default the primary process listens, and
+ * distributes the connections among all workers that asked for the address, so two servers could appear to be one.
+ * grpc-js has no option to prevent that, but it passes each resolved address to `listen` unchanged. This resolver
+ * therefore wraps the one that the target's authority names, and adds `exclusive` to each of its addresses.
  */
 class ExclusiveResolver implements experimental.Resolver {
   readonly #resolver: experimental.Resolver;

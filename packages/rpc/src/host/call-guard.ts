@@ -13,13 +13,19 @@ import type { GrpcLimits } from './limits.js';
 
 /** The interval between checks for calls that have stopped reading or sending. */
 const lookMs = 1_000;
-/** A large response gets more time, because nothing shows how much of it has been read. */
+/**
+ * While the memory for responses is full, each 8 MiB of unread responses gives a call one more `lookMs`. A large
+ * response needs the extra time, because the server cannot see how much of it has been read.
+ */
 const pressedBytesPerLook = 8 << 20;
-/** A piece whose messages take more than this when decoded is a burst: some hundreds of them. */
+/**
+ * A chunk of data is a burst if its decoded messages take more memory than this, which means a few hundred messages.
+ */
 const burstBytes = 128 << 10;
 /**
- * etcd's clients resume these streams after `UNAVAILABLE`, and give a watch up after `RESOURCE_EXHAUSTED` or `CANCELLED`.
- * The only reset that they read as `UNAVAILABLE` also claims that nothing was done, so other calls must not get it.
+ * The streams that etcd's clients resume after `UNAVAILABLE`. They give up a watch after `RESOURCE_EXHAUSTED` or
+ * `CANCELLED`. The only reset that they read as `UNAVAILABLE` is `REFUSED_STREAM`, which also claims that nothing was
+ * done. Only these streams may therefore be reset with it.
  */
 const resumable: ReadonlySet<string> = new Set([
   '/etcdserverpb.Watch/Watch',
@@ -41,7 +47,7 @@ interface GuardOptions {
 }
 
 /**
- * Bounds the memory that all calls of a server use below the services: incomplete messages and unread responses.
+ * Bounds the memory that a server's calls use in the gRPC and HTTP/2 layers: incomplete messages and unread responses.
  * grpc-js limits only the size of a single message.
  */
 export class CallGuard {
@@ -52,7 +58,10 @@ export class CallGuard {
   readonly #calls = new ChurnMap<ServerHttp2Stream, GuardedCall>();
   /** The calls with an incomplete message, oldest message first. */
   readonly #unfinished = new Set<GuardedCall>();
-  /** The calls that fill a large receive window are reset first, because each takes the room of many slow calls. */
+  /**
+   * The calls that fill a large receive window. They are reset first, because each uses as much memory as many slow
+   * calls.
+   */
   readonly #largeBuffers = new Set<GuardedCall>();
   #unfinishedBytes = 0;
   /** The number of open client calls. Those of peers and operators do not count. */
@@ -95,9 +104,10 @@ export class CallGuard {
     const guarded = this.#calls.get(http2StreamOf(call) as ServerHttp2Stream);
     if (!guarded) return;
     call.on('pause', () => guarded.setPaused(true));
-    // Its queued messages flow after this event, and may pause it again.
+    // The call's queued messages are delivered after this event and may pause it again, so its state is read later.
     call.on('resume', () => realTime.nextTick(() => guarded.setPaused(call.isPaused())));
-    // grpc-js decodes all messages of a piece at once. Cutting older calls for them would not save that work.
+    // grpc-js decodes all messages in a chunk at once. If there is no room for such a burst, this call is reset,
+    // because resetting older calls would not save the work of decoding.
     guarded.stream.on('data', () => {
       const { decodedBytes } = guarded;
       const hasRoom = this.#unfinishedBytes + 2 * decodedBytes <= this.#limits.maxUnfinishedBytes;

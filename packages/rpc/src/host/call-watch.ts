@@ -37,8 +37,9 @@ export function watchCalls(watchers: readonly CallWatcher[], barrier = new Fault
 }
 
 /**
- * Forwards everything directly. The base class allocates a closure per event, so that interceptors can alter or delay
- * it. Both grpc-js and the services call these methods from promises and ticks, where a throw would end the process.
+ * A call that reports to its watches and otherwise forwards everything directly. It bypasses the base class, which
+ * allocates a closure per event so that interceptors can alter or delay the event. It also catches errors, because
+ * grpc-js and the services call these methods from promises and ticks, where a throw would end the process.
  */
 class WatchedCall extends ServerInterceptingCall {
   readonly #call: ServerInterceptingCallInterface;
@@ -114,7 +115,9 @@ class WatchedCall extends ServerInterceptingCall {
   }
 }
 
-/** grpc-js throws on half a surrogate pair, which a message has if it quotes a shortened text. */
+/**
+ * Replaces lone surrogates, on which grpc-js throws. An error message can contain one if it quotes a shortened text.
+ */
 function wellFormed(text: string): string {
   return Buffer.from(String(text)).toString();
 }

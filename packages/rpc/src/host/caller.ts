@@ -29,7 +29,10 @@ export function callerOf(call: object): Caller {
   return caller;
 }
 
-/** Makes the calls of a connection in memory count as those of the client at `socket`. */
+/**
+ * Attributes the calls of an in-memory connection to the client at `socket`, with its address, certificate and
+ * encryption.
+ */
 export function actFor(session: Http2Session, socket: Socket): void {
   callers.set(session, callerAt(socket as TLSSocket));
   Object.defineProperty(session, 'encrypted', { value: (socket as TLSSocket).encrypted });

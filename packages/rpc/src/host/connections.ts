@@ -13,9 +13,10 @@ export class Connections {
   readonly #sessions = new Set<Http2Session>();
 
   /**
-   * Above `most` connections an idle one is closed, so that idle clients cannot keep peers out (a peer's link is a
-   * call). It picks the oldest that never had a call, or else the oldest idle one; that is the new one if all others
-   * are busy. `busy` returns the connections that have calls.
+   * When more than `most` connections are open, an idle one is closed, so that idle clients cannot keep peers out. A
+   * peer's link is an open call, so its connection is never idle. The oldest connection that never had a call is
+   * closed, or else the oldest idle one. If all others are busy, that is the new connection itself. `busy` returns the
+   * connections that have calls.
    */
   constructor(
     server: Server,

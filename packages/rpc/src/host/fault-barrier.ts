@@ -7,18 +7,19 @@ import { http2StreamOf } from '../stream/layers.js';
 import { addressOf, unknownAddress } from './caller.js';
 import { ThrottledLog, type Report } from './throttled-log.js';
 
-/** Each listener of these events frees something, so one that throws must not keep the others from running. */
+/** The events whose listeners free resources. If one of these listeners throws, the others must still run. */
 const lastEvents: ReadonlySet<string | symbol> = new Set(['close', 'cancelled']);
-/** An error may quote a request. */
+/** The reason in a log line is cut to this length, because an error may quote a request. */
 const longestReason = 500;
 
 /**
- * Keeps a failure in handling a connection or a call from ending the process. It ends that connection or call, and is
- * logged. An `InvariantError` passes, because the state of the whole server is then in doubt.
+ * Keeps a failure in handling a connection or a call from ending the process. Such a failure is logged, and ends only
+ * that connection or call. An `InvariantError` is rethrown, because the state of the whole server is then in doubt.
  *
- * A program that embeds a server owns the handlers of its process. The barrier therefore replaces `emit` on each object
- * of a port, and so catches what its listeners throw, and an `error` event that has none. It cannot see timers and
- * promises: code that continues in one must pass its errors on, to the call or to this class.
+ * The barrier installs no handlers on the process, because those belong to the program that embeds the server. Instead
+ * it replaces `emit` on each server, socket, session, stream and call. It thereby catches what their listeners throw,
+ * and any `error` event without a listener. It cannot catch errors in timers and promises, so code that runs in one
+ * must pass its errors to the call or to this class.
  */
 export class FaultBarrier {
   readonly #log: ThrottledLog;
@@ -28,7 +29,7 @@ export class FaultBarrier {
   readonly #guardRequest = guard<IncomingMessage>(({ socket }, error) => this.failConnection(socket, error));
   readonly #guardResponse = guard<ServerResponse>(({ req }, error) => this.failConnection(req.socket, error));
 
-  /** Guards the listeners of a gRPC call, as its handler gets it. */
+  /** Guards the event listeners of the call object that a gRPC handler receives. */
   readonly guardCall: (call: EventEmitter) => void = guard((call, error) => this.failCall(call, error));
 
   /** Without `report`, failures become warnings of the process. */
@@ -58,7 +59,7 @@ export class FaultBarrier {
     socket.destroy();
   }
 
-  /** Logs a failure, and resets the gRPC call. Its client sees `INTERNAL`, which leaves the outcome open. */
+  /** Logs a failure, and resets the gRPC call. Its client sees `INTERNAL`, which means that the outcome is unknown. */
   failCall(call: object, error: unknown): void {
     this.#failStream(http2StreamOf(call), error);
   }
@@ -68,7 +69,10 @@ export class FaultBarrier {
     this.#record('a call', addressOfSession(http2StreamOf(call)?.session), error);
   }
 
-  /** Guards what a server's event announces. Returns the function that ends it. */
+  /**
+   * Guards the connection, session, stream or request that a server's event announces. Returns a function that logs a
+   * failure and ends that object.
+   */
   #guardArrival(event: string, [subject, second]: unknown[]): (error: unknown) => void {
     switch (event) {
       case 'connection':
@@ -86,7 +90,7 @@ export class FaultBarrier {
         this.#guardResponse(second as ServerResponse);
         return (error) => this.failConnection((subject as IncomingMessage).socket, error);
       default:
-        // Such as an `error`, when a connection cannot be accepted for lack of file descriptors.
+        // Other events have nothing to end. One is `error`, when there is no file descriptor for a new connection.
         return (error) => this.#record('a connection', unknownAddress, error);
     }
   }
@@ -104,7 +108,7 @@ export class FaultBarrier {
 
   #record(what: string, address: string, error: unknown): void {
     if (error instanceof InvariantError) {
-      // From a tick of its own, because grpc-js swallows what a handler throws.
+      // The error is thrown from a new tick, because grpc-js swallows what a handler throws.
       return process.nextTick(() => {
         throw error;
       });
@@ -145,8 +149,9 @@ function guard<E extends EventEmitter>(fail: (emitter: E, error: unknown) => voi
 }
 
 /**
- * Node announces a stream a tick after its headers, so a reset that came in the same read has closed it by then. Nobody
- * waits for its response, and sending one would throw.
+ * Destroys a stream that its client has already reset, and returns whether it did. Node announces a stream one tick
+ * after its headers, so a reset that arrived in the same read has closed it by then. Nobody waits for its response, and
+ * sending one would throw.
  */
 function dropIfReset(stream: Http2Stream): boolean {
   if (!stream.closed && !stream.destroyed) return false;

@@ -36,7 +36,10 @@ provideGrpc({ Client, credentials, Metadata, TlsCredentials });
 export interface GrpcHostOptions {
   /** `host:port`; port 0 takes a free one. */
   readonly address: string;
-  /** @internal `address` is the path of a local socket instead, on which the caller listens. See `accept`. */
+  /**
+   * @internal If true, `address` is the path of a local socket. The caller listens on it, and passes each connection to
+   * `accept`.
+   */
   readonly isSocket?: boolean;
   readonly services: readonly GrpcService[];
   /** Clients that name another cluster are refused. */
@@ -52,9 +55,9 @@ export interface GrpcHostOptions {
   /** Receives the connections that fail because of TLS, or the lack of it. */
   readonly refusals?: RefusalLog;
   /**
-   * Receives the failures in handling a connection or call, each of which ends only that. By default they become
-   * warnings of the process. A broken invariant is no such failure: it is thrown as an uncaught exception. It also
-   * receives the beginning and the end of an overload.
+   * Receives each failure in handling a connection or a call, and the beginning and the end of an overload. A failure
+   * ends only its connection or call, and by default it becomes a warning of the process. A broken invariant is not
+   * reported here, but thrown as an uncaught exception.
    */
   readonly report?: Report;
   /** The access rules, and the log for denials and admin calls. By default every call is allowed and none is logged. */
@@ -63,7 +66,10 @@ export interface GrpcHostOptions {
   readonly acceptsUrlAuthority?: boolean;
   /** Also serves etcd's HTTP interface, which announces this version. It implies `acceptsUrlAuthority`. */
   readonly etcdVersion?: string;
-  /** For the checks of etcd's `/readyz`: why the server serves no stale reads, if so, and whether it has no vote. */
+  /**
+   * Returns the server's state for the checks of etcd's `/readyz`, such as why it does not serve even stale reads, and
+   * whether it is a learner.
+   */
   readonly probedState?: () => {
     readonly whyClosed: string | undefined;
     readonly isLearner: boolean;
@@ -83,7 +89,7 @@ export class GrpcHost {
   readonly #server: Server;
   readonly #services: readonly GrpcService[];
   readonly #health = new Health();
-  /** Or the path of its socket. */
+  /** The host part of the address, or the path of the local socket. */
   readonly #hostname: string;
   readonly #isSocket: boolean;
   readonly #guard: CallGuard;
@@ -135,7 +141,7 @@ export class GrpcHost {
    * with the certificates fails.
    */
   static async listen(options: GrpcHostOptions): Promise<GrpcHost> {
-    // The check's connection in memory would wait for a fake timer.
+    // The check is skipped if timers may be faked, because its in-memory connection would wait for a fake timer.
     if (!mayHaveFakeTimers()) await checkGrpcInternals();
     await options.tls?.verified;
     const limits = { ...defaultLimits, ...options.limits };
@@ -160,7 +166,7 @@ export class GrpcHost {
       for (const listener of listenersOf(host.#server))
         acceptUrlAuthority(listener, gateway?.attach(listener, host.#barrier), () => host.#isClosed);
     }
-    // This comes after the gateway, which takes the first handler of streams for that of grpc-js.
+    // This must come after `gateway.attach`, which assumes that the first `stream` handler is that of grpc-js.
     for (const listener of listenersOf(host.#server)) acceptLongDeadlines(listener);
     host.#secure(options, most);
     host.#connections = new Connections(host.#server, most, () => host.#guard.connections, host.#onOverload);
@@ -213,7 +219,7 @@ export class GrpcHost {
     else this.#injector!.injectConnection(connection);
   }
 
-  /** What the health service answers for every service; `true` from the start. */
+  /** Sets what the health service answers for every service. A new host is serving. */
   setServing(serving: boolean): void {
     for (const name of ['', ...this.#services.map(({ name }) => name)]) this.#health.set(name, serving);
   }

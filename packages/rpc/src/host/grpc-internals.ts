@@ -22,9 +22,10 @@ export function allowManyCancellations(server: Server): void {
 }
 
 /**
- * Checks, with one call over a connection in memory, the private fields of grpc-js that a server's limits depend on. No
- * public interface can replace them, so it rejects with `SynodError` `config` if one is gone. The fast path needs no
- * check here: it looks for its fields on every stream, and leaves the messages to grpc-js if it finds none.
+ * Checks that grpc-js still has the private fields on which a server's limits depend, by making one call over an
+ * in-memory connection. No public interface can replace them, so it rejects with `SynodError` `config` if one is gone.
+ * The fast path needs no check here: it looks for its fields on every stream, and leaves the messages to grpc-js if it
+ * finds none.
  */
 export async function checkGrpcInternals(): Promise<void> {
   let hasStream = false;

@@ -12,9 +12,12 @@ export interface GrpcService {
   readonly essential?: boolean;
   /** The flow-control window for its clients, in bytes. HTTP/2's default allows only 64 KiB per round trip. */
   readonly windowBytes?: number;
-  /** @internal A limited number of its clients get a large window, once they send much data. */
+  /**
+   * @internal If true, a connection that sends much data to this service gets a large flow-control window. Only a
+   * limited number of connections get one.
+   */
   readonly borrowsWindow?: boolean;
-  /** What arrives on a stream that the service has paused counts as partly received messages. */
+  /** If true, the data that arrives on a stream which the service has paused counts towards `maxUnfinishedBytes`. */
   readonly countsPausedCalls?: boolean;
   /** Responses that wait on a stream are sent together. The service must bound them, and must not cork the stream. */
   readonly joinsWrites?: boolean;

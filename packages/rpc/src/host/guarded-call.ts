@@ -5,28 +5,37 @@ import type { CallWatch } from './call-watch.js';
 import { dropFurtherData, ReceiveBuffer } from '../stream/receive-buffer.js';
 import { UnfinishedMessage } from '../stream/unfinished-message.js';
 
-/** A whole request up to this size is not counted: it takes less memory than its call. */
+/** A complete unary request up to this size is not counted, because it takes less memory than the call itself. */
 const tinyBytes = 2 << 10;
-/** A paused call holds its receive buffer, the messages of its last piece, and those in Node's queue. */
+/**
+ * The figures for estimating the memory of a paused call: the overhead of a decoded message, and the length of Node's
+ * queue. Such a call holds its receive buffer, the messages of its last chunk, and the messages in that queue.
+ */
 const paused = { messageBytes: 512, queuedMessages: 16 };
 
-/** Tracks the memory that one open call uses below its service. */
+/** Tracks the memory that one open call uses in the gRPC and HTTP/2 layers. */
 export class GuardedCall implements CallWatch {
   readonly stream: ServerHttp2Stream;
   /** Responses written to the stream. Each is written only after the previous one was flushed. */
   #sent = 0;
   readonly #message = new UnfinishedMessage();
   readonly #arrived: (call: GuardedCall, before: number) => void;
-  /** Why whole messages do not reach the service: a request does so only when the client ends its stream. */
+  /**
+   * What keeps complete messages from reaching the service. `end`: a unary request is delivered only when the client
+   * ends its stream. `service`: the service has paused the call.
+   */
   #waitsFor: 'end' | 'service' | undefined;
-  /** The bytes that have arrived with the current batch of `queuedMessages`, and with the one before. */
+  /**
+   * The bytes that have arrived with the current group of `paused.queuedMessages` messages, and with the previous
+   * group. Their sum estimates the bytes of the messages in Node's queue.
+   */
   #recent = { current: 0, previous: 0 };
-  /** The memory of the messages that the last piece has completed, beside their bytes. */
+  /** The estimated memory of the messages that the last chunk has completed, in addition to their bytes on the wire. */
   decodedBytes = 0;
   /** Whether the client may safely make the call again, whatever has been served of it. */
   isResumable = false;
   #buffer: ReceiveBuffer | undefined;
-  /** The state of that buffer when it was last counted. */
+  /** The state of `#buffer` when it was last counted. */
   #buffered = { bytes: 0, isLarge: false };
   #isCut = false;
   #seen = { sent: 0, unread: 0, began: 0 };
@@ -42,7 +51,7 @@ export class GuardedCall implements CallWatch {
       this.#waitsFor = 'end';
       stream.on('end', () => this.setPaused(false));
     }
-    // grpc-js listens and pauses already: a second listener does not make the stream flow.
+    // grpc-js already listens for `data` and pauses the stream, so this second listener does not make it flow.
     stream.on('data', (piece: Uint8Array) => {
       if (this.#isCut) return;
       const before = this.unfinished;
@@ -83,7 +92,7 @@ export class GuardedCall implements CallWatch {
     return this.#buffered.isLarge ? read + this.#buffered.bytes : read;
   }
 
-  /** Whether more waits in its stream than HTTP/2's default window would let in. */
+  /** Whether the stream holds more unread data than HTTP/2's default window would allow. */
   get hasLargeBuffer(): boolean {
     return this.#buffered.isLarge;
   }

@@ -12,15 +12,15 @@ import type { GrpcService } from './grpc-service.js';
 type Watch = Parameters<handleServerStreamingCall<HealthCheckRequest, HealthCheckResponse>>[0];
 
 /**
- * gRPC's health service (https://grpc.io/docs/guides/health-checking). Made of generated code, like all services: the
- * libraries for it parse their proto file in every process that starts.
+ * gRPC's health service (https://grpc.io/docs/guides/health-checking). Like all services, it is built on generated
+ * code. The libraries that offer it are not used, because they parse their proto file whenever a process starts.
  */
 export class Health {
   readonly #serving = new Map<string, boolean>();
   /** The open watches, by service name. */
   readonly #watchers = new Map<string, Set<Watch>>();
 
-  /** The empty name is the server as a whole. */
+  /** Sets whether a service is serving, and notifies its watches. The empty name stands for the server as a whole. */
   set(name: string, serving: boolean): void {
     this.#serving.set(name, serving);
     for (const watch of this.#watchers.get(name) ?? []) this.#notify(watch);

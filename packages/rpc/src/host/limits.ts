@@ -2,20 +2,23 @@ import { readFileSync } from 'node:fs';
 import type { ServerOptions } from '@grpc/grpc-js';
 
 /**
- * What one client may take. grpc-js sets no bounds of its own: 200 half-sent calls of 3 MiB held 678 MiB of memory;
- * with these bounds it was 79 MiB.
+ * The limits on the resources that clients can use on a server. grpc-js sets no such bounds of its own: without them,
+ * 200 half-sent calls of 3 MiB held 678 MiB of memory, and with them 79 MiB.
  */
 export interface GrpcLimits {
   /**
-   * Connections above this number are closed at once; Infinity means no limit. The default is half of the process's
-   * limit of open files, if the system reports it.
+   * The most open connections; Infinity means no limit. Above it an idle connection is closed, which is the new one if
+   * all others are busy. The default is half of the process's limit of open files, if the system reports it.
    */
   readonly maxConnections?: number;
-  /** Longest message a server takes, bytes. By default the longest value of a register, with its key, fits well. */
+  /**
+   * The longest message that a server accepts, in bytes. The default easily fits a register's longest value and its
+   * key.
+   */
   readonly maxReceiveBytes: number;
   /** Calls open at once on one connection. */
   readonly maxConcurrentStreams: number;
-  /** Memory of one connection, MiB: streams above it are refused. */
+  /** The memory that one connection may use, in MiB. Above it, new streams are refused. */
   readonly maxSessionMemoryMiB: number;
   /** A connection without a call is closed after this time. */
   readonly maxIdleMs: number;
@@ -25,11 +28,14 @@ export interface GrpcLimits {
   readonly keepaliveTimeoutMs: number;
   /** Calls open at once on the whole server, not counting those of peers and operators. */
   readonly maxCalls: number;
-  /** Approximate bytes of incomplete messages on all calls. Above this, the call with the oldest one is reset. */
+  /**
+   * The approximate bytes of incomplete messages that all calls together may hold. Above this, calls are reset: first
+   * those that fill a large receive window, and then those with the oldest incomplete messages.
+   */
   readonly maxUnfinishedBytes: number;
   /** A call is reset if a message takes longer than this to arrive, or a response to be read. */
   readonly messageMs: number;
-  /** The same while the memory for answers is used up. */
+  /** Takes the place of `messageMs` while unread responses fill the memory for them. Large responses get more time. */
   readonly pressedMessageMs: number;
 }
 

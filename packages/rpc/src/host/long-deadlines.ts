@@ -20,7 +20,10 @@ export function acceptLongDeadlines(listener: Listener): void {
   });
 }
 
-/** The same timeout in a form that grpc-js reads correctly, or undefined if there is none. It refuses a malformed one itself. */
+/**
+ * Returns the same timeout in a form that grpc-js reads correctly, or undefined if it is too long for any form. A
+ * malformed timeout is returned unchanged, because grpc-js refuses it.
+ */
 function safeTimeout(timeout: string): string | undefined {
   const [, digits, unit] = /^(\d+)\s*([HMSmun])$/.exec(timeout) ?? [];
   if (digits === undefined || unit === undefined) return timeout;

@@ -6,7 +6,10 @@ export type Report = (level: EventLevel, kind: string, message: string) => void;
 const windowMs = 60_000;
 const linesPerWindow = 30;
 
-/** Logs what a client can cause at will: each host and reason once a minute, and at most 30 lines a minute. */
+/**
+ * A log for events that a client can cause as often as it likes. It writes each pair of host and reason at most once a
+ * minute, and at most 30 lines a minute.
+ */
 export class ThrottledLog {
   readonly #write: (message: string) => void;
   readonly #subject: string;

@@ -3,11 +3,13 @@ import { realTime } from '@synod/kernel/internal/real-time';
 import { isHttp1 } from './protocols.js';
 
 /*
- * etcd 3.4's Go client sends `:authority: http://host:port` when it dials one server directly, as `etcdctl endpoint
- * status` does, and 3.5.0 always sends `#initially=[ENDPOINTS]`.
- * Node resets such a stream and has no option to allow it, so the value is overwritten before Node sees it.
- * The client sends no call until it has the server's SETTINGS. It therefore gets empty ones first, whose acknowledgement
- * is then removed. Only the first call is looked at: later ones refer to its value by an index.
+ * Some of etcd's clients send an invalid `:authority`. etcd 3.4's Go client sends `http://host:port` when it dials one
+ * server directly, as `etcdctl endpoint status` does, and 3.5.0 always sends `#initially=[ENDPOINTS]`. Node resets such
+ * a stream and has no option to allow it, so this module overwrites the value before Node sees it.
+ *
+ * The client sends no call until it has the server's SETTINGS. This module therefore sends it empty SETTINGS, and
+ * removes their acknowledgement from the bytes that it passes to Node. Only the first call needs to be changed, because
+ * later calls refer to the same value by its index in HPACK's header table.
  */
 
 const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
@@ -15,10 +17,13 @@ const emptySettings = Buffer.from('000000040000000000', 'hex');
 const settingsAck = Buffer.from('000000040100000000', 'hex');
 /** How Go's gRPC begins a connection. Other clients are passed on at once. */
 const goOpening = Buffer.concat([preface, emptySettings]);
-/** It says that no call was served, so a client repeats one that crosses it. */
+/** A GOAWAY frame which says that no call was served, so that a client repeats a call that it has just sent. */
 const goAway = Buffer.from('0000080700000000000000000000000000', 'hex');
 const pingHeader = Buffer.from('000008060000000000', 'hex');
-/** The beginnings of `http://`, `https://` and `#initially` in HPACK's Huffman code, and the last one without it. */
+/**
+ * How the invalid values begin: `http://`, `https://` and `#initially` in HPACK's Huffman code, and `#initially` as
+ * plain text.
+ */
 const beginnings = [
   ...['9d29aee30c', '9d29ad1718', 'ffa3546498'].map((hex) => Buffer.from(hex, 'hex')),
   Buffer.from('#initially'),
@@ -66,7 +71,8 @@ function readOpening(socket: Socket, serve: (opening: Buffer) => void): void {
       if (socket.writable) serve(rest);
       else close();
     };
-    // HTTP/2 writes past the socket's queue, and Node aborts the process if a TLS socket gets two writes at once.
+    // The hand-over waits for earlier writes, because HTTP/2 bypasses the socket's write queue, and Node aborts the
+    // process if a TLS socket gets two writes at once.
     if (written) written.then(handOver).catch((error: Error) => socket.destroy(error));
     else handOver();
   };
@@ -110,7 +116,10 @@ function framesIn(bytes: Buffer): Buffer[] {
   return frames;
 }
 
-/** The new value is no longer than the decoded URL, so the server's header table never drops what the client's still has. */
+/**
+ * Overwrites an invalid `:authority` in a HEADERS frame with `x` characters. The new value is no longer than the
+ * decoded URL, so the server's header table never evicts an entry that the client's table still has.
+ */
 function overwriteUrl(headers: Buffer): void {
   for (const beginning of beginnings) {
     const at = headers.indexOf(beginning, frame.headerBytes);

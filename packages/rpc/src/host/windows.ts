@@ -6,9 +6,12 @@ import type { CallWatcher } from './call-watch.js';
 import type { GrpcService } from './grpc-service.js';
 import type { GrpcLimits } from './limits.js';
 
-/** A window is renewed when half of it is used, so this one always has room for the largest value of a register. */
+/**
+ * The size of a lent window. HTTP/2 renews a window when half of it is used, so this size always leaves room for the
+ * largest value of a register.
+ */
 const lentBytes = 2 << 20;
-/** A client whose piece of data is this large has more to send than fits into one frame of HTTP/2. */
+/** A chunk of this size nearly fills an HTTP/2 frame, which indicates that the client has more data to send. */
 const bulkBytes = 16_000;
 
 /** Gives a connection the `windowBytes` of each service that it calls. */
@@ -23,8 +26,9 @@ export function widenWindows(services: readonly GrpcService[]): CallWatcher {
 }
 
 /**
- * Gives a large window to connections that send much data to these services, until they close. A busy server makes its sessions
- * wait, and must not have to reset them. So these windows together are at most half of the bound on unread requests.
+ * Gives a large window to connections that send much data to these services, until they close. A busy server pauses its
+ * sessions, and their windows then fill up. So that it need not reset them, these windows together are at most half of
+ * `maxUnfinishedBytes`.
  */
 export function lendWindows(services: readonly GrpcService[], { maxUnfinishedBytes }: GrpcLimits): CallWatcher {
   const names = new Set(services.map(({ name }) => name));

@@ -3,9 +3,10 @@ import { http2StreamOf, lowestLayerOf } from './layers.js';
 import { prefixLength, UnfinishedMessage } from './unfinished-message.js';
 
 /*
- * Between a call and its HTTP/2 stream grpc-js copies each message, makes promises for filters that do nothing, and
- * pauses and resumes the stream. Ordinary messages of a long-lived call bypass that work, much like header prediction
- * in TCP. Anything else, including every error, is left to grpc-js (docs/internals/decisions.md).
+ * A fast path for the messages of long-lived calls. Between a call and its HTTP/2 stream, grpc-js copies each message,
+ * creates promises for filters that do nothing, and pauses and resumes the stream. Ordinary messages bypass that work,
+ * much like header prediction in TCP. Anything else, including every error, is left to grpc-js
+ * (docs/internals/decisions.md).
  */
 
 /** Back pressure begins when this much waits in a client's HTTP/2 stream. */
@@ -67,8 +68,9 @@ export function writeFast<Message>(
 }
 
 /**
- * Uses both fast paths for a client's call of encoded messages that writes before its server has responded. The first response
- * shows only that the first request has arrived, so if there were more by then, all writes keep to the normal path.
+ * Enables `readFast` and `writeFast` on a client's call of encoded messages that writes before its server has
+ * responded. The first response proves only that the first request has arrived. If the client has written more by then,
+ * a fast write could overtake those requests, so all writes stay on the normal path.
  */
 export function takeFastPath(call: Readable & Writable): void {
   const same = (bytes: Buffer): Buffer => bytes;
@@ -85,8 +87,8 @@ export function takeFastPath(call: Readable & Writable): void {
 }
 
 /**
- * Sends the messages that wait on a server's call in one write. grpc-js would take a turn of the event loop and a system
- * call for each. They wait only behind an earlier message, so the headers have been sent.
+ * Sends the messages that are queued on a server's call in one write. grpc-js would take a turn of the event loop and a
+ * system call for each. Messages are queued only behind an earlier one, so the response headers have already been sent.
  */
 export function joinWrites<Message>(call: Writable, serialize: (message: Message) => Buffer): void {
   const stream = http2StreamOf(call);

@@ -8,7 +8,7 @@ interface Layer {
   readonly underlyingCalls?: readonly Layer[];
   /** Set in the lowest layer of a client. */
   readonly http2Stream?: Http2Stream;
-  /** In that layer: writes a message with its prefix, and ends the call if that fails. */
+  /** Set in the lowest layer of a client. It writes a message with its prefix, and ends the call if that fails. */
   sendMessageWithContext?(context: { readonly callback: (() => void) | undefined }, message: Buffer): void;
   /** Set in the lowest layer of a server. */
   readonly stream?: Http2Stream;
@@ -21,7 +21,7 @@ export function lowestLayerOf(call: object): Layer {
   return below ? lowestLayerOf(below) : layer;
 }
 
-/** Returns undefined if no stream is found. */
+/** Returns the HTTP/2 stream of a call, or undefined if none is found. */
 export function http2StreamOf(call: object): Http2Stream | undefined {
   const { http2Stream, stream } = lowestLayerOf(call);
   return http2Stream ?? stream;

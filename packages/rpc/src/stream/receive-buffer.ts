@@ -10,7 +10,7 @@ const narrowBytes = 80 << 10;
  */
 export class ReceiveBuffer {
   #bytes = 0;
-  /** About how many pieces those bytes are in. */
+  /** An estimate of the number of chunks that hold those bytes. */
   #pieces = 0;
   #onChange: (() => void) | undefined;
 
@@ -30,7 +30,10 @@ export class ReceiveBuffer {
     };
   }
 
-  /** Whether it holds more than the default window would let in. Up to that size, the limit on open calls bounds the memory. */
+  /**
+   * Whether the buffer holds more than the default window would allow. Smaller buffers need not be counted, because the
+   * limit on open calls bounds their memory.
+   */
   get isLarge(): boolean {
     return this.#bytes > narrowBytes;
   }
@@ -57,7 +60,10 @@ export class ReceiveBuffer {
   }
 }
 
-/** Drops the data that still arrives on a stream which nothing will read. Its client gets no new window for that. */
+/**
+ * Drops all further data on a stream that nothing will read. The dropped data does not renew the client's flow-control
+ * window.
+ */
 export function dropFurtherData(stream: Readable): void {
   const push = stream.push.bind(stream);
   stream.push = (piece: unknown) => {

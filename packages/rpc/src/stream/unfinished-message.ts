@@ -6,10 +6,10 @@ export const prefixLength = 5;
 
 /** Follows one stream of gRPC messages to know whether one of them has begun, and what has arrived of it. */
 export class UnfinishedMessage {
-  /** Bytes of its prefix that have arrived; 0: no message has begun. */
+  /** How many bytes of the current message's prefix have arrived. It is 0 if no message has begun. */
   #prefix = 0;
   #length = 0;
-  /** Bytes of it that have not arrived. */
+  /** How many bytes of the current message have not arrived yet. */
   #missing = 0;
   #bytes = 0;
   #finished = 0;
