@@ -14,7 +14,7 @@ import type { LinkLimits } from './link-limits.js';
 import { Pacer, pingBehind, type PacedStream } from './pacer.js';
 
 const healthCheck = '/grpc.health.v1.Health/Check';
-/** The HTTP/2 stream may hold this share of `queueBytes` beyond what `Attempt.queued` counts. */
+/** The HTTP/2 stream may buffer this fraction of `queueBytes`, in addition to the bytes in `Attempt.queued`. */
 const aheadShare = 1 / 64;
 
 /** The callbacks from a dialer to its owner. */
@@ -23,7 +23,10 @@ export interface DialerEvents {
   changed(): void;
   /** The peer has refused this node. `code` is set if the program must react to the refusal. */
   refused(reason: string, code: ErrorCode | undefined): void;
-  /** An attempt ended without a welcome or a refusal. `isTls`: the other end did not prove that it is the peer. */
+  /**
+   * An attempt ended without a welcome or a refusal. `isTls` is true if the other end did not prove its identity as the
+   * peer.
+   */
   unreachable(reason: string, isTls?: boolean): void;
   /** Makes the credentials of an attempt. Without it, attempts are in plain text. */
   readonly credentials?: (address: string) => TlsCredentials;
@@ -36,14 +39,14 @@ interface Attempt {
   readonly stream: ClientDuplexStream<LinkRequest, LinkResponse>;
   readonly pacer: Pacer;
   patience: NodeJS.Timeout;
-  /** Looks up the peer's name again, until the welcome. */
+  /** The timer that looks up the peer's host name again and again, until the welcome arrives. */
   readonly resolving: NodeJS.Timeout;
   readonly since: number;
   /** The peer's welcome and the time when it arrived; undefined until then. */
   welcome: (Welcome & { readonly at: number }) | undefined;
-  /** This node's history has changed since the hello, and has not been sent again yet. */
+  /** True if this node's history claim has changed since the hello, and the new claim has not been sent yet. */
   isOutdated?: boolean;
-  /** Bytes handed to the pacer and not yet to the network. */
+  /** The bytes that were handed to the pacer, and have not been written to the network yet. */
   queued: number;
   /** The highest write number that was sent on this stream. */
   announced: number;
@@ -114,8 +117,8 @@ export class Dialer {
     if (this.#attempt === undefined) return this.#dial();
     const attempt = this.#attempt;
     if (attempt.welcome !== undefined) return;
-    // The pending attempt began before the peer was up, so it may hang or fail. Replace it if it is old, or else retry
-    // after it.
+    // The pending attempt began before the peer was up, so it may hang or fail. If it is older than `handshakeMs`, it
+    // is replaced now. Otherwise it gets the rest of that time, and the next attempt follows without a backoff.
     const leftMs = attempt.since + this.#limits.handshakeMs - performance.now();
     if (leftMs < 0) return this.dialAnew();
     this.#again = true;
@@ -131,7 +134,7 @@ export class Dialer {
     this.dialAnew();
   }
 
-  /** Sends the next attempt to another address, without bringing it forward. Only for use between two attempts. */
+  /** Sets the address for the next attempt, without starting that attempt sooner. Call it only between two attempts. */
   tryNext(address: string): void {
     this.#address = address;
   }
@@ -143,8 +146,8 @@ export class Dialer {
   }
 
   /**
-   * Whether the process that the stream leads to still runs. Any reply to another call on the same connection shows it. If none
-   * comes within `handshakeMs`, the stream is given up.
+   * Checks whether the process at the other end of the stream still runs. It makes a health check on the same
+   * connection, and any reply counts. If none comes within `handshakeMs`, it drops the stream and dials again.
    */
   isAlive(): Promise<boolean> {
     const attempt = this.#attempt;
@@ -186,7 +189,10 @@ export class Dialer {
     this.#write(attempt, { request: { content: { $case: 'heartbeat', value } }, bytes: 0 });
   }
 
-  /** Sends this node's history again, as soon as the peer has asked for that. */
+  /**
+   * Sends this node's changed history claim, if the peer's welcome has asked for such changes. If the welcome has not
+   * arrived yet, this is done when it arrives.
+   */
   restate(): void {
     const attempt = this.#attempt;
     if (!attempt) return;
@@ -243,8 +249,9 @@ export class Dialer {
   }
 
   /**
-   * gRPC leaves the socket of a connection that hangs to the operating system, so each timeout doubles the next one.
-   * Refusals do not: a peer that restarts is often refused first, and then found at another IP address.
+   * The timeout of the next attempt. Each timeout doubles it, up to 16 times `handshakeMs`, because gRPC does not close
+   * the socket of a connection that hangs, but leaves it to the operating system. A refused connection does not double
+   * it: a peer that restarts often refuses connections at first, and is then found at another IP address.
    */
   #timeoutMs(): number {
     return this.#limits.handshakeMs * 2 ** Math.min(this.#timeouts, 4);
@@ -294,7 +301,10 @@ export class Dialer {
   }
 }
 
-/** The usual failures of a dial in a few words, and any other in those of gRPC, which names the cause only in its text. */
+/**
+ * Describes why a dial failed. Common causes get a few words, and any other keeps gRPC's text. They are recognised by
+ * that text, because gRPC names the cause nowhere else.
+ */
 function failureReason(code: status, details: string): string {
   // The dialer cancels an attempt that takes too long.
   if (details === 'Cancelled on client' || details.includes('ETIMEDOUT')) return 'timed out';

@@ -2,10 +2,10 @@ import { SynodError } from '@synod/kernel';
 import { asBuffer } from '../encoding/as-buffer.js';
 import type { Fragment, LinkRequest } from '../gen/synod/peer/v1/peer.js';
 
-/** Bytes that protobuf puts around one message in a frame, at most. */
+/** The most bytes that Protobuf adds to one message in a frame. */
 const framing = 6;
 
-/** Bytes of a frame without messages, at most. */
+/** The most bytes that a frame without messages takes. */
 const emptyFrame = 10;
 
 /** A request for the stream. */
@@ -68,17 +68,17 @@ export class Reassembly {
   #pieces: Buffer[] = [];
   #length = 0;
 
-  /** `limit`: longest message, bytes. */
+  /** `limit` is the length of the longest message that is accepted, in bytes. */
   constructor(limit: number) {
     this.#limit = limit;
   }
 
-  /** Some pieces of a message have come, but not its last. */
+  /** Whether some fragments of a message have arrived, but not its last one. */
   get unfinished(): boolean {
     return this.#pieces.length > 0;
   }
 
-  /** The bytes of those pieces. */
+  /** The bytes that have arrived of the incomplete message. */
   get bytes(): number {
     return this.#length;
   }

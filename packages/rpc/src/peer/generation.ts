@@ -1,14 +1,14 @@
 import type { NodeId } from '@synod/kernel';
 
 /**
- * The generation of a node's cluster: the id of the backup that it was restored from. Nodes that differ in it refuse one
- * another. A hello carries it at the end of the fingerprint, so that releases without generations refuse the link too, and
- * before they look at the disk.
+ * The generation of a node's cluster: the id of the backup that the cluster was restored from. Nodes of different
+ * generations refuse each other. A hello carries the generation at the end of the fingerprint, so that releases which
+ * do not know generations also refuse the link, and do so before they check the peer's disk.
  */
 export class Generation {
   /** 16 hexadecimal digits; undefined if the cluster was never restored. A change applies to later handshakes. */
   id: string | undefined;
-  /** Receives the generation of a peer that differs from this node in nothing else. */
+  /** Called with a peer's generation, if that is the only reason why the peer and this node cannot link. */
   onOther: ((id: string) => void) | undefined;
 
   /** The fingerprint for a hello. */
@@ -24,7 +24,10 @@ export class Generation {
     return `${reason}. Stop the outdated servers`;
   }
 
-  /** Reads a peer's generation from its refusal, if `validate` worded that. */
+  /**
+   * Handles a peer's refusal of this node. If it has the wording of `validate` and names the peer's generation, that
+   * generation is passed to `onOther`.
+   */
   refused(reason: string): void {
     const theirs = /^another generation of the cluster: .* from backup ([0-9a-f]{16}), but /.exec(reason)?.[1];
     if (theirs !== undefined) this.onOther?.(theirs);

@@ -3,16 +3,19 @@ import { status } from '../grpc/status.js';
 import type { PeerLink } from './peer-link.js';
 
 /**
- * The links to nodes that are not listed as peers, such as one that asks to join or one that was removed. A guest is forgotten
- * when its stream ends, or when it cannot be dialled back in time. One that is no longer admitted has the same time to
- * learn of its removal.
+ * The links to guests. A guest is a node that is not listed as a peer, such as one that asks to join or one that was
+ * removed. It is forgotten when its stream ends, or when it cannot be dialled back within `timeoutMs`. A guest that is
+ * no longer admitted keeps its link for `timeoutMs`, so that it can learn of its removal.
  */
 export class Guests {
   readonly #self: NodeId;
   readonly #timeoutMs: number;
   readonly #forget: (link: PeerLink) => void;
   readonly #admits: (peer: NodeId) => boolean;
-  /** Each guest, with its time limit while its link is down. */
+  /**
+   * Each guest's link, with the timer that dismisses it. The timer runs while the link is down or the guest is not
+   * admitted.
+   */
   readonly #links = new Map<PeerLink, NodeJS.Timeout | undefined>();
 
   constructor(

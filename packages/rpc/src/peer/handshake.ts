@@ -10,11 +10,11 @@ export interface LinkIdentity {
   readonly cluster: string;
   /** Hash of the configuration that must be the same on all nodes. */
   readonly fingerprint: string;
-  /** Other configurations with which this node can work. */
+  /** The fingerprints of other configurations with which this node can work. */
   readonly alternatives?: readonly string[];
-  /** Default: that of a cluster that was never restored. */
+  /** The generation of this node's cluster. The default is that of a cluster that was never restored. */
   readonly generation?: Generation;
-  /** Words the refusal of a peer that has another fingerprint, in at most 200 characters. */
+  /** Returns the reason to give to a peer that is refused for its fingerprint, in at most 200 characters. */
   readonly explainFingerprint?: (theirs: string, peer: NodeId) => string;
   /** @internal Called each time that a peer is refused because it has another fingerprint. */
   readonly onOtherFingerprint?: () => void;
@@ -22,19 +22,25 @@ export interface LinkIdentity {
   readonly versions?: VersionRange;
 }
 
-/** The disk that a node runs on. If several disks claim one name, the one admitted last is the node. */
+/**
+ * The disk that a node runs on. If several disks claim the same node name, it belongs to the one that was admitted
+ * last.
+ */
 export interface DiskIdentity {
-  /** 16 hexadecimal digits; empty where disks have none. */
+  /** The identity, as 16 hexadecimal digits. It is empty if this kind of node does not identify disks. */
   readonly identity: string;
   /** Rises with every replacement of the node; 0 for its first disk. */
   readonly since: number;
-  /** It waits to be accepted as a replacement. */
+  /** Whether the disk still waits to be accepted as a replacement. */
   readonly waits: boolean;
 }
 
 export const nameless: DiskIdentity = { identity: '', since: 0, waits: false };
 
-/** `address`: where this node is. If the peers are fixed, it is empty unless the node was replaced. */
+/**
+ * Builds this node's hello to a peer. `address` is this node's own address. If the list of peers is fixed, it is empty
+ * unless this node was replaced.
+ */
 export function helloTo(
   peer: NodeId,
   own: LinkIdentity,

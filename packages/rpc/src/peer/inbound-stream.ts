@@ -52,7 +52,10 @@ export class InboundStream {
     return this.#reassembly.bytes;
   }
 
-  /** Judges a Hello whose verdict had to wait, unless the stream has ended since. */
+  /**
+   * Passes a Hello to `greet` again, after the decision on it was postponed. Does nothing if the stream has ended
+   * since.
+   */
   greetAgain(hello: Hello): void {
     if (this.#ended) return;
     try {

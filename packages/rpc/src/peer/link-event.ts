@@ -10,14 +10,15 @@ export interface LinkEvent {
     | 'link-unreachable'
     /** The two nodes do not belong together. Reported once per reason. */
     | 'link-refused'
-    /** The peer belongs to another founding of the cluster. Reported once while that lasts. */
+    /** The peer has another cluster id. Reported once while that lasts. */
     | 'link-other-history'
     /** A second process under the name of a running peer was refused. */
     | 'link-duplicate'
     /** The peer sent something that cannot be decoded, and its stream is closed. */
     | 'link-failed'
     /**
-     * A message was dropped because it is too long or the peer's queue is full. Only the first in a row is reported.
+     * A message was dropped because it is too long, it cannot be encoded, or the peer's queue is full. Of several drops
+     * in a row, only the first is reported.
      */
     | 'message-dropped';
   readonly peer: NodeId;

@@ -8,7 +8,7 @@ import { linkVersions } from './link-versions.js';
 import type { PeerLink } from './peer-link.js';
 import type { PeerLinksOptions } from './peer-links-options.js';
 
-/** The links of a node, and what is known about each beside its own state. */
+/** The links of a node, and the other sources of information about them. */
 interface Links {
   readonly links: ReadonlyMap<NodeId, PeerLink>;
   readonly log: LinkLog;
@@ -21,7 +21,10 @@ interface Links {
 
 type Options = Pick<PeerLinksOptions<unknown>, 'versions' | 'isSilent'>;
 
-/** Sends the heartbeats of a node, and reports the state of its links: in natural order, and without those that it does not need. */
+/**
+ * Sends the heartbeats of a node, and reports the state of its links. The reports are in natural order. They leave out
+ * guests, and peers whose link is down because they rightly have another cluster id.
+ */
 export class LinkHealth {
   readonly #options: Options;
   readonly #of: Links;
@@ -40,7 +43,10 @@ export class LinkHealth {
       .map((link) => ({ peer: link.peer, address: link.address, reason: this.#whyDown(link) }));
   }
 
-  /** A peer whose version has no heartbeats counts while its link is up. */
+  /**
+   * The state of each link. If a link's version has no heartbeats, its peer counts towards a majority whenever the link
+   * is up.
+   */
   get states(): PeerState[] {
     return this.#listed().map((link) => {
       const problem = link.beats ? link.liveness.problem : undefined;
@@ -62,20 +68,23 @@ export class LinkHealth {
     return Math.min((this.#options.versions ?? linkVersions).max, ...versions) || undefined;
   }
 
-  /** This node's founding, as `NodeStatus` has it, and the peers with other cluster ids that it has met in the last seconds. */
+  /**
+   * This node's cluster id, in the form of `NodeStatus.founding`, and the peers with other cluster ids that it has met
+   * in the last few seconds.
+   */
   get history(): { readonly founding: string | undefined; readonly others: readonly NodeId[] } {
     const { gate, others = [] } = this.#of.histories ?? {};
     return { founding: gate?.claim.founding.join(' ') || undefined, others };
   }
 
-  /** @internal What this node, which is `self`, and its peers have last claimed about their disks. */
+  /** @internal The latest history claims of this node, whose name is `self`, and of its peers. */
   claims(self: NodeId): Map<NodeId, HistoryClaim> {
     const { histories, links } = this.#of;
     if (!histories?.gate) return new Map();
     const claims = new Map([[self, histories.gate.claim]]);
     for (const { peer, sends } of links.values()) {
       const claim = histories.claimOf(peer);
-      // A server that has asked to join and no longer answers is merely missing.
+      // The claim of a server that asked to join and no longer answers is left out, so it counts only as missing.
       const isOutdated = claim?.view?.role === 'empty joiner' && !sends;
       if (claim && !isOutdated) claims.set(peer, claim);
     }
@@ -108,7 +117,10 @@ export class LinkHealth {
     realTime.clearInterval(this.#timer);
   }
 
-  /** The oldest version that this node accepts can rise after a link has come up. The peer's next hello is then refused. */
+  /**
+   * Ends a link whose version has become too old. The oldest version that this node accepts can rise after a link has
+   * come up. The peer then dials again, and its hello is refused unless it offers a newer version.
+   */
   #dismissIfOutdated(link: PeerLink): void {
     const { min } = this.#options.versions ?? linkVersions;
     if ((link.version ?? min) < min) link.dismiss(status.UNAVAILABLE, `link version ${min} is needed from now on`);

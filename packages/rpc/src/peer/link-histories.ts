@@ -3,13 +3,16 @@ import type { Hello, History } from '../gen/synod/peer/v1/peer.js';
 import { splitGeneration } from './generation.js';
 import type { LinkLog } from './link-log.js';
 
-/** A peer with another cluster id is reported for this long after a refusal. It is dialled, or dials, every second. */
+/**
+ * How long a peer with another cluster id is reported after a refusal. The two nodes dial each other every second, so
+ * the report lasts as long as the conflict.
+ */
 const reportedMs = 5_000;
 const maxReported = 1_000;
 
 /**
- * How a refusal because of a peer's history begins, or ends if the peer lacks the backup of a restored cluster. Released
- * peers send a refusal only as text, so the wording is part of the link protocol.
+ * Matches the refusals that are caused by a peer's history. The last alternative is for a peer that lacks the backup of
+ * a restored cluster. Released peers send a refusal only as text, so the wording is part of the link protocol.
  */
 const refusalPattern = /^another (history|generation) of the cluster: | starts on an empty disk, but /;
 
@@ -17,16 +20,24 @@ const otherIdPattern = /^another history of the cluster: /;
 
 type Accepts = (peer: NodeId, founding: readonly string[]) => boolean;
 
-/** The links' part in keeping histories apart: carries the claims, and knows which peers have another cluster id. */
+/**
+ * Helps to keep apart clusters that have the same name but different cluster ids. Each node sends a history claim,
+ * which holds its cluster id and its view of the members. This class passes the claims between the links and the node's
+ * `gate`, and remembers which peers have another cluster id.
+ */
 export class LinkHistories {
   gate: TransportEvents<unknown>['history'];
   readonly #log: LinkLog;
   readonly #accepts: Accepts;
   readonly #mayHaveOtherId: (peer: NodeId) => boolean;
   readonly #refusedAt = new Map<NodeId, number>();
-  /** When each peer was last found to have another id, if that was no fault. */
+  /**
+   * When each peer was last found to have another cluster id, for the peers where that is expected (see `isExpected`).
+   */
   readonly #unrelatedAt = new Map<NodeId, number>();
-  /** The last claim of each peer that was not in conflict with this node's. It serves only to explain a wait. */
+  /**
+   * The last claim of each peer, unless it conflicted with this node's. It is used only to explain why this node waits.
+   */
   readonly #claims = new Map<NodeId, HistoryClaim>();
 
   constructor(log: LinkLog, accepts: Accepts = () => true, mayHaveOtherId: (peer: NodeId) => boolean = () => false) {
@@ -55,7 +66,10 @@ export class LinkHistories {
     return [...this.#refusedAt].flatMap(([peer, at]) => (performance.now() - at < reportedMs ? peer : []));
   }
 
-  /** Whether a peer must wait, because this node has no history yet and does not know that it wants the peer's. */
+  /**
+   * Whether a peer must wait for its link, because this node has no cluster id yet, and has not decided to adopt the
+   * peer's.
+   */
   mustWait({ from, history }: Hello): boolean {
     return !this.#accepts(from, history?.founding ?? []);
   }
@@ -70,7 +84,10 @@ export class LinkHistories {
     return reason;
   }
 
-  /** It is also known of a peer that gets no link, such as a replacement that is not accepted yet. */
+  /**
+   * Returns a peer's last claim. It is known even for a peer that gets no link, such as a replacement that is not
+   * accepted yet.
+   */
   claimOf(peer: NodeId): HistoryClaim | undefined {
     return this.#claims.get(peer);
   }
@@ -79,12 +96,15 @@ export class LinkHistories {
     this.gate?.accept(hello.from, claimIn(hello));
   }
 
-  /** Whether a refusal is no fault. See `PeerLinksOptions.mayHaveOtherId`. */
+  /**
+   * Whether a refusal is due to another cluster id that this peer may rightly have. See
+   * `PeerLinksOptions.mayHaveOtherId`.
+   */
   isExpected(peer: NodeId, reason: string): boolean {
     return otherIdPattern.test(reason) && this.#mayHaveOtherId(peer);
   }
 
-  /** Whether such a refusal, in either direction, has lately kept the link to a peer down. */
+  /** Whether an expected refusal (see `isExpected`), in either direction, has recently kept the link to a peer down. */
   isUnrelated(peer: NodeId): boolean {
     const at = this.#unrelatedAt.get(peer) ?? -Infinity;
     return performance.now() - at < reportedMs && this.#mayHaveOtherId(peer);

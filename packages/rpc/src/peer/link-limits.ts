@@ -1,14 +1,20 @@
 /** Bounds of the links of one node. */
 export interface LinkLimits {
-  /** Longest frame, bytes. With a few bytes around it, it must stay below what the peers' servers receive. */
+  /**
+   * The longest frame, in bytes. Together with a few bytes of overhead, it must be below the longest message that the
+   * peers' servers accept.
+   */
   readonly frameBytes: number;
   /** Longest message, in bytes. Longer ones are neither sent nor reassembled. */
   readonly messageBytes: number;
   /** Bytes that a peer may have in flight. It should be the bandwidth times the round-trip time. */
   readonly windowBytes: number;
-  /** While more than this waits for one peer, bytes, further messages to it are dropped. */
+  /** While more bytes than this wait to be sent to one peer, further messages to that peer are dropped. */
   readonly queueBytes: number;
-  /** A stream that has not been greeted or welcomed after this time is given up; up to 16 times as long after timeouts. */
+  /**
+   * A stream is ended if its hello or its welcome has not arrived after this time. After timeouts, a dialling node
+   * waits up to 16 times as long for the welcome.
+   */
   readonly handshakeMs: number;
   /** Wait before the first redial; doubles with every failure up to `redialMaxMs`. */
   readonly redialMinMs: number;
@@ -18,7 +24,10 @@ export interface LinkLimits {
   readonly keepaliveTimeoutMs: number;
   /** How many unlisted peers may be linked at once. Default 32. */
   readonly guests?: number;
-  /** The interval between heartbeats. A peer is silent after five without a sign of life. Default 500. */
+  /**
+   * The interval between heartbeats. A peer counts as silent if nothing has arrived from it for five intervals. Default
+   * 500.
+   */
   readonly heartbeatMs?: number;
 }
 

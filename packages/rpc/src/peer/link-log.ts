@@ -57,7 +57,10 @@ export class LinkLog {
     this.#report({ level: 'error', kind: 'link-refused', peer, message, address, reason });
   }
 
-  /** Where members come and go, a new server often gets the address of one that is gone. */
+  /**
+   * Reports that another server answers at a peer's address. It is only a warning, because in a cluster whose members
+   * change, a new server often gets the address of one that is gone.
+   */
   addressTaken(peer: NodeId, address: string, reason: string): void {
     if (!this.noteRefusal(peer, reason)) return;
     const advice = `If ${peer} is gone permanently, remove that member; instances do so by themselves`;

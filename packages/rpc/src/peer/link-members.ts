@@ -12,7 +12,8 @@ export interface LinkMember {
 }
 
 /**
- * The nodes that were replaced, with their current disks. Several disks may claim one name, but only one is the node.
+ * The nodes that were replaced, with their current disks. Several disks may claim the same node name, but only one of
+ * them is accepted under it.
  */
 export class LinkMembers {
   readonly #members = new Map<NodeId, LinkMember>();

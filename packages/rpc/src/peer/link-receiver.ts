@@ -17,7 +17,7 @@ interface Parts<M> {
   readonly log: LinkLog;
   readonly histories: LinkHistories;
   readonly guests: Guests;
-  /** An injected fault: all that the peer sends vanishes. */
+  /** An injected fault: while it returns true, the peer's messages, write numbers and heartbeats are ignored. */
   readonly isDropped: () => boolean;
 }
 

@@ -1,12 +1,15 @@
 import type { Hello } from '../gen/synod/peer/v1/peer.js';
 
-/** Versions of synod/peer/v1/peer.proto and of the messages that it carries. Both ends are included. */
+/**
+ * A range of link versions, including `min` and `max`. A link version covers synod/peer/v1/peer.proto and the messages
+ * that it carries.
+ */
 export interface VersionRange {
   readonly min: number;
   readonly max: number;
 }
 
-/** What this release speaks. Release 0.1.0 accepts a hello only if `min` is 6. */
+/** The link versions that this release supports. Release 0.1.0 accepts a hello only if `min` is 6. */
 export const linkVersions: VersionRange = { min: 6, max: 10 };
 
 /** The first version with heartbeats. */

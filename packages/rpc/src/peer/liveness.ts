@@ -4,8 +4,9 @@ import type { Heartbeat } from '../gen/synod/peer/v1/peer.js';
 const silentAfter = 5;
 
 /**
- * What the heartbeats of one link tell: whether the peer responds, and how its time of day differs. For the former, it
- * counts intervals instead of reading a clock, so that a pause of this process is not blamed on the peer.
+ * Tracks the heartbeats of one link, which show whether the peer responds and how far its clock differs from this
+ * node's. To detect silence it counts heartbeat intervals instead of reading a clock, so that a pause of this process
+ * is not blamed on the peer.
  */
 export class Liveness {
   #missed = 0;
@@ -45,7 +46,10 @@ export class Liveness {
     this.#leadMs = undefined;
   }
 
-  /** Anything that arrives counts, because a heartbeat may be queued behind much else. */
+  /**
+   * Records a sign of life. Anything that arrives from the peer counts, because its heartbeat may be queued behind much
+   * other data.
+   */
   heard(heartbeat?: Heartbeat): void {
     this.#missed = 0;
     if (!heartbeat) return;

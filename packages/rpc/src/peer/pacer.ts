@@ -7,7 +7,10 @@ import type { Http2Stream } from 'node:http2';
 import type { Packed } from './framing.js';
 import type { LinkLimits } from './link-limits.js';
 
-/** The backlog that is allowed. It is well below the keepalive timeouts of both ends. */
+/**
+ * How much unconfirmed data may be in flight, as the time that the link needs to carry it. It is well below the
+ * keepalive timeouts of both ends.
+ */
 const backlogMs = 2_000;
 /** A smaller request is not worth a ping, and does not count towards the backlog. */
 const leastCountedBytes = 64 << 10;
@@ -19,7 +22,10 @@ export interface PacedStream {
   confirm(done: (isConfirmed: boolean) => void): void;
 }
 
-/** Writes the requests of one stream in order, and stands aside permanently once the link has proved fast. */
+/**
+ * Writes the requests of one stream in order, and holds them back while the link is busy. Once the link has proved to
+ * be fast, it permanently stops holding them back.
+ */
 export class Pacer {
   readonly #stream: PacedStream;
   readonly #frameBytes: number;
@@ -96,7 +102,10 @@ export class Pacer {
   }
 }
 
-/** Pings the other end of an HTTP/2 stream, behind all that was written to the stream. */
+/**
+ * Pings the other end of an HTTP/2 stream after all data that was written to the stream, so that the reply confirms
+ * that data.
+ */
 export function pingBehind(stream: Http2Stream | undefined, done: (isAnswered: boolean) => void): void {
   if (!stream?.writable) return queueMicrotask(() => done(false));
   // A ping overtakes data that still waits in the stream, so an empty write first waits until that has left.

@@ -25,17 +25,20 @@ interface Inbound {
 export class PeerLink {
   readonly peer: NodeId;
   readonly liveness = new Liveness();
-  /** What the linked process last said about its history. */
+  /** The latest history claim of the peer's process. */
   history: Hello['history'];
-  /** The configurations with which it said that it can work. */
+  /** The fingerprints of the configurations with which the peer can work, from its hello. */
   fingerprints: readonly string[] = [];
   readonly #dialer: Dialer;
   readonly #changed: (up: boolean) => void;
   #inbound: Inbound | undefined;
-  /** Where the peer may be, if peers can move: dialled in turn, together with the address that it claimed last. */
+  /**
+   * The addresses at which the peer may be, if peers can move. They are dialled in turn, together with `#claimed`, the
+   * address in the peer's last hello.
+   */
   #addresses: readonly string[] = [];
   #claimed: string | undefined;
-  /** The claimed address is dialled as soon as the present attempt fails. */
+  /** True if the claimed address is to be dialled as soon as the current attempt fails. */
   #claimWaits = false;
   #kept = false;
   #up = false;
@@ -72,7 +75,7 @@ export class PeerLink {
     return (this.version ?? 0) >= heartbeatVersion;
   }
 
-  /** The peer may dial, and is dialled. */
+  /** Whether the link is switched on: this node dials the peer, and lets the peer dial it. */
   get kept(): boolean {
     return this.#kept;
   }
@@ -102,7 +105,7 @@ export class PeerLink {
     return this.#dialer.tried;
   }
 
-  /** Keeps the link from now on, or closes it until further notice. */
+  /** Switches the link on or off. Switching it off ends both streams. */
   keep(kept: boolean): void {
     if (kept === this.#kept) return;
     this.#kept = kept;
@@ -130,8 +133,9 @@ export class PeerLink {
   }
 
   /**
-   * Whether a hello comes from a second process under the peer's name, beside the one at the peer's address. Undefined at once
-   * where that cannot be: no process is linked there, or it is this one.
+   * Checks whether a hello comes from a second process with the peer's name, while the process at the peer's address
+   * still runs. Returns undefined instead of a promise if no check is needed: either no process has welcomed this
+   * node's stream, or the hello comes from the process that has.
    */
   isDuplicate({ incarnation }: Pick<Hello, 'incarnation'>): Promise<boolean> | undefined {
     const linked = this.#dialer.incarnation;
@@ -154,9 +158,10 @@ export class PeerLink {
     this.#dialer.moveTo(address);
   }
 
-  /** Sets where the peer may be, the most likely address first. A stream that works stays. */
+  /** Sets the addresses at which the peer may be, the most likely one first. A stream that works is kept. */
   setAddresses(addresses: readonly string[]): void {
-    // A dial to an address that has vanished may hang for most of a minute.
+    // If a dial has failed, a new first address is dialled at once, because a dial to an address that has vanished may
+    // hang for most of a minute.
     const hasMoved = this.failure !== undefined && !this.#addresses.includes(addresses[0] ?? '');
     this.#addresses = addresses;
     const isKnown = addresses.includes(this.address) || this.address === this.#claimed;
@@ -164,8 +169,8 @@ export class PeerLink {
   }
 
   /**
-   * Notes the address in the peer's hello. It is dialled only after a dial elsewhere has failed, so that a second process
-   * cannot draw the link away from a peer that runs.
+   * Records the address in the peer's hello. It is dialled only after a dial to another address has failed, so that a
+   * second process cannot take over the link of a peer that still runs.
    */
   claim(address: string): void {
     this.#claimed = address;
@@ -185,8 +190,9 @@ export class PeerLink {
   }
 
   /**
-   * Whether a hello comes from a disk that got the name after that of the linked process. Undefined if the process that
-   * answers the dials is another one and has not sent its own hello yet, or if only that one still asks to join.
+   * Whether a hello comes from a disk that has replaced the disk of the linked process, which is the process that has
+   * welcomed this node's stream. Returns undefined if that cannot be decided yet: the linked process is a different one
+   * and has not sent its own hello, or it still asks to join with an empty disk while the caller's disk is not empty.
    */
   isSucceededBy({ identity, since, incarnation, history }: Hello): boolean | undefined {
     const linked = this.#dialer.incarnation;
@@ -198,8 +204,9 @@ export class PeerLink {
   }
 
   /**
-   * Like `moveTo`, for a node that may be replaying old replacements. A process on another disk must greet again, because its
-   * hello may date from before it became a member.
+   * Follows the peer to a new disk and address, like `moveTo`, but for a node that may be replaying old replacements.
+   * It does nothing if the peer's stream comes from that disk or a later one. A process on any other disk is not
+   * refused, but must send a new hello, because its last one may date from before it became a member.
    */
   follow({ address, disk, since }: LinkMember): void {
     const inbound = this.#inbound;

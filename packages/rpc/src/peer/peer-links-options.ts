@@ -9,10 +9,12 @@ export interface PeerLinksOptions<M> extends LinkIdentity, PeerTlsOptions {
   /** Where the other nodes listen, `host:port`. It may include this node. */
   readonly peers: ReadonlyMap<NodeId, string>;
   /**
-   * Lets the peers change: see `setPeers`. A node that is not listed may then link as a guest, and a peer that cannot be reached is
-   * dialled where its hello says. `address` returns this node's own `host:port`, for its hellos.
-   * A node for which `admits` returns false cannot become a guest, and a former peer is soon dismissed. A node for which
-   * `accepts` returns false gets no link for now, and keeps dialling.
+   * Lets the list of peers change (see `setPeers`). A node that is not listed may then link as a guest, and a peer that
+   * cannot be reached is dialled at the address in its hello.
+   *
+   * `address` returns this node's own `host:port`, for its hellos. If `admits` returns false for a node, it cannot
+   * become a guest, and if it is a former peer its link is soon ended. If `accepts` returns false for a node, it gets
+   * no link for now, and keeps dialling.
    */
   readonly dynamic?: {
     readonly address: () => string;
@@ -29,8 +31,8 @@ export interface PeerLinksOptions<M> extends LinkIdentity, PeerTlsOptions {
   /** While this returns true, no heartbeats are sent. */
   readonly isSilent?: () => boolean;
   /**
-   * @internal Whether a peer may rightly have another cluster id, because the two share no data. Their link is refused all
-   * the same, but that is reported as no fault.
+   * @internal Whether a peer may rightly have another cluster id, because it shares no data with this node. A link with
+   * another id is still refused, but that is not reported as a fault.
    */
   readonly mayHaveOtherId?: (peer: NodeId) => boolean;
   /** Receives the events of the links. */

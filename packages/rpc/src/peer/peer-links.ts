@@ -212,7 +212,7 @@ export class PeerLinks<M> implements Transport<M> {
     this.#members.forget(peer);
   }
 
-  /** The peers that links are kept to, in natural order. */
+  /** The peers whose links are switched on, in natural order. */
   get allowed(): NodeId[] {
     return [...this.#links.keys()].filter((peer) => this.#allows(peer)).sort(compareNatural);
   }
@@ -238,7 +238,10 @@ export class PeerLinks<M> implements Transport<M> {
     return this.health.missing;
   }
 
-  /** The identity of the disk that a peer runs on; undefined while it is out of reach, or where disks have none. */
+  /**
+   * The identity of the disk that a peer runs on. It is undefined while the link is down, or if this kind of node does
+   * not identify disks.
+   */
   diskOf(peer: NodeId): string | undefined {
     return this.#links.get(peer)?.disk || undefined;
   }
@@ -259,18 +262,23 @@ export class PeerLinks<M> implements Transport<M> {
     return this.#histories;
   }
 
-  /** Resolves when every peer that links are kept to was reached once, has refused this node, or could not be reached. */
+  /**
+   * Resolves when every peer whose link is switched on has welcomed this node, has refused it, or could not be reached.
+   */
   async tried(): Promise<void> {
     const kept = [...this.#links.values()].filter((link) => link.kept);
     await Promise.all(kept.map(({ tried }) => tried));
   }
 
-  /** Messages that were not sent because too many waited, or because they were too long. */
+  /**
+   * The number of messages that were not sent because too many were queued, or they were too long or could not be
+   * encoded.
+   */
   get dropped(): number {
     return this.#log.dropped;
   }
 
-  /** Ends all links for good. What waits to be sent is lost. */
+  /** Ends all links permanently. Messages that wait to be sent are lost. */
   close(): void {
     this.#closed = true;
     this.health.close();
@@ -338,7 +346,7 @@ export class PeerLinks<M> implements Transport<M> {
   }
 
   #refused({ peer, address }: PeerLink, reason: string, code: ErrorCode | undefined): void {
-    // A refusal crosses the link only as text.
+    // The cause is recognised by its wording, because a peer sends this refusal only as text.
     const isAnotherServer = reason.startsWith('this is ') && reason.endsWith(`, not '${peer}'`);
     if (isAnotherServer && this.#dynamic) this.#log.addressTaken(peer, address, reason);
     else if (this.#histories.isExpected(peer, reason)) this.#log.noteRefusal(peer, reason);

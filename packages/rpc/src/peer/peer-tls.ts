@@ -11,7 +11,10 @@ import type { Greet } from './inbound-stream.js';
 
 /** How links are secured. */
 export interface PeerTlsOptions {
-  /** Dials with TLS, and demands in both directions that a peer's certificate names it. The host needs the same. */
+  /**
+   * Makes the links dial with TLS, and requires in both directions that a peer's certificate names that peer. The
+   * `GrpcHost` must be given TLS too.
+   */
   readonly tls?: TlsOptions | TlsSource;
   /** Receives the streams that are refused because of their certificate. */
   readonly refusals?: RefusalLog;

@@ -25,9 +25,12 @@ interface Parts<M> {
   readonly isDynamic: boolean;
   readonly own: () => LinkIdentity;
   readonly events: () => TransportEvents<M>;
-  /** False before the start, after the end, and while the operator has switched that link off. */
+  /**
+   * Whether the link to a peer is switched on. It is not before the links start, after they close, or while the
+   * operator has switched it off.
+   */
   readonly keeps: (peer: NodeId) => boolean;
-  /** An injected fault: all that the peer sends vanishes. */
+  /** An injected fault: while it returns true, the peer's messages, write numbers and heartbeats are ignored. */
   readonly dropsFrom: (peer: NodeId) => boolean;
   /** See `Transport.hold`. */
   readonly isHeld: () => boolean;
@@ -86,7 +89,10 @@ export class Reception<M> {
     return this.#receive(stream, hello, link);
   }
 
-  /** Why the caller gets no link, whichever disk and process it is. */
+  /**
+   * Returns a reason to refuse the caller that does not depend on which disk or process it is; undefined if there is
+   * none.
+   */
   #refusalOf(hello: Hello): Refusal | undefined {
     const { links, guests, histories, maxGuests, own, keeps } = this.#parts;
     const { self } = own();
@@ -96,7 +102,8 @@ export class Reception<M> {
     const isKnown = links.has(hello.from);
     if (!isKnown && !this.#mayBeGuest(hello)) return mismatch(`${self} knows no node '${hello.from}'`);
     if (!keeps(hello.from) || histories.mustWait(hello)) return notNow(closedForNow);
-    // First, because what this node knows of replacements and processes says nothing about another history's.
+    // The history is checked before the disk and the process. What this node knows about replacements and running
+    // processes does not apply to a node with another cluster id.
     const conflict = histories.judge(hello);
     if (conflict !== undefined) return mismatch(conflict);
     if (!isKnown && guests.size >= maxGuests) {
@@ -116,7 +123,8 @@ export class Reception<M> {
 
   #successionOf(link: PeerLink, hello: Hello): Succession {
     const { members, isDynamic } = this.#parts;
-    // A server that joined is always ahead of the replacements known here, so it is compared with the linked process.
+    // A server that joined later always looks like a replacement that `members` does not know yet. It is therefore
+    // first compared with the process that is linked under its name.
     if (isDynamic) {
       const succeeds = link.isSucceededBy(hello);
       if (succeeds === undefined) return 'not known yet';
@@ -126,7 +134,8 @@ export class Reception<M> {
   }
 
   #refuseDuplicate(stream: InboundStream, { peer, address }: PeerLink, succession: Succession): void {
-    // The process that answers may be a former disk. Until it has greeted, it proves nothing against this one.
+    // The process that answers at the peer's address may run on a former disk. Until it has sent its own hello, the
+    // caller cannot be called a duplicate, so it is only told to try again later.
     if (succession === 'not known yet') return stream.end(status.UNAVAILABLE, closedForNow);
     const reason = `${peer} is already running at ${address}: a second process cannot use its name, or a copy of its data`;
     this.#parts.log.duplicate(peer, address);

@@ -122,7 +122,7 @@ export class PeerNetwork implements TransportNetwork {
     return member;
   }
 
-  /** The server comes first: all ports must be known before any node's links are made. */
+  /** Starts a node's gRPC server. This comes before the links, because they need the ports of all nodes. */
   #listen(node: string, address: string): Promise<void> {
     const server = new Server(channelOptions(defaultLimits));
     return new Promise((resolve, reject) => {
