@@ -5,10 +5,13 @@ import { whyNotServer, type Holder } from '../tls/certificate.js';
 import { ruleOf, type MethodRule } from './method-rules.js';
 import { restrict, type Right, type Rights } from './rights.js';
 
-/** What a certificate's name stands for. */
+/** The role that the access rules give to a name in a certificate. */
 export type Role = { readonly type: 'admin' | 'peer' } | ({ readonly type: 'client' } & Pick<Rights, 'allows'>);
 
-/** Records what is security-relevant. Messages hold names of callers, methods, accounts, keys and tokens, but no values. */
+/**
+ * Records denials and admin calls. Its messages hold the names of callers, methods, accounts, keys and tokens, but no
+ * values.
+ */
 export interface Audit {
   denied(caller: Caller, message: string): void;
   /** Called before the method runs. `method` is `Service/Method`. */
@@ -77,8 +80,9 @@ export class Authoriser {
   }
 
   /**
-   * A certificate without a name of its own goes by the DNS name or URI that has a role. It has none if its names have
-   * different roles, and they never make it a peer.
+   * Finds the name and the role of a caller. If its certificate has no `name` (see `Holder`), it is known by the DNS
+   * name or URI that has a role. If such names have different roles, the caller gets no role. They never give it the
+   * role `peer`.
    */
   #identify(call: object): Identity {
     const caller = callerOf(call);

@@ -65,7 +65,10 @@ export const methodRules: ReadonlyMap<string, MethodRule> = new Map(
   ),
 );
 
-/** A method that the table does not list is for admins, so that a new one is closed until somebody opens it. */
+/**
+ * Returns a method's rule. A method that the table does not list is only for admins, so that a new method is not opened
+ * to others by accident.
+ */
 export function ruleOf(path: string): MethodRule {
   return methodRules.get(path) ?? 'admin';
 }

@@ -16,7 +16,7 @@ export interface AdminBackend {
   setFaults(faults: LinkFaults): void | Promise<void>;
   setFailpoint(failpoint: Failpoint): void | Promise<void>;
   failpoints(): readonly FailpointState[];
-  /** Starts a silence. Replaces an earlier one with the same subject. */
+  /** Starts a silence. It adds to earlier silences, and never lifts one. */
   silence(silence: SilenceOrder): void | Promise<void>;
   /**
    * Lifts the silence of a register or a token, or all silences if neither is given. Dropped messages are not resent.
@@ -41,11 +41,14 @@ export interface StoreDescription {
   readonly cluster: string;
   readonly server: NodeId;
   readonly format: string;
-  /** Equal on all servers that work together. */
+  /** The hash of the configuration. It is equal on all servers that work together. */
   readonly fingerprint: string;
-  /** A backup is complete if it has the stores of a majority of each of these. Empty if this store is enough. */
+  /**
+   * A backup is complete if it has the stores of a majority of each of these sets of servers. The list is empty if this
+   * store alone is enough.
+   */
   readonly replicaSets: { readonly servers: NodeId[] }[];
-  /** As in `NodeStatus`. */
+  /** The cluster id, in the form of `NodeStatus.founding`. */
   readonly founding?: string | undefined;
 }
 
@@ -107,7 +110,7 @@ export interface SilenceSubject {
   readonly token?: string;
 }
 
-/** What to be silent about. */
+/** A request for a silence: a test fault in which a server drops its messages and answers about a subject. */
 export interface SilenceOrder extends SilenceSubject {
   /** Undefined covers both phases, and messages that belong to neither. */
   readonly phase: 'read' | 'write' | undefined;

@@ -15,7 +15,10 @@ import type {
 import { readReplaced } from './replaced-wire.js';
 import { writeSilence, writeSubject } from './silence-wire.js';
 
-/** The admin calls of one server. Every method rejects with `SynodError`; `refused` where faults are not allowed. */
+/**
+ * The admin calls of one server. Every method rejects with `SynodError`. Those for faults, failpoints and silences
+ * reject with `refused` if the server does not allow faults.
+ */
 export class AdminConnection extends ServiceConnection {
   /** Keeps links to exactly these peers, or to all if `undefined`. */
   async setLinks(peers: readonly NodeId[] | undefined, options?: CallOptions): Promise<void> {
@@ -48,7 +51,7 @@ export class AdminConnection extends ServiceConnection {
     return failpoints;
   }
 
-  /** Starts a silence. Replaces an earlier one with the same subject. */
+  /** Starts a silence. It adds to earlier silences, and never lifts one. */
   async silence(silence: SilenceOrder, options?: CallOptions): Promise<void> {
     await this.connection.unary(methods.silence, writeSilence(silence), { ...options, readOnly: false });
   }
@@ -69,7 +72,7 @@ export class AdminConnection extends ServiceConnection {
     return this.connection.pages(methods.backup, { fromKey }, options);
   }
 
-  /** Answered before the stop begins. */
+  /** Asks the server to stop gracefully. The server answers before it begins to stop. */
   async shutdown(options?: CallOptions): Promise<void> {
     await this.connection.unary(methods.shutdown, {}, { ...options, readOnly: false });
   }

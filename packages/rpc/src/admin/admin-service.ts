@@ -78,7 +78,7 @@ export function adminService(backend: AdminBackend, { allowFaults }: AdminServic
         if (!backend.backup) throw new SynodError('invalid_argument', 'this kind of server has no backups');
         yield* backend.backup(fromKey);
       },
-      // A backlog of its own bounds the backups that run at once, and takes no memory from clients.
+      // Backups have their own backlog. It limits how many run at once, and leaves the clients' backlog alone.
       { mutes: () => false, backlog: new Backlog(), pageBytes: 4 << 20 },
     ),
     shutdown: (_call, callback) => {

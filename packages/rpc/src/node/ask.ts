@@ -24,7 +24,7 @@ export function ask<Command, Result extends Answer, const Type extends Result['t
   });
 }
 
-/** A result of one of these types, or the machine's error. */
+/** Returns the result, or its error if the command failed. Any other result must have one of these types. */
 export function resultOr<Result extends Answer, const Type extends Result['type']>(
   result: Result | Failure,
   ...types: readonly Type[]

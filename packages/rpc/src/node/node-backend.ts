@@ -6,7 +6,7 @@ import type { PeerState } from '../peer/link-event.js';
 export interface NodeBackend {
   /** This server's identity and the members of its cluster. */
   readonly description: NodeDescription;
-  /** Without it, `Status` is refused. */
+  /** Returns the server's status. If this method is missing, calls of `Status` are refused. */
   status?(): Promise<NodeStatus>;
   performance(options: PerformanceOptions): PerformanceReport;
   /** Calls `listener` with every event until the returned function is called. Listeners must not throw. */
@@ -23,27 +23,32 @@ export interface NodeDescription {
   readonly server: NodeId;
   /** All servers of the cluster, in natural order. */
   readonly servers: readonly ServerAddress[];
-  /** What it serves, by full name: `synod.ledger.v1.LedgerService` and so on. */
+  /** The full names of the server's services, such as `synod.ledger.v1.LedgerService`. */
   readonly services: readonly string[];
-  /** The identity of its disk, 16 hexadecimal digits; empty where disks have none. */
+  /**
+   * The identity of the server's disk, as 16 hexadecimal digits. It is empty if this kind of server does not identify
+   * disks.
+   */
   readonly disk: string;
-  /** Started as a replacement, it waits to be accepted. */
+  /** Whether the server was started as a replacement, and still waits to be accepted. */
   readonly waits: boolean;
   /** Identifies the replacement that admitted this disk, and rises with each one; 0 for the server's first disk. */
   readonly since: number;
-  /** @internal What it runs; undefined up to release 0.6.0. */
+  /** @internal The build that the server runs. Releases up to 0.6.0 do not report it. */
   readonly build?: BuildInfo | undefined;
-  /** @internal Only from a server with `discover`, once it has opened its store. */
+  /** @internal Reported only by a server with the option `discover`, once it has opened its store. */
   readonly instance?: InstanceDescription | undefined;
 }
 
-/** @internal What identical instances must know of each other before they link. */
+/** @internal What instances (servers with the option `discover`) must know about each other before they link. */
 export interface InstanceDescription {
   /** Names this start of the server. A later start sorts after an earlier one, as far as the clocks agree. */
   readonly run: string;
-  /** How far it is in looking for copies of its disk. */
+  /** The state of the instance's check that no other process serves on a copy of its disk. */
   readonly phase: 'checking' | 'deferring' | 'serving' | 'superseded';
-  /** The disks that name the founding of its cluster. Empty while it belongs to none. */
+  /**
+   * The cluster id, as a list of disk names (see `NodeStatus.founding`). It is empty while the instance has no cluster.
+   */
   readonly founding: readonly string[];
   /** The last block that is committed there. */
   readonly height: number;
@@ -57,11 +62,11 @@ export interface InstanceDescription {
 
 /** What a server knows without asking its peers. */
 export interface NodeStatus {
-  /** Why it is not ready; undefined if it is. */
+  /** Why the server is not ready; undefined if it is ready. */
   readonly problem?: string | undefined;
   /** What needs an operator's attention although it does not affect readiness, such as an unfinished change of layout. */
   readonly warning?: string | undefined;
-  /** It has joined the protocol, and a majority responds to it. */
+  /** Whether the server has joined the protocol, and a majority responds to it. */
   readonly hasMajority: boolean;
   /** The last block that is committed here. */
   readonly height?: number | undefined;
@@ -71,7 +76,10 @@ export interface NodeStatus {
   readonly peers: readonly PeerState[];
   /** The highest link version that all members speak; undefined while a link is down. */
   readonly commonVersion?: number | undefined;
-  /** The disks that name the founding of its cluster, separated by spaces. Servers of one history have one in common. */
+  /**
+   * The cluster id, which is a list of disk names, separated by spaces. Two servers have the same cluster id if their
+   * lists have a name in common.
+   */
   readonly founding?: string | undefined;
   /** Only for a replica whose application has a `version`. The text `none` stands for code without one. */
   readonly versions?:
@@ -79,7 +87,10 @@ export interface NodeStatus {
         readonly own: string;
         /** Undefined while the log has no command. */
         readonly active?: string | undefined;
-        /** Why its own version is not active, while its commands wait for that. It does not affect readiness. */
+        /**
+         * Why the server's own version is not active yet, set while its commands wait for that. It does not affect
+         * readiness.
+         */
         readonly wait?: string | undefined;
       }
     | undefined;

@@ -30,7 +30,10 @@ export class NodeConnection extends ServiceConnection {
     return { ...rest, ...(build && { build }), ...(instance && { instance: instance as InstanceDescription }) };
   }
 
-  /** Whether the server is ready, and how far it is. Release 0.1.0 rejects with `refused`. */
+  /**
+   * Returns whether the server is ready, and how far its log has got. If the server runs release 0.1.0, it rejects with
+   * `refused`.
+   */
   async status(options?: CallOptions): Promise<NodeStatus> {
     const { log, ...rest } = await this.connection.unary(methods.status, {}, { ...options, readOnly: true });
     return { ...rest, ...log };
@@ -41,7 +44,10 @@ export class NodeConnection extends ServiceConnection {
     return readPerformance(report);
   }
 
-  /** Events as they happen, after the last `last` that the server still keeps. Ends with the signal. */
+  /**
+   * Yields up to `last` of the latest events that the server still keeps, and then new events as they happen. It ends
+   * when the signal is aborted.
+   */
   async *watchEvents({ last = 0, ...options }: CallOptions & { last?: number } = {}): AsyncGenerator<WatchedEvent> {
     try {
       for await (const { missed, events } of this.connection.pages(methods.watchEvents, { last }, options)) {
@@ -52,7 +58,10 @@ export class NodeConnection extends ServiceConnection {
     }
   }
 
-  /** The messages that the server sends to its peers and receives from them, from now on. Ends with the signal. */
+  /**
+   * Yields the messages that the server sends to its peers and receives from them, from now on. It ends when the signal
+   * is aborted.
+   */
   async *watchMessages(options: CallOptions = {}): AsyncGenerator<WatchedMessage> {
     try {
       for await (const { missed, messages } of this.connection.pages(methods.watchMessages, {}, options)) {

@@ -7,7 +7,8 @@ export interface ReportSource<Report> {
 }
 
 /**
- * `state`: what an operator must see at once, such as links, readiness, height or the round that is led. `figures`: the
- * rest, such as balances, lengths and rates; watchers are updated at most every 100 ms.
+ * The kind of a change in a report. `state` is what an operator must see at once, such as links, readiness, the height
+ * or the round that the server leads. `figures` is the rest, such as balances, lengths and rates. Watchers get those
+ * changes at most every 100 ms.
  */
 export type ReportChange = 'state' | 'figures';

@@ -17,7 +17,10 @@ export function readPerformance(from: wire.PerformanceReport | undefined): Perfo
   return { ...rest, requests: required(requests, 'report.requests'), writes: required(writes, 'report.writes') };
 }
 
-/** A program's own event may hold anything, and must not end the streams of those who watch. */
+/**
+ * Converts the texts of an event to strings. An event that the embedding program reports may hold any values, and one
+ * that cannot be encoded would end the streams of all watchers.
+ */
 export function writeEvent(event: ServerEvent): wire.ServerEvent {
   const fields = Object.entries({ ...event.fields }).map(([name, value]) => [name, textOf(value)] as const);
   return {

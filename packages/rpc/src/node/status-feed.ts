@@ -20,7 +20,7 @@ export class StatusFeed<Report, Response> {
   #asking = false;
   #askAgain = false;
 
-  /** `write`: the response that carries a report. */
+  /** `write` builds the response that carries a report. */
   constructor(source: ReportSource<Report>, write: (report: Report) => Response) {
     this.#source = source;
     this.#write = write;

@@ -32,7 +32,7 @@ export interface ReplicaStatus {
   /** The oldest block still stored. */
   readonly firstHeight: number;
   readonly snapshot: { readonly height: number; readonly index: number; readonly bytes: number } | undefined;
-  /** @internal What it runs; undefined up to release 0.6.0. */
+  /** @internal The build that the server runs. Releases up to 0.6.0 do not report it. */
   readonly build?: BuildInfo | undefined;
 }
 

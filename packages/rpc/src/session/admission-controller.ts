@@ -103,7 +103,9 @@ export abstract class AdmissionController<Request, Result, Answer> implements Se
     return this.askedBytes(request);
   }
 
-  /** `ended` is called once, and must call `#leave`. */
+  /**
+   * Checks and starts an operation. `ended` is called once, even if the operation is refused, and must call `#leave`.
+   */
   #admit(
     request: Request | undefined,
     rights: Rights,
@@ -123,7 +125,10 @@ export abstract class AdmissionController<Request, Result, Answer> implements Se
     }
   }
 
-  /** A result that cannot be written becomes an error. This runs within the node's loop, which a throw would stop. */
+  /**
+   * Converts a result into an answer, or into an error answer if that fails. It must not throw, because it runs inside
+   * the node's loop, which a throw would stop.
+   */
   #write(result: Result | SynodError): Answer {
     try {
       return this.write(result);
@@ -138,14 +143,20 @@ export abstract class AdmissionController<Request, Result, Answer> implements Se
     return this.#isMuted(request) ? undefined : result;
   }
 
-  /** Applies to refusals too, because a server that is silent about a register must send nothing about it. */
+  /**
+   * Whether a silence withholds the answer to a request. This applies to refusals too, because a server that is silent
+   * about a register must send nothing about it.
+   */
   #isMuted(request: Request | undefined): boolean {
     return !this.#silence.isEmpty && this.#silence.mutes(request ? this.topicOf(request) : wholeServer);
   }
 
   abstract sizeOf(answer: Answer): number;
 
-  /** Bytes that an operation holds while it waits to start. May be 0 if the limit on their number is enough. */
+  /**
+   * The bytes that an operation holds while it waits to start. It may be 0 if the limit on the number of operations is
+   * enough to bound their memory.
+   */
   abstract askedBytes(request: Request | undefined): number;
 
   /**

@@ -24,7 +24,7 @@ export class Agenda<Request> {
     return this.#items[this.#removed];
   }
 
-  /** Returns whether there was room for it. */
+  /** Queues an operation if the backlog has room for it, and returns whether it did. */
   add(item: Item<Request>): boolean {
     const bytes = this.#bytesOf(item);
     if (!this.#admission.backlog.hasRoomFor(bytes)) return false;

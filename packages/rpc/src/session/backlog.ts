@@ -6,11 +6,14 @@ import { realTime } from '@synod/kernel/internal/real-time';
  * wait.
  */
 const light = 64 * 1024;
-/** Once a large request has waited this long, small ones lose their advantage until it has started or is gone. */
+/**
+ * Once a large request has waited this long, small ones may no longer exceed the limit on bytes in flight, until the
+ * large one has started or is gone.
+ */
 const timeoutMs = 100;
 /** A waiting request retries whenever there may be room. One that has not retried for this long is considered gone. */
 const goneMs = 1_000;
-/** Waits for room that go on for this long are an overload. */
+/** If requests keep having to wait for room for this long, an overload is reported. */
 const overloadMs = 2_000;
 
 export interface BacklogLimits {
@@ -48,7 +51,7 @@ export class Backlog {
   #waking = false;
   /** When a large request was first and last refused for lack of room. */
   #refused: { readonly since: number; readonly last: number } | undefined;
-  /** When the present series of waits for room began, and its last one. */
+  /** When the current series of waits for room began, and when its latest wait began. */
   readonly #waits = { since: 0, last: -Infinity };
 
   constructor(limits: Partial<BacklogLimits> = {}) {
@@ -82,7 +85,10 @@ export class Backlog {
     return isAdmitted;
   }
 
-  /** Whether a stream may be sent existing data that would make it hold `bytes`. Operations in flight do not count. */
+  /**
+   * Whether data that already exists may be sent to a stream, which would then hold `bytes`. Only the limit on unread
+   * answers applies, and not that on operations in flight.
+   */
   takes(bytes: number): boolean {
     return this.#unread < timesFor(bytes) * this.limits.unreadBytes;
   }
@@ -124,13 +130,16 @@ export class Backlog {
     this.#deferred += bytes;
   }
 
-  /** `proceed` is called when there may be room again, once. */
+  /** Registers a waiter. Its `proceed` is called once, when there may be room again. */
   wait(waiting: Waiting): void {
     this.#waiting.add(waiting);
     this.noteWait();
   }
 
-  /** @internal A request must wait for room. That is normal for a moment, and an overload if it goes on. */
+  /**
+   * @internal Records that a request must wait for room. A short wait is normal, but waits that continue are reported
+   * as an overload.
+   */
   noteWait(): void {
     const now = realTime.now();
     if (now - this.#waits.last > goneMs) this.#waits.since = now;

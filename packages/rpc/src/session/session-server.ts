@@ -131,7 +131,9 @@ export class SessionServer<Request, Answer> {
     });
   }
 
-  /** `held`: what the operation held until now. */
+  /**
+   * Queues an operation's answer for sending. `held` is the number of bytes that the operation held while in flight.
+   */
   #answer(number: number, result: Answer | undefined, held: number): void {
     const isSent = result !== undefined && !this.#gone;
     const bytes = isSent ? this.#admission.sizeOf(result) : 0;
@@ -156,7 +158,7 @@ export class SessionServer<Request, Answer> {
     const pages = inPages(results, ({ result }) => this.#admission.sizeOf(result));
     for (const page of pages) {
       const taken = page === pages.at(-1) ? () => this.#taken(bytes) : undefined;
-      // A client that does not read its answers is not read either, or they would pile up here.
+      // If a client does not read its answers, its requests are not read either. Otherwise the answers would pile up.
       if (!this.#call.write({ results: page }, taken)) this.#call.pause();
     }
     this.#endWhenDone();
@@ -186,7 +188,10 @@ export class SessionServer<Request, Answer> {
   }
 }
 
-/** grpc-js decodes 16 messages ahead, 2 MiB each, of a stream that is not read; it offers no option. */
+/**
+ * Stops grpc-js from decoding messages that the service has not asked for. By default it reads 16 messages ahead, of up
+ * to 2 MiB each, and it has no option to change that.
+ */
 function readNothingAhead(call: object): void {
   (call as { _readableState: { highWaterMark: number } })._readableState.highWaterMark = 0;
 }

@@ -8,7 +8,10 @@ import { asSynodError, fromServiceError } from '../errors/wire-errors.js';
 import { readFast, writeFast } from '../stream/fast-path.js';
 import type { SessionResponse, SessionWire } from './session-wire.js';
 
-/** One stream of operations to one server. What one turn of the event loop submits travels in one frame. */
+/**
+ * A stream of operations to one server. The operations that are submitted in one turn of the event loop are sent
+ * together.
+ */
 export interface Session<Command, Result> {
   /**
    * `done` is called once, with the result or a `SynodError`, and synchronously if the command is invalid. If the
@@ -26,7 +29,7 @@ export interface Submission {
 }
 
 export interface SessionOptions {
-  /** How long to wait before connecting, milliseconds. What is submitted meanwhile waits too. Default 0. */
+  /** How long to wait before connecting, in milliseconds. Commands that are submitted meanwhile wait too. Default 0. */
   readonly delayMs?: number;
   /** The server has accepted the stream. */
   readonly onOpen?: () => void;
@@ -144,7 +147,10 @@ export class SessionStream<Command, Result, Request, Answer> implements Session<
     if (this.#refusal && this.#sent.size === 0) this.#call.end();
   }
 
-  /** An item that cannot be encoded fails alone. Only a failure of the whole batch causes the search for it. */
+  /**
+   * Encodes the waiting items, and fails only those that cannot be encoded. It tries the items one by one only if the
+   * whole batch cannot be encoded.
+   */
   #encodeValid(waiting: readonly PendingItem<Result, Request>[]): EncodedItems<Result, Request> {
     try {
       return this.#encode(waiting);
@@ -162,7 +168,7 @@ export class SessionStream<Command, Result, Request, Answer> implements Session<
     }
   }
 
-  /** Encodes those that are still wanted, under the next numbers. It changes nothing. */
+  /** Encodes the items that are still wanted, and gives them the next numbers in the frames. It changes no state. */
   #encode(waiting: readonly PendingItem<Result, Request>[]): EncodedItems<Result, Request> {
     const items = waiting.filter((item) => item.isWanted);
     const numbered = items.map(({ request }, place) => ({ number: this.#lastNumber + 1 + place, request: request! }));

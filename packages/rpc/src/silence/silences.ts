@@ -21,7 +21,10 @@ interface Silence extends Omit<SilenceReport, 'active'> {
 export class Silences implements Muting {
   readonly #clock: Pick<Clock, 'now' | 'at'>;
   readonly #onChange: () => void;
-  /** By register, those of the whole server under undefined. None covers another. */
+  /**
+   * The silences by the key of their register. Those of the whole server are under `undefined`. No silence in a list
+   * covers another in the same list.
+   */
   readonly #silences = new Map<string | undefined, readonly Silence[]>();
 
   /** `onChange` is called when a silence is set, begins or is lifted. */
@@ -75,7 +78,7 @@ export class Silences implements Muting {
       .sort((a, b) => compareNatural(a.key ?? '', b.key ?? ''));
   }
 
-  /** Cancels the timers, so that they do not keep the process alive. The silences stay in force. */
+  /** Cancels the timers, so that they do not keep the process alive. The silences stay active. */
   close(): void {
     for (const { forgetAlarm } of [...this.#silences.values()].flat()) forgetAlarm();
   }

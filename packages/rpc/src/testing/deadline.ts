@@ -3,8 +3,8 @@ import { until } from '@synod/kernel/testing';
 const hourMs = 3_600_000;
 
 /**
- * Makes a gRPC call whose deadline comes as soon as `hasArrived` holds, and settles as the call does. A short deadline
- * in real time would not do: on a busy machine it can pass before the server has seen the request.
+ * Makes a gRPC call, lets its deadline pass as soon as `hasArrived` returns true, and settles as the call does. A short
+ * real deadline would be unreliable: on a busy machine it can pass before the server has seen the request.
  */
 export async function expireOnArrival<T>(
   call: (options: { timeoutMs: number }) => Promise<T>,

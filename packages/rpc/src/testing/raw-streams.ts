@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect as connectSocket, type Socket } from 'node:net';
 import { connect, type ClientHttp2Session, type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
 
-/** One gRPC message of these bytes, framed. `announced`: the length it says it has. */
+/** Frames these bytes as one gRPC message. `announced` is the length that its prefix states. */
 export function grpcMessage(bytes: Uint8Array, announced = bytes.length): Buffer {
   const prefix = Buffer.alloc(5);
   prefix.writeUInt32BE(announced, 1);
@@ -14,7 +14,7 @@ export class RawStreams {
   readonly #session: ClientHttp2Session;
   readonly #socket: Socket;
 
-  /** `takes`: the flow-control window of each stream, in bytes. */
+  /** `takes` is the flow-control window of each stream, in bytes. */
   constructor(address: string, { takes = 65_535 }: { readonly takes?: number } = {}) {
     const { hostname, port } = new URL(`http://${address}`);
     this.#socket = connectSocket(Number(port), hostname);
@@ -23,7 +23,7 @@ export class RawStreams {
     this.#session.on('error', () => undefined);
   }
 
-  /** `path`: of a method, as in `/synod.node.v1.NodeService/Describe`. */
+  /** Opens a stream to the method with this path, such as `/synod.node.v1.NodeService/Describe`. */
   open(path: string): ClientHttp2Stream {
     const headers = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc', te: 'trailers' };
     return this.#session.request(headers).on('error', () => undefined);

@@ -12,7 +12,7 @@ export interface CertificateContent {
   readonly subject: Name;
   readonly isCa?: boolean;
   readonly usages?: readonly (keyof typeof purposes)[];
-  /** An IP address has version 4. */
+  /** The subject alternative names. An IP address must be IPv4. */
   readonly altNames?: readonly (readonly [type: keyof typeof altNameTags, value: string])[];
   /** Unix milliseconds. Default: an hour ago, and in a year. */
   readonly notBefore?: number;

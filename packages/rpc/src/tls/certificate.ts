@@ -11,7 +11,9 @@ export const serverUnit = 'Synod server';
 export interface Holder {
   /** The only common name, or else the first DNS name of a certificate that lists the `serverAuth` usage. */
   readonly name: string | undefined;
-  /** The DNS names. Absent if the certificate's extended key usage excludes `serverAuth`, so a client's has none. */
+  /**
+   * The DNS names. The field is absent if the extended key usage excludes `serverAuth`, as in a client's certificate.
+   */
   readonly serverNames?: readonly string[];
   /** The DNS names and URIs of a certificate without a `name`. Absent if there is a name, or no certificate. */
   readonly altNames?: readonly string[];
@@ -21,18 +23,21 @@ export interface Holder {
 export function holderOf({ subject, subjectaltname = '', ext_key_usage: usages }: PeerCertificate): Holder {
   const dnsNames = altNamesOf(subjectaltname, 'DNS:');
   const isServer = usages?.includes(serverAuth);
-  // Several common names, an array here, name nobody: an issuer may have checked only one of them.
+  // Several common names, which arrive as an array, are all ignored, because an issuer may have checked only one.
   const common: unknown = subject.CN;
   const name = (typeof common === 'string' && common) || (isServer ? dnsNames[0] : undefined);
   // A certificate without the extension may be used for any purpose (RFC 5280, 4.2.1.12).
   const holder = { name, ...((isServer ?? true) && { serverNames: dnsNames }) };
   if (name !== undefined) return holder;
-  // Only a URI has a colon, so a name of one type cannot pass for one of the other.
+  // Only URIs with a colon and DNS names without one are kept, so that neither type can pass for the other.
   const uris = altNamesOf(subjectaltname, 'URI:').filter((uri) => uri.includes(':'));
   return { ...holder, altNames: [...dnsNames.filter((dns) => !dns.includes(':')), ...uris] };
 }
 
-/** Node writes a name with special characters as a JSON string, in which commas are escaped. */
+/**
+ * Returns the alternative names of one type from Node's list. Node writes a name with special characters as a JSON
+ * string, in which commas are escaped, so the list can be split at commas.
+ */
 function altNamesOf(list: string, prefix: string): string[] {
   return list
     .split(', ')
@@ -47,14 +52,17 @@ export function namesServer({ name, serverNames }: Holder, id: string): boolean 
   return name === id || serverNames.some((dns) => dns.toLowerCase() === id.toLowerCase());
 }
 
-/** Why a certificate is not that of this server, or without an id of any server; undefined if it is. */
+/**
+ * Returns why a certificate does not belong to the server `id`, or undefined if it does. Without `id`, any server's
+ * certificate passes.
+ */
 export function whyNotServer(holder: Holder, id?: string): string | undefined {
   if (!holder.serverNames) return `${describe(holder)} is not a server's: it lacks the serverAuth usage`;
   if (id === undefined || namesServer(holder, id)) return undefined;
   return `${describe(holder)} does not name server ${JSON.stringify(id.slice(0, 64))}`;
 }
 
-/** A certificate, for messages. */
+/** Names a certificate in an error message or a log line. */
 export function describe(holder: Holder): string {
   const name = holder.name ?? holder.altNames?.[0];
   return name === undefined ? 'the certificate' : `the certificate of ${JSON.stringify(name.slice(0, 64))}`;
@@ -68,8 +76,9 @@ export function whyOutOfDate(validFrom: string, validTo: string): string | undef
 }
 
 /**
- * Puts OpenSSL's verdict on the other end's certificate into words. `verifier` is the side that refuses it, and `authorities` are
- * the CAs that it knows. The verdict does not say which of them is out of date, so the first few that are get named.
+ * Explains why OpenSSL has refused the other end's certificate. `verdict` is OpenSSL's code, `verifier` names the side
+ * that refuses, and `authorities` are the CAs that it knows. If an issuer is out of date, the code does not say which
+ * one, so the text names up to three of the CAs that are out of date.
  */
 export function whyUntrusted(
   verdict: unknown,

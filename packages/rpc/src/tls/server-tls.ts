@@ -43,8 +43,9 @@ export class ServerTls implements TlsSource {
   #warned: { readonly message: string; readonly at: number } | undefined;
 
   /**
-   * Throws `SynodError` `config` if the certificates are unreadable, out of date or not this server's. With `shared`, the
-   * certificate may name a service: `shared.name`, or any if it names neither that nor the id.
+   * Throws `SynodError` `config` if the certificates are unreadable, out of date or not this server's. With `shared`,
+   * the certificate may name a service that all servers share. That service is `shared.name` if the certificate has
+   * that name. If the certificate has neither that name nor the server's id, its own name is taken as the service.
    */
   constructor(
     options: ServerTlsOptions,
@@ -136,7 +137,8 @@ export class ServerTls implements TlsSource {
     if (!isSameCertificate) checkDates(next);
     const verdict = await trialHandshake(next);
     if (verdict !== undefined) {
-      // A fault that the files in use share is no reason to keep them: an expired CA is replaced in steps.
+      // The new files are accepted despite a fault if the current ones have the same fault, because an expired CA is
+      // replaced in several steps.
       const present = await trialHandshake(this.#loaded);
       const isShared = isUnknownIssuer(verdict) ? isUnknownIssuer(present) : isSameCertificate && verdict === present;
       if (!isShared) throw refusal(verdict, next);
@@ -153,7 +155,10 @@ export class ServerTls implements TlsSource {
     if (problem !== undefined) throw new SynodError('config', `tls.cert: ${problem}`);
   }
 
-  /** Once a day in the last 30 days. Short-lived certificates are usually renewed before their last quarter. */
+  /**
+   * Warns once a day if the server's certificate or one of its issuers expires within 30 days. For a short-lived
+   * certificate it warns only in the last quarter of its lifetime, because it is usually renewed before that.
+   */
   #warnOfExpiry(): void {
     const now = Date.now();
     const [due] = pathOf(this.#loaded)
@@ -181,7 +186,10 @@ function refusal(verdict: string, loaded: LoadedTls): SynodError {
   return new SynodError('config', `tls.cert: ${whyUntrusted(verdict, fieldsOf(own!), 'this server', issuers)}`);
 }
 
-/** A handshake yields a single verdict, and one about the issuer could hide that the certificate has expired. */
+/**
+ * Throws if the server's own certificate is out of date. The trial handshake is not enough, because it yields only one
+ * error, and one about the issuer could hide that the certificate has expired.
+ */
 function checkDates({ chain }: LoadedTls): void {
   const own = fieldsOf(chain[0]!);
   const problem = whyOutOfDate(own.valid_from, own.valid_to);

@@ -18,13 +18,14 @@ import type { LoadedTls } from './tls-source.js';
 const handshakeRecord = 22;
 /** A connection that is not admitted in this time is closed. */
 const admitWithinMs = 10_000;
-/** How long a refused connection is answered. */
+/** How long a refused connection stays open, so that its calls can be answered with the reason. */
 const refusalMs = 1_000;
 const hungUp = "it hung up during the TLS handshake, and may not accept this server's certificate";
 
 /**
- * Puts TLS in front of a listener of grpc-js, which then sees only admitted connections. The others get their reason as
- * the status of every call, because a TLS alert would reach the user of a gRPC library as a bare `UNAVAILABLE`.
+ * Puts TLS in front of a listener of grpc-js, which then sees only admitted connections. On a refused connection, every
+ * call gets the reason as its status. A TLS alert is not used, because it would reach the user of a gRPC library as a
+ * bare `UNAVAILABLE`.
  */
 export class TlsAcceptor {
   readonly #tls: ServerTls;
@@ -35,12 +36,15 @@ export class TlsAcceptor {
   readonly #serve: (socket: TLSSocket) => void;
   /** The connections that are not admitted, oldest first, by the address of their other end. */
   readonly #waiting = new Map<string, { readonly socket: Socket; readonly timer: NodeJS.Timeout }>();
-  /** For the log: a socket that has failed no longer knows its address. */
+  /** The address of each socket, kept for the log, because a socket that has failed no longer knows its address. */
   readonly #addresses = new WeakMap<object, string>();
   #handshaker: { readonly loaded: LoadedTls; readonly server: Server } | undefined;
   #isClosed = false;
 
-  /** `most`: how many connections may wait for admission. Above it the oldest is closed, so they cannot keep peers out. */
+  /**
+   * `most` is the number of connections that may wait for admission. Above it the oldest is closed, so that waiting
+   * connections cannot keep peers out.
+   */
   constructor(
     listener: Listener,
     tls: ServerTls,
@@ -121,7 +125,8 @@ export class TlsAcceptor {
     const problem = this.#problemWith(socket);
     if (problem !== undefined) return this.#refuse(socket, address, problem, socket.alpnProtocol !== 'h2');
     this.#stopWaiting(keyOf(socket));
-    // With TLS 1.3 a client's side of the handshake is complete before it judges the server's certificate.
+    // With TLS 1.3 a client completes the handshake before it checks the server's certificate. A client that closes
+    // without sending anything may therefore have refused that certificate.
     socket.once('close', () => {
       if (socket.bytesRead === 0 && !this.#isClosed) this.#log.add(address, hungUp);
     });
@@ -165,7 +170,7 @@ export class TlsAcceptor {
   }
 }
 
-/** The same for a TCP socket and the TLS socket on top of it. */
+/** Identifies a connection. The key is the same for a TCP socket and for the TLS socket on top of it. */
 function keyOf(socket: Socket): string {
   return `${addressOf(socket)} ${socket.localAddress}`;
 }

@@ -10,7 +10,10 @@ export type ServerCheck = (certificate: PeerCertificate, host: string) => string
 
 const handshakeMs = 10_000;
 
-/** A client's check: the certificate is a server's, and names the host or the id, or is marked as a Synod server's. */
+/**
+ * Returns why a client must refuse a certificate, or undefined if it may accept it. The certificate must be a server's,
+ * and must name the host or the id, or have the organizational unit `serverUnit`.
+ */
 export function whyNotServerAt(certificate: PeerCertificate, host: string, id: string | undefined): string | undefined {
   const holder = holderOf(certificate);
   if (!holder.serverNames) return whyNotServer(holder);
@@ -38,7 +41,10 @@ export class TlsCredentials extends ChannelCredentials {
     this.#check = check;
   }
 
-  /** Why the latest handshake failed, if TLS was the cause. An old reason is dropped, because that server has gone. */
+  /**
+   * Why the latest handshake failed, if TLS was the cause. A reason older than `handshakeMs` is not returned, because
+   * the server that caused it is presumably gone.
+   */
   get failure(): string | undefined {
     return this.#failure && performance.now() - this.#failure.at < handshakeMs ? this.#failure.reason : undefined;
   }

@@ -27,7 +27,10 @@ export interface LoadedTls {
 /** Where connections get their certificates. */
 export interface TlsSource {
   current(): LoadedTls;
-  /** A server was verified with these certificates, so a later failure is that of one server. */
+  /**
+   * True once a server has been verified with these certificates. A later failure is then blamed on one server, and not
+   * on the certificates.
+   */
   hasWorked?: boolean;
 }
 
@@ -55,7 +58,10 @@ export function loadTls(given: TlsCertificates, previous?: LoadedTls): LoadedTls
   }
 }
 
-/** What OpenSSL is given: only the certificates that `loadTls` has read, because it ignores all after a damaged block. */
+/**
+ * Builds the options for OpenSSL. They hold only the certificates that `loadTls` has read, because OpenSSL ignores
+ * everything after a damaged PEM block.
+ */
 export function contextOptions({ ca, cert, key }: LoadedTls['pem']): SecureContextOptions {
   return {
     ca: certificatesIn(ca).join('\n'),
@@ -67,7 +73,10 @@ export function contextOptions({ ca, cert, key }: LoadedTls['pem']): SecureConte
 
 const sources = new WeakMap<TlsOptions, TlsSource>();
 
-/** One source for all connections with these options. Throws `SynodError` `config` if they cannot be used now. */
+/**
+ * Returns the source of certificates that all connections with these options share. Throws `SynodError` `config` if the
+ * options cannot be used when the source is created.
+ */
 export function sourceOf(options: TlsOptions | TlsSource): TlsSource {
   if (isSource(options)) return options;
   const known = sources.get(options);
@@ -78,7 +87,7 @@ export function sourceOf(options: TlsOptions | TlsSource): TlsSource {
     try {
       loaded = loadTls(read(), loaded);
     } catch {
-      // Files that are being replaced do not fit together for a moment. The last good ones stay in use.
+      // While the files are being replaced, they may not match each other. The last valid ones stay in use.
     }
     return loaded;
   };
