@@ -47,7 +47,7 @@ export class ClientCore {
     this.batches = new QuorumReadBatches(this.servers, this.wheel, this.hedging);
     this.#timeoutMs = timeoutMs;
     this.#prefer = options.prefer;
-    // Every call that waits for a server listens.
+    // Every call that waits for a server listens to this signal, so Node's limit of listeners must not apply.
     setMaxListeners(0, this.#closed.signal);
   }
 
@@ -56,12 +56,15 @@ export class ClientCore {
     return this.#closed.signal;
   }
 
-  /** The same, for whoever asks often. */
+  /** Equals `closed.aborted`, and is meant for code that checks it often. */
   get isClosed(): boolean {
     return this.#isClosed;
   }
 
-  /** Calls of one moment that ask for nothing else have one in common. Throws `SynodError` `invalid_argument`. */
+  /**
+   * Returns the deadline of a call. Calls that begin at the same moment, and set neither `timeoutMs` nor `signal`,
+   * share one object. Throws `SynodError` `invalid_argument`.
+   */
   deadline(options: CallOptions): Deadline {
     checkNotNull('options', options);
     if (options.timeoutMs !== undefined || options.signal) return new Deadline(options, this.#timeoutMs);
@@ -71,15 +74,16 @@ export class ClientCore {
   }
 
   /**
-   * The place, among servers of which each would do, of the one that this client keeps to as long as it answers: what is
-   * asked of one server travels, and is written, together. Other clients keep to others.
+   * Returns the index of the server that this client uses, as long as it answers, when any of `nodes` would do. The
+   * client keeps to one server, because requests to the same server are sent and written in batches. Without `prefer`
+   * the choice is random, so that different clients use different servers.
    */
   placeIn(nodes: readonly NodeId[]): number {
     const preferred = this.#prefer === undefined ? -1 : nodes.indexOf(this.#prefer);
     return preferred >= 0 ? preferred : this.#random % nodes.length;
   }
 
-  /** Counts up, so that watches, which last, take turns among servers. */
+  /** Returns a number that rises with each watch. Watches last long, so this spreads them over the servers in turn. */
   nextWatch(): number {
     return this.#watches++;
   }

@@ -170,8 +170,8 @@ export interface StatementOptions extends AccountReadOptions {
 /** Facts about a statement as a whole, which {@link StatementOptions.onSummary} gets after the last movement. */
 export interface StatementSummary {
   /**
-   * The statement will never change, and its closing balance opens the next period. That takes a committed block that is
-   * dated at or after `until`, and a `limit` that has not cut the statement short.
+   * The statement will never change, and its closing balance opens the next period. That takes a committed block that
+   * is dated at or after `until`, and a `limit` that has not cut the statement short.
    */
   readonly final: boolean;
   /** `limit` has ended the statement before the end of its period. */

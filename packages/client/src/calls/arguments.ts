@@ -7,8 +7,9 @@ export function checkObject(name: string, value: unknown): void {
 }
 
 /**
- * For the names that have always been converted to text, so that a number or a database's id object works. A plain
- * object is refused, because all of them have the same text, and two transfers would count as one.
+ * Converts a name to text. It is for the names that have always been converted, so that a number or a database's id
+ * object works. A plain object is refused, because all plain objects have the same text, and two transfers would count
+ * as one.
  */
 export function nameOf(name: string, value: unknown): string {
   if (typeof value === 'string') return value;
@@ -18,7 +19,7 @@ export function nameOf(name: string, value: unknown): string {
   return text;
 }
 
-/** A count that travels in 32 bits. It may be given in digits. */
+/** Checks an optional count that is sent as a 32-bit number. The count may be given as a string of digits. */
 export function checkCount(name: string, value: unknown): void {
   if (value === undefined) return;
   const count = typeof value === 'string' ? Number(value) : value;
@@ -35,7 +36,7 @@ export function numberOf(value: unknown): number {
   }
 }
 
-/** A caller may give many calls one signal, and Node would warn from the eleventh on. */
+/** Lifts a signal's limit of listeners. Many calls may share one signal, and Node would warn from the eleventh on. */
 export function allowManyListeners(signal: AbortSignal): void {
   checkSignal(signal);
   try {

@@ -4,10 +4,10 @@ import type { ClientCore } from '../client-core.js';
 import type { ChangeOptions } from '../options.js';
 import type { CommandRouting } from './traffic.js';
 
-/** What a caller gets of an outcome. */
+/** Converts a server's outcome into the result, or the error, that the caller gets. */
 type View<Outcome, Result> = (outcome: Outcome) => Result | SynodError;
 
-/** Rejects with `SynodError`. */
+/** Runs one command and returns its result. Rejects with `SynodError`. */
 export function ask<Command, Outcome, Result>(
   core: ClientCore,
   traffic: CommandRouting<Command, Outcome>,
@@ -22,8 +22,8 @@ export function ask<Command, Outcome, Result>(
 }
 
 /**
- * One result for each command, in order; an error in place of a command is its result. Rejects with `SynodError`
- * `invalid_argument` for options.
+ * Runs several commands, and returns one result for each, in order. An error that is given in place of a command
+ * becomes its result. Rejects with `SynodError` `invalid_argument` if the options are invalid.
  */
 export function askMany<Command, Outcome, Result>(
   core: ClientCore,
@@ -35,7 +35,7 @@ export function askMany<Command, Outcome, Result>(
   return new Promise((resolve) => {
     const results = new Array<Result | SynodError>(wanted.length);
     const commands: Command[] = [];
-    /** Where the results of the commands belong. */
+    /** For each command that is run, the index of its result in `results`. */
     const places: number[] = [];
     for (const [place, command] of wanted.entries()) {
       if (command instanceof SynodError) results[place] = command;
@@ -51,7 +51,7 @@ export function askMany<Command, Outcome, Result>(
   });
 }
 
-/** A server that answers something else than it was asked is not believed. */
+/** The error for a response whose type does not match the request. The operation's outcome is then unknown. */
 export function strange({ type }: { readonly type: string }): SynodError {
   return new SynodError('internal', `unexpected '${type}' response from the server`, { definite: false });
 }

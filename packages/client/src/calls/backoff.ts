@@ -1,4 +1,7 @@
-/** Waits after failures: twice as long each time, between half and all of it at random, so that clients spread. */
+/**
+ * Computes the waits after failures. The limit doubles with each failure, up to `maxMs`. Each wait is a random time
+ * between half and all of the limit, so that clients do not all retry at once.
+ */
 export class Backoff {
   #failures = 0;
 

@@ -41,7 +41,7 @@ export abstract class Call<Command, Outcome> implements OperationContext<Command
     this.ended(number, result);
   }
 
-  /** Called once for each command, with its place among them. */
+  /** Called once for each command, with its index among the call's commands. */
   protected abstract ended(number: number, result: Outcome | SynodError): void;
 
   #operation(command: Command, number: number): Running {

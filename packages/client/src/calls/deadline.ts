@@ -4,10 +4,10 @@ import { allowManyListeners, numberOf } from './arguments.js';
 import type { CallOptions } from '../options.js';
 import { pause } from './pause.js';
 
-/** Stands for `Infinity` and all that is as good, because the timer wheel counts in whole numbers. */
+/** Replaces `Infinity` and any other longer timeout, because the timer wheel counts in whole numbers. */
 const maxTimeoutMs = Number.MAX_SAFE_INTEGER;
 
-/** A change is not sent again with less time than this left, or less than a quarter of a short timeout. */
+/** A refused change is sent again only if this much time is left, or a quarter of the timeout if that is less. */
 const lastTryMs = 250;
 
 /** How long one call may take, however many tries it needs. */
@@ -30,13 +30,16 @@ export class Deadline {
     this.end = start + this.timeoutMs;
   }
 
-  /** What is left for the next try, at most `limitMs`. */
+  /** Returns the options for the next try: the signal, and the time that is left, but at most `limitMs`. */
   rest(limitMs = Infinity): { timeoutMs: number; signal: AbortSignal | undefined } {
     const timeoutMs = Math.min(limitMs, Math.max(1, this.end - performance.now()));
     return { timeoutMs, signal: this.signal };
   }
 
-  /** Waits for what others wait for as well, but no longer than this call. Rejects with `deadline` or `cancelled` too. */
+  /**
+   * Waits for a promise that other calls share, but no longer than this call may take. Rejects with the promise's
+   * error, with `deadline` if the time runs out, or with `cancelled` if the signal fires.
+   */
   async within<T>(shared: Promise<T>, what: string): Promise<T> {
     const over = new AbortController();
     const late = pause(this.rest().timeoutMs, this.signal, over.signal).then(() => {
@@ -50,8 +53,8 @@ export class Deadline {
   }
 
   /**
-   * Whether a refused change that is sent again now can be answered in time; otherwise the deadline would turn a definite
-   * refusal into an unknown outcome. `answerMs`: how long the refusal took.
+   * Whether a refused change that is sent again now can be answered in time. If it cannot, the deadline would turn a
+   * definite refusal into an unknown outcome. `answerMs` is how long the refusal took.
    */
   allowsRetry(now: number, answerMs = 0): boolean {
     return this.end - now >= Math.max(2 * answerMs, Math.min(lastTryMs, this.timeoutMs / 4));

@@ -2,7 +2,7 @@ import type { ServerHealth } from '../routing/server-health.js';
 
 /** A read that one server has not answered after this time goes to another one, hedged or not. */
 const tryMs = 3_000;
-/** Where servers are slow rather than silent, more second tries than this would only add to the load. */
+/** The limit on extra tries in flight. If servers are slow rather than silent, more would only add to the load. */
 const maxInFlight = 100;
 
 /**
@@ -14,15 +14,15 @@ export function isSilent(server: ServerHealth, askedAt: number, now: number): bo
 }
 
 /**
- * When a read is sent to a second server although the first may still answer. (Dean and Barroso, *The Tail at Scale*:
- * hedged requests.)
+ * Decides when a read is sent to a second server although the first may still answer. (Dean and Barroso, *The Tail at
+ * Scale*: hedged requests.)
  */
 export class Hedging {
-  /** How long a server may take before; Infinity: never. */
+  /** How long a server may take before the read is also sent to another. `Infinity` turns hedging off. */
   readonly delayMs: number;
-  /** After which a read that waits at one server is looked at. */
+  /** How long a read waits at one server before the client checks whether to ask another. */
   readonly waitLimitMs: number;
-  /** Tries beside the first one of their read. */
+  /** Counts the tries in flight that were sent while another try of the same read was still unanswered. */
   inFlight = 0;
 
   constructor(delayMs: number) {
@@ -31,9 +31,9 @@ export class Hedging {
   }
 
   /**
-   * Whether a read that has waited at one server since `askedAt` may also be sent to another. There is no limit from a
-   * silent server to a healthy one. From a server that is busy with earlier work it may not, because the read would run
-   * twice.
+   * Whether a read that has waited at the server `from` since `askedAt` may also be sent to `to`. It may not if `from`
+   * is only busy with earlier work, because the read would run twice. It always may if `from` is silent and `to` is
+   * healthy. In all other cases, `maxInFlight` is the limit.
    */
   allows(from: ServerHealth, askedAt: number, to: ServerHealth, now: number): boolean {
     if (!from.neglects(askedAt, now, this.delayMs)) return false;

@@ -43,19 +43,19 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   #failures = 0;
   #redirects = 0;
   #backoff: Backoff | undefined;
-  /** When to try again; 0: not planned. */
+  /** When to try again, or 0 if no retry is planned. */
   #againAt = 0;
-  /** When to check whether the try in flight takes too long; 0: never. */
+  /** When to check whether the try in flight takes too long, or 0 if no check is planned. */
   #lookAt = 0;
   /** The retryable error to report if the operation times out. */
   #problem: SynodError | undefined;
   /** A change was sent and its answer is lost. */
   #mayHaveHappened = false;
-  /** A server has refused this change for now. */
+  /** A server has refused this change with `no_quorum` or `not_ready`, so a later try may succeed. */
   #wasRefused = false;
   #settled = false;
 
-  /** `number` is its index within its call. */
+  /** `number` is the operation's index within its call. */
   constructor(call: OperationContext<Command, Outcome>, command: Command, number: number) {
     this.#call = call;
     this.#command = command;
@@ -68,7 +68,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     this.#arm();
   }
 
-  /** Ends it with `cancelled`. */
+  /** Ends the operation with `cancelled`. */
   giveUp(why: string): void {
     if (this.#withdrawAll()) this.#mayHaveHappened = true;
     this.#settle(new SynodError('cancelled', why, { definite: this.#isDefinite }));
@@ -92,12 +92,12 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   }
 
   passOver(link: ServerLink, now: number): void {
-    // For a token it reads the register, so that the server does not search.
+    // For a token, the probe reads the token's register, so that the server starts no search.
     const key = this.#call.traffic.keyOf(this.#command);
     link.registers.probe({ type: 'read', key }, now, this.replicas);
   }
 
-  /** `late`: a try of this read that was not answered. */
+  /** Chooses a server and sends a try to it. `late` is an earlier try of this read that is still unanswered. */
   #attempt(now: number, late?: Try): void {
     const { core, traffic } = this.#call;
     this.#routes = core.layout.routes;
@@ -122,8 +122,9 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   }
 
   /**
-   * Whether to send a read before this change, to check a server that recently had no majority. A change that it leaves
-   * unanswered has an unknown outcome, while a failed read is harmless. A slow read is only worth it near the deadline.
+   * Whether to send a read before this change, to check a server that recently had no majority. If that server left the
+   * change unanswered, its outcome would be unknown, while a failed read is harmless. A read that may be slow, such as
+   * a token's, is only worth it if the deadline is near and the refusal is recent.
    */
   #mustCheck({ health }: ServerLink, now: number): boolean {
     const refusal = this.#isRead ? undefined : health.refusal(this.replicas);
@@ -166,7 +167,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     this.#arm();
   }
 
-  /** The read ahead of a change has ended. Unless the server is still unable to serve, the change follows. */
+  /** Handles the result of the read that checked a server. The change follows, unless the server still cannot serve. */
   #checked(link: ServerLink, result: Outcome | SynodError, candidates: number, now: number): void {
     if (result instanceof SynodError && (isRefusal(result) || !isOfServer(result))) {
       const code = isRefusal(result) ? result.code : 'unavailable';
@@ -186,7 +187,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     this.#failures++;
     // Tries each candidate once before it backs off.
     if (this.#failures % candidates > 0) return this.#attempt(now);
-    // The servers may have lost these keys to others.
+    // The layout may have changed, so that other servers now hold these keys.
     this.#call.core.layout.refresh(now);
     if (!this.#backoff) {
       this.#backoff = new Backoff();
@@ -237,13 +238,19 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     }
   }
 
-  /** A read that may search is looked at twice as often: first to ask the server about it, and then to move on. */
+  /**
+   * The time between two checks of a read in flight. A read that may search is checked twice as often: the first check
+   * asks the server whether it is searching, and the second may move on to another server.
+   */
   get #lookMs(): number {
     const { core, traffic } = this.#call;
     return traffic.watchSearch ? core.hedging.waitLimitMs / 2 : core.hedging.waitLimitMs;
   }
 
-  /** While one server searches, a second one would only repeat its work. */
+  /**
+   * Decides whether a read keeps waiting or moves on to another server. It waits while a server is searching, because a
+   * second server would only repeat that work.
+   */
   #watchSearches(newest: Try, now: number): 'wait' | 'move on' {
     const { watchSearch } = this.#call.traffic;
     if (!watchSearch) return 'move on';
@@ -255,7 +262,10 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     return this.#tries.some(({ search }) => search?.isSearching(now)) ? 'wait' : 'move on';
   }
 
-  /** Withdraws the other tries, which ends their searches. One that is known to be further along keeps its chance. */
+  /**
+   * Withdraws the other tries once a server has shown that it is searching, which ends their searches. An earlier try
+   * that is known to be searching too is kept, because it is further along.
+   */
   #leaveSearchTo(searching: Try): void {
     searching.link.health.answered(performance.now());
     for (const other of this.#tries) {
@@ -264,7 +274,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     }
   }
 
-  /** A change that is not sent yet can still go elsewhere. */
+  /** Handles a change that has waited for `connectMs`. If its session is not open yet, it can go to another server. */
   #lookAtChange(now: number): void {
     this.#lookAt = 0;
     const waiting = this.#tries[0];

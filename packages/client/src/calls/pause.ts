@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError } from '@synod/kernel';
 import { abortWith } from './arguments.js';
 
-/** A timer of Node that is set for longer runs at once. */
+/** Node fires a timer at once if it is set for longer than this. */
 const longestTimerMs = 2 ** 31 - 1;
 
 /** Rejects with `cancelled` when one of the signals is aborted. */

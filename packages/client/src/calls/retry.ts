@@ -8,7 +8,7 @@ export function isPassing(error: unknown): boolean {
   return error instanceof SynodError && (error.code === 'unavailable' || error.code === 'not_ready');
 }
 
-/** Answers of a server that was the wrong one to ask, or of one that is configured otherwise than the layout says. */
+/** The errors of a server that was the wrong one to ask, or whose configuration differs from the known layout. */
 const misdirections: ReadonlySet<ErrorCode> = new Set(['unauthorised', 'unknown_key', 'unknown_token']);
 
 export function isMisdirected({ code }: SynodError): boolean {
@@ -30,8 +30,8 @@ export function mayTryAgain(
 }
 
 /**
- * Tries until the deadline, as long as nothing happened and nothing but the server's absence is in the way.
- * Rejects with the last error.
+ * Repeats `attempt` until the deadline, as long as it certainly had no effect and failed only because the server is
+ * unavailable or not ready. Rejects with the last error.
  */
 export async function retry<T>(deadline: Deadline, closed: AbortSignal, attempt: () => Promise<T>): Promise<T> {
   const backoff = new Backoff();

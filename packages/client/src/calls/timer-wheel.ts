@@ -1,12 +1,12 @@
-/** What can wait in a wheel: for one moment at a time. The first three belong to the wheel. */
+/** An object that can wait in a `TimerWheel`, for one moment at a time. Only the wheel changes its three fields. */
 export interface Timed {
   /** The tick that it waits for; 0 while it does not wait. */
   due: number;
   before: Timed | undefined;
   after: Timed | undefined;
-  /** Its moment has come. It waits no more, unless it is set again. */
+  /** Called when the due time has come. The object has then left the wheel, and may be set again. */
   onDue(): void;
-  /** Nothing will come any more. It waits no more, for good. */
+  /** Called when the wheel is closed. The object has then left the wheel, and `onDue` will not be called. */
   giveUp(why: string): void;
 }
 
@@ -14,9 +14,9 @@ const tickMs = 10;
 const slotCount = 512;
 
 /**
- * One timer for all that waits in a client: setting and clearing touches two neighbours, however much waits. (Varghese
- * and Lauck, *Hashed and Hierarchical Timing Wheels*, scheme 6.) It is never early, late by a tick or two, and stands
- * still while nothing waits.
+ * One timer for everything that waits in a client. Setting or clearing an entry changes only its two neighbours in a
+ * list, however many entries there are. (Varghese and Lauck, *Hashed and Hierarchical Timing Wheels*, scheme 6.) An
+ * entry never fires early, but may be a tick or two late. The timer stops while nothing waits.
  */
 export class TimerWheel {
   readonly #slots = new Array<Timed | undefined>(slotCount).fill(undefined);
@@ -24,7 +24,9 @@ export class TimerWheel {
   #waiting = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  /** Calls `onDue` at `at`, as `performance.now()` counts, and not when it was set to before. */
+  /**
+   * Calls `timed.onDue` at the time `at`, as `performance.now()` counts. This replaces any time that was set before.
+   */
   set(timed: Timed, at: number): void {
     this.clear(timed);
     this.#start();
@@ -49,7 +51,7 @@ export class TimerWheel {
     this.#waiting--;
   }
 
-  /** Everything that waits gives up. */
+  /** Removes every entry, and calls its `giveUp`. */
   close(why: string): void {
     for (let slot = 0; slot < slotCount; slot++) {
       for (const timed of this.#inSlot(slot)) {
@@ -62,7 +64,7 @@ export class TimerWheel {
   #start(): void {
     if (this.#timer) return;
     this.#tick = currentTick();
-    // After the poll phase: an answer that has arrived comes before the end of the wait for it.
+    // `setImmediate` runs after the poll phase, so an answer that has already arrived is handled before its timeout.
     this.#timer = setInterval(() => setImmediate(() => this.#advance()), tickMs);
   }
 
@@ -79,7 +81,8 @@ export class TimerWheel {
         timed.onDue();
       }
     }
-    // A caller that does one thing after the other would start and stop it all the time: it stops at a tick.
+    // The timer stops here and not in `clear`, or a caller that makes one call after the other would start and stop it
+    // for each.
     if (this.#waiting > 0) return;
     clearInterval(this.#timer);
     this.#timer = undefined;

@@ -2,14 +2,14 @@ import { SynodError } from '@synod/kernel';
 
 /** An operation whose time is up. */
 export interface Late {
-  /** `the write of register "a"` */
+  /** Names the operation in the message, such as `the write of register "a"`. */
   readonly what: string;
   readonly timeoutMs: number;
   /** A try was still in flight, and may have reached its server. */
   readonly sent: boolean;
-  /** It certainly did not happen. */
+  /** The operation certainly did not happen. */
   readonly isDefinite: boolean;
-  /** What stood in the way last. */
+  /** The error that last kept the operation from succeeding, if there was one. */
   readonly problem: SynodError | undefined;
   /** How many numbers a server was still searching for this read, if one was. */
   readonly searched?: bigint | undefined;
@@ -22,7 +22,7 @@ export function tooLate({ what, timeoutMs, sent, isDefinite, problem, searched }
     return new SynodError('deadline', `${unanswered}: the search of its ${searched} numbers needs a longer timeout`);
   }
   if (!isDefinite) {
-    // What an earlier try came to says nothing of the one that was lost.
+    // The result of an earlier try says nothing about the try whose answer was lost.
     const before = problem?.definite ? `; an earlier attempt: ${problem.message}` : because;
     const message = `${unanswered}, its outcome is unknown${before}`;
     return new SynodError('deadline', message, { definite: false, cause: problem });

@@ -6,35 +6,35 @@ import type { Access, Routes } from '../routing/routes.js';
 import type { ServerLink } from '../routing/server-link.js';
 import type { SearchWatch } from '../token/search-watch.js';
 
-/** An operation on its way. */
+/** An operation that can be started and cancelled. */
 export interface Running {
   /** Times are those of `performance.now()`. */
   start(now: number): void;
-  /** Ends it with `cancelled`. */
+  /** Ends the operation with `cancelled`. */
   giveUp(why: string): void;
 }
 
-/** What is particular to the operations of one service. */
+/** Describes the commands of one service, registers or tokens, so that the same code can route and retry both. */
 export interface CommandRouting<Command, Outcome> {
   session(link: ServerLink): ReconnectingSession<Command, Outcome>;
-  /** It changes nothing. */
+  /** Whether the command changes nothing. */
   isRead(command: Command): boolean;
-  /** A read of the same. */
+  /** Returns a read of the register or token that the command is about. */
   asRead(command: Command): Command;
-  /** The register that it is about. */
+  /** Returns the key of the register that the command is about. */
   keyOf(command: Command): string;
   access(routes: Routes, command: Command): Access | undefined;
-  /** Why there can be no such register or token, whatever is configured. */
+  /** Returns an error if the key or token id is invalid, so that no configuration could contain it. */
   rejection(command: Command): SynodError | undefined;
-  /** The error for what is not configured. */
+  /** Returns the error for a register or token that is not configured. */
   unknown(command: Command): SynodError;
-  /** `the write of register "a"` */
+  /** Names the command in messages, such as `the write of register "a"`. */
   describe(command: Command): string;
-  /** A read that needs no server to ask the others; undefined: there is no such way. */
+  /** Creates a read that asks a majority of the replicas directly. Undefined if the service has no such reads. */
   readonly readByQuorum:
     | ((call: OperationContext<Command, Outcome>, command: Command, number: number) => Running)
     | undefined;
-  /** Each of its reads is answered soon: one that is not may as well be asked anew. */
+  /** Whether a working server answers every read quickly, so that a read at a silent server can be started anew. */
   readonly isBrief: boolean;
   /** For reads that are not brief: finds out whether a server is still working on one. */
   readonly watchSearch?: (link: ServerLink, command: Command, onSearching: () => void) => SearchWatch;

@@ -3,10 +3,10 @@ import type { Hedging } from './hedging.js';
 import type { ServerLink } from '../routing/server-link.js';
 import type { SearchWatch } from '../token/search-watch.js';
 
-/** One operation on its way to one server. */
+/** One attempt of an operation at one server. */
 export interface Try {
   readonly link: ServerLink;
-  /** As `performance.now()` counts. */
+  /** When the try began, as `performance.now()` counts. */
   readonly sentAt: number;
   /** It was sent while another try of the same operation was in flight. */
   readonly isHedge: boolean;
@@ -35,7 +35,7 @@ export function end(tries: Tries, ended: Try, hedging: Hedging): Tries {
   return tries.length === 1 ? noTries : tries.filter((one) => one !== ended);
 }
 
-/** Answers whether the operation itself may have reached its server. */
+/** Withdraws a try, and returns whether the operation may have reached its server. A check's read does not count. */
 export function withdraw({ submission, isCheck }: Try): boolean {
   const neverSent = submission?.withdraw() ?? true;
   return !neverSent && !isCheck;

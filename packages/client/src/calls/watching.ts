@@ -18,8 +18,8 @@ export function watchServer<T>(
 }
 
 /**
- * Values until `signal` is aborted, or who reads them leaves. By itself a generator that waits for its next value is left when that has
- * come, which may be never.
+ * Streams values until `signal` is aborted or the reader leaves its loop. Leaving aborts `until`, because a plain
+ * generator that waits for its next value ends only once that value has come, which may be never.
  */
 export function whileListening<T>(
   signal: AbortSignal | undefined,

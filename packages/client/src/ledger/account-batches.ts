@@ -18,7 +18,7 @@ export class AccountBatches {
     this.#send = send;
   }
 
-  /** Like `ask`, but it joins a request in flight. Those who wait for one account then go on in their order. */
+  /** Like `ask`, but it joins a request in flight. Callers that wait for one account then continue in their order. */
   join(account: AccountId): Promise<BalanceMap> {
     return this.#inFlight.get(account) ?? this.ask(account);
   }

@@ -4,7 +4,7 @@ import { firstAnswer } from '../routing/first-answer.js';
 import type { ServerLink } from '../routing/server-link.js';
 import type { Servers } from '../routing/servers.js';
 
-/** One server's answer with such a code says more than that the other servers are down. */
+/** If no server succeeds, an error with one of these codes is reported: it says more than that others are down. */
 const tellingErrors: ReadonlySet<ErrorCode> = new Set(['no_quorum', 'permission_denied']);
 
 /** Makes a read that every server of the ledger can serve, and returns the first answer. */

@@ -1,5 +1,5 @@
-// A statement that does not end. It asks the home for what follows the latest movement, again and again, so it needs no
-// state at the server, and a restart of the home is only a request that fails.
+// Follows a statement without end. The client repeatedly asks the account's home for the movements after the latest
+// one. So the server keeps no state for it, and a restart of the home only makes one request fail.
 import { SynodError, type ErrorCode } from '@synod/kernel';
 import { checkFunction } from '@synod/kernel/internal/arguments';
 import { warningsOf } from '@synod/ledger/internal/statement-warnings';
@@ -10,20 +10,26 @@ import { emitWarning, firstRequestOf, pageSize, type Page, type PageRequest } fr
 
 /** The pause after a request that has failed, or has reached the end of the statement. */
 const pollMs = 200;
-/** A home that is cut off looks like one whose account is quiet. So every so many requests, it must ask a majority. */
+/**
+ * A home that is cut off from its peers looks like one whose account has no new movements. So the home must get a
+ * majority's confirmation for one in this many requests.
+ */
 const requestsPerConfirmation = 20;
 
 /** The errors of a home that is down, frozen, starting or overloaded. */
 const temporaryErrors: ReadonlySet<ErrorCode> = new Set(['unavailable', 'deadline', 'not_ready', 'resource_exhausted']);
 
-/** The statement's way to the account's home. */
+/** How a followed statement fetches pages from the account's home, and pauses between them. */
 export interface PageSource {
   readonly fetchPage: (request: PageRequest) => Promise<Page>;
   /** Waits, and rejects if the statement is ended meanwhile. */
   readonly wait: (ms: number) => Promise<void>;
 }
 
-/** Waits until one of the signals fires. They are combined once, because Node 20 keeps some memory for each combination. */
+/**
+ * Returns a `wait` that rejects when one of the signals fires. The signals are combined only once, because Node 20
+ * keeps some memory for each combination.
+ */
 export function waitingUntil(signals: AbortSignal[]): PageSource['wait'] {
   const ended = AbortSignal.any(signals);
   return (ms) => pause(ms, undefined, ended);
@@ -39,7 +45,7 @@ export async function* followStatement(
     if (options[name] === undefined) continue;
     throw new SynodError('invalid_argument', `${name}: cannot be used with follow, because that statement has no end`);
   }
-  // A wrong listener must fail now, and not at the first outage.
+  // A listener that is not a function must fail now, and not at the first outage.
   for (const name of ['onWarning', 'onOpeningBalance'] as const) {
     if (options[name] !== undefined) checkFunction(name, options[name]);
   }
@@ -61,7 +67,9 @@ class Follower {
   #latest: Movement | undefined;
   /** How many more requests may go without a majority. */
   #unconfirmedRequestsLeft = 0;
-  /** The caller knows that movements may be late. One warning is enough until a majority confirms the home again. */
+  /**
+   * The caller was warned that movements may be late. One warning is enough until a majority confirms the home again.
+   */
   #hasWarned = false;
 
   constructor(account: AccountId, options: StatementOptions, source: PageSource) {
@@ -89,14 +97,17 @@ class Follower {
     const { since } = this.#firstRequest;
     const firstPage = await this.#fetch(this.#firstRequest);
     for (const warning of warningsOf({ account: this.#account, since, firstPage, now: Date.now() })) {
-      // `#fetch` gives this one, for all pages.
+      // `#fetch` gives the warning of an incomplete statement itself, for every page.
       if (warning.code !== 'SYNOD_STATEMENT_INCOMPLETE') onWarning(warning);
     }
     if (firstPage.openingBalance !== undefined) onOpeningBalance?.(firstPage.openingBalance);
     return firstPage;
   }
 
-  /** A restored ledger gives used numbers to new movements. To notice that, a page begins with the last known movement. */
+  /**
+   * Fetches the movements after the last known one. The request includes that movement again, to notice a restore: a
+   * restored ledger gives numbers that were already used to new movements.
+   */
   async #nextPage(): Promise<Page> {
     const { after, since } = this.#firstRequest;
     const cursor = this.#latest?.number ?? after;
@@ -105,7 +116,7 @@ class Follower {
     const [repeated, ...movements] = page.movements;
     if (!repeated) {
       if (page.confirmed) throw this.#historyChanged(`has no movement ${cursor}`);
-      // A home with a new disk may only be behind. A majority can tell.
+      // A home with a new disk may only be behind. The next request asks a majority to find out.
       this.#unconfirmedRequestsLeft = 0;
       return page;
     }
@@ -168,7 +179,7 @@ class Follower {
   }
 }
 
-/** Leaves out the height, which a restore may change for a movement that it keeps. */
+/** Ignores the height, because a restore may change the height of a movement that it keeps. */
 function isSameMovement(one: Movement, other: Movement): boolean {
   const fields = ['id', 'other', 'amount', 'balance', 'memo', 'time'] as const;
   return fields.every((field) => one[field] === other[field]);

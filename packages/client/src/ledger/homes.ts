@@ -11,14 +11,14 @@ import { askAnyServer } from './any-server.js';
 
 /** How long a server that has refused a transfer may take to return the homes of the accounts. */
 const waitLimitMs = 2_000;
-/** Longer than a server waits for a majority. */
+/** The time limit of a lookup that makes the server catch up. It is longer than a server waits for a majority. */
 const catchUpMs = 5_000;
-/** The first lookup also asks for this many accounts, which in a small ledger are all. */
+/** The first lookup also asks for a page of this many accounts. In a small ledger, that is all of them. */
 const firstPage = 1000;
 /** No account has a longer name. */
 const maxNameLength = 128;
 
-/** Which server executes which account: learned when first needed. */
+/** Knows the home server of each account. It looks a home up when that is first needed. */
 export class Homes {
   readonly #servers: Servers;
   readonly #homes = new Map<AccountId, NodeId>();
@@ -36,14 +36,14 @@ export class Homes {
   );
   /** The servers that are known to keep memos, or are being asked. */
   readonly #memoChecks = new WeakMap<ServerLink, Promise<void> | 'passed'>();
-  /** Homes whose server is looked for. */
+  /** The searches in flight for the addresses of home servers, by server id. */
   readonly #looking = new Map<NodeId, Promise<ServerLink>>();
 
   constructor(servers: Servers) {
     this.#servers = servers;
   }
 
-  /** An account's name as the ledger spells it. It is known once its home is. */
+  /** Returns an account's name as the ledger spells it. That spelling is known once the account's home is. */
   exactName(account: AccountId): AccountId {
     return this.#exactNames.get(account) ?? account;
   }
@@ -55,8 +55,8 @@ export class Homes {
   }
 
   /**
-   * The home of an account. Many may ask at once; the servers are asked once. For an account that may be hidden from this
-   * client it returns the server that answered, which will refuse the request and log that.
+   * Returns the home of an account. Concurrent callers share one lookup. If the account may be hidden from this client,
+   * it returns the server that answered the lookup, which will refuse the request and log the refusal.
    */
   async of(account: AccountId): Promise<ServerLink> {
     const home = await this.idOf(account);
@@ -68,7 +68,8 @@ export class Homes {
     let home: NodeId | undefined;
     if (this.#homeOf(account) === undefined && typeof account === 'string' && account.length <= maxNameLength) {
       let map = await this.#known.join(account);
-      // That server may lack the block which opened it. Only this second request needs a majority.
+      // The server that answered may lack the block that opened the account, so a second request makes a server catch
+      // up. Only that request needs a majority.
       const mayBeVisible = !map.partial || inAnotherForm(account, map) !== undefined;
       if (!this.#homes.has(account) && mayBeVisible && map.total !== undefined) {
         map = await this.#caughtUp.ask(account);
@@ -83,13 +84,16 @@ export class Homes {
     return home;
   }
 
-  /** Like `known`, unless an earlier transfer of the account still looks for the home under another Unicode form. */
+  /**
+   * Like `known`, but returns undefined while an earlier transfer of the account still looks up the home, perhaps under
+   * another Unicode form of the name. A later transfer would otherwise overtake it.
+   */
   knownForSender(account: AccountId): ServerLink | undefined {
     const isBehindLookup = this.#senderLookups.size > 0 && this.#senderLookups.has(normalForm(account));
     return isBehindLookup ? undefined : this.known(account);
   }
 
-  /** Like `of`. The lookups of one account end in the order of their calls, so that its transfers keep theirs. */
+  /** Like `of`, but the lookups of one account end in the order of their calls, so that its transfers stay in order. */
   ofSender(account: AccountId): Promise<ServerLink> {
     const name = normalForm(account);
     const earlier = this.#senderLookups.get(name);
@@ -103,18 +107,18 @@ export class Homes {
     return lookup;
   }
 
-  /** The server refused because it is not the home of the account: it knows who is. */
+  /** Asks a server for an account's home, after it has refused a request because it is not that home. */
   async relearn(link: ServerLink, account: AccountId): Promise<void> {
     this.#remember(link, await link.calls.ledger.balanceMap({ timeoutMs: waitLimitMs }, { accounts: [account] }));
   }
 
-  /** Records the account with which an opening of the name `asked` was answered. */
+  /** Records the account that a server returned for a request to open the name `asked`. */
   learn({ id, home }: NewAccount, asked: string): void {
     this.#homes.set(id, home);
     if (id !== asked) this.#exactNames.set(asked, id);
   }
 
-  /** Every account, or a selection, as the first server knows it that answers. */
+  /** Returns the balances of all accounts, or of a selection, from the first server that answers. */
   anyBalanceMap(options: CallOptions, selection?: AccountSelection): Promise<BalanceMap> {
     return askAnyServer(this.#servers, options, async (link, rest) => {
       const map = await link.calls.ledger.balanceMap(rest, selection);
@@ -178,7 +182,7 @@ function inAnotherForm(name: string, { balances }: BalanceMap): AccountId | unde
   return names.includes(normal) ? normal : names.find((account) => account.normalize('NFC') === normal);
 }
 
-/** A caller may pass anything as a name, and the lookup refuses it. */
+/** Accepts any value, because a caller may pass anything as a name. The lookup refuses an invalid one later. */
 function normalForm(name: AccountId): string {
   return String(name).normalize('NFC');
 }

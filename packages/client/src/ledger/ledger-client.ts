@@ -76,8 +76,8 @@ export class LedgerClient {
   readonly #core: ClientCore;
   readonly #homes: Homes;
   /**
-   * A globally unique prefix for transfer ids. They count up, because homes keep ids for ever and find ordered ones
-   * faster.
+   * A globally unique prefix for transfer ids. The rest of an id counts up, because homes keep ids for ever and find
+   * ordered ones faster.
    */
   readonly #name = randomBytes(12).toString('base64url');
   #transfers = 0;
@@ -283,8 +283,8 @@ export class LedgerClient {
   }
 
   /**
-   * Returns all balances as one server knows them, or a `selection` of up to 10,000. Without `server`, it uses the first
-   * server that answers.
+   * Returns all balances as one server knows them, or a `selection` of up to 10,000. Without `server`, it uses the
+   * first server that answers.
    *
    * @throws {@link SynodError} `unknown_server` if the cluster has no such server, or `unavailable` if it cannot be
    *   reached.

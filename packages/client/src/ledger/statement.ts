@@ -14,7 +14,7 @@ type Uncommitted = NonNullable<StatementSummary['uncommitted']>;
 /** Movements per request. */
 export const pageSize = 1000;
 
-/** Streams a statement from its pages. Only the first asks a majority: the home cannot lose blocks afterwards. */
+/** Streams a statement page by page. Only the first page asks a majority, because the home cannot lose blocks later. */
 export async function* readStatement(
   account: AccountId,
   options: StatementOptions,
@@ -58,7 +58,10 @@ export function firstRequestOf(options: StatementOptions): PageRequest {
   return { ...periodOf(options), after, last, limit: size, requireMajority };
 }
 
-/** A block may commit a payment while the statement is read. It must not stand there twice. */
+/**
+ * Removes from the uncommitted payments those that are among the movements. A block may commit a payment while the
+ * statement is read, and that payment must not be listed twice.
+ */
 function withoutMovements(uncommitted: Uncommitted, movements: readonly Movement[]): Uncommitted {
   const paid = new Set(movements.filter(({ amount }) => amount < 0n).map(({ id }) => id));
   const committed = uncommitted.transfers.filter(({ id }) => paid.has(id));
@@ -78,7 +81,10 @@ function periodOf(options: StatementOptions): Pick<PageRequest, 'since' | 'until
   return { since, until };
 }
 
-/** Times of blocks are whole and not negative, so rounding a bound up to such a number selects the same movements. */
+/**
+ * Converts a bound of the period to Unix milliseconds. The times of blocks are whole and not negative, so rounding the
+ * bound up to such a number selects the same movements.
+ */
 function toMilliseconds(name: string, bound: Date | number | undefined): number | undefined {
   if (bound === undefined) return undefined;
   const isDateOrNumber = types.isDate(bound) || typeof bound === 'number';
@@ -91,7 +97,10 @@ function toMilliseconds(name: string, bound: Date | number | undefined): number 
   return Math.max(0, Math.ceil(Number(bound)));
 }
 
-/** A listener is checked only when it is needed, because a wrong one that is never called has always been accepted. */
+/**
+ * Calls a listener, if there is one. It is checked only now, because an invalid listener that is never called has
+ * always been accepted.
+ */
 function notify<T>(name: string, listener: ((value: T) => void) | null | undefined, value: T): void {
   if (listener !== undefined && listener !== null) checkFunction(name, listener)(value);
 }

@@ -10,10 +10,10 @@ import type { ServerLink } from '../routing/server-link.js';
 import { isRefusal } from '../routing/server-health.js';
 import type { Timed } from '../calls/timer-wheel.js';
 
-/** How often one transfer is sent on to another home. Two servers that name each other would send it for ever. */
+/** Limits the redirects of one transfer, because two servers that name each other would redirect it for ever. */
 const maxRedirects = 3;
 
-/** Answers that hold for the id whatever became of an earlier try: none can have been executed. */
+/** These errors are definite even after an unanswered try, because no try of this transfer can have been executed. */
 const finalWhateverHappened: ReadonlySet<ErrorCode> = new Set(['invalid_argument', 'id_conflict']);
 
 /**
@@ -37,7 +37,7 @@ export class TransferCall implements Timed {
   #submission: Submission | undefined;
   /** An earlier try was sent and never answered. */
   #unanswered = false;
-  /** How long the home took to refuse the latest try for now; undefined if it has refused none. */
+  /** How long the home took for its latest `no_quorum` or `not_ready`; undefined if it has refused no try. */
   #refusalMs: number | undefined;
   #redirects = 0;
   #lastProblem: SynodError | undefined;
@@ -76,7 +76,7 @@ export class TransferCall implements Timed {
     this.#attempt();
   }
 
-  /** Ends it with `cancelled`, definite if it was never sent. */
+  /** Ends the transfer with `cancelled`. The error is definite unless a try was sent and never answered. */
   giveUp(why: string): void {
     this.#withdraw();
     this.#settle(new SynodError('cancelled', why, { definite: !this.#unanswered }));
@@ -96,7 +96,7 @@ export class TransferCall implements Timed {
   #submit(home: ServerLink): void {
     if (this.#settled) return;
     const { memo } = this.#command.transfer;
-    // A transfer without a memo waits for the check too, or it would overtake the one that began it.
+    // A transfer without a memo waits for a running check too, or it would overtake the transfer that started it.
     const check = memo ? this.#homes.checkMemos(home) : this.#homes.memoCheck(home);
     if (check) {
       check.then(

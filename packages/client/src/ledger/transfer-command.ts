@@ -4,7 +4,10 @@ import { checkObject, nameOf } from '../calls/arguments.js';
 import type { TransferOptions, TransferRequest } from '../options.js';
 import { transferIdOf } from './transfer-id.js';
 
-/** Checks the types of the names, which routing needs. The session checks the rest. Throws `invalid_argument`. */
+/**
+ * Builds the command of a transfer. It checks the types of the names, because routing needs them, and leaves the other
+ * checks to the session. Throws `SynodError` `invalid_argument`.
+ */
 export function transferCommandOf(
   transfer: TransferRequest,
   options: TransferOptions,

@@ -1,14 +1,17 @@
-// An id that is no string is converted to text. If two ids get the same text, the second payment is answered as paid, and
-// moves nothing.
+// A transfer id that is not a string is converted to text. If two ids get the same text, the second payment is reported
+// as paid, but moves no money.
 import { invalid, showArgument } from '@synod/kernel/internal/arguments';
 import { nameOf } from '../calls/arguments.js';
 
-/** What a failed conversion gives: of a number, a `Date`, or a date of the common libraries. */
+/** The text that results from a failed conversion to a number, a `Date`, or a date of the common libraries. */
 const failedConversion = /^(NaN|Invalid Date(Time)?)$/i;
 const mostWarnings = 100;
 const warned = new Set<string>();
 
-/** Returns the text of an id, and warns if other ids have it too. Throws `SynodError` `invalid_argument` if it stands for no id at all. */
+/**
+ * Returns the text of an id, and warns if other ids could have the same text. Throws `SynodError` `invalid_argument` if
+ * the value cannot identify a transfer, such as `NaN` or a plain object.
+ */
 export function transferIdOf(name: string, id: unknown): string {
   if (typeof id === 'string') return id;
   const text = nameOf(name, id);
@@ -22,9 +25,11 @@ export function transferIdOf(name: string, id: unknown): string {
   return text;
 }
 
-/** Any other object with a text of its own, such as a database's id, is trusted. */
+/**
+ * Whether different ids could have this text. Objects that are not listed here, such as a database's id, are trusted.
+ */
 function losesInformation(id: unknown, text: string): boolean {
-  // It may have been rounded already.
+  // A number beyond the safe integers may have been rounded already.
   if (typeof id === 'number' || id instanceof Number) return Math.abs(Number(id)) > Number.MAX_SAFE_INTEGER;
   if (Buffer.isBuffer(id)) return text.includes('\ufffd');
   if (typeof id !== 'object') return typeof id === 'function';

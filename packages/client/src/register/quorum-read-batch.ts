@@ -24,7 +24,7 @@ export interface QuorumReader {
 export interface Asked {
   readonly node: NodeId;
   readonly link: ServerLink;
-  /** The first one is asked for the values, the others are not. */
+  /** The replica is asked only for timestamps. That holds for all but the first, which also sends the values. */
   readonly timestampOnly: boolean;
   submission: Submission | undefined;
   answered: boolean;

@@ -5,12 +5,12 @@ import { QuorumReadBatch, type Asked, type QuorumReader } from './quorum-read-ba
 import type { Servers } from '../routing/servers.js';
 import type { TimerWheel } from '../calls/timer-wheel.js';
 
-/** Gathers the reads of one moment that may ask the same replicas. */
+/** Gathers into batches the reads that start at the same moment and may ask the same replicas. */
 export class QuorumReadBatches {
   readonly #servers: Servers;
   readonly #wheel: TimerWheel;
   readonly #hedging: Hedging;
-  /** By the list of those who may be asked. */
+  /** The batches that are not sent yet, by the list of the replicas that their reads may ask. */
   readonly #gathered = new Map<readonly NodeId[], QuorumReadBatch>();
 
   constructor(servers: Servers, wheel: TimerWheel, hedging: Hedging) {
@@ -20,8 +20,8 @@ export class QuorumReadBatches {
   }
 
   /**
-   * Asks a majority of these, from place `first` on, for somebody. Returns what the question has become a part of;
-   * undefined: there is no majority against which nothing speaks.
+   * Adds a read to a batch that asks a majority of `nodes`. A new batch chooses healthy replicas from the index `first`
+   * on. Returns the batch, or undefined if the healthy replicas do not form a majority.
    */
   add(quorumReader: QuorumReader, nodes: readonly NodeId[], first: number, now: number): QuorumReadBatch | undefined {
     let batch = this.#gathered.get(nodes);

@@ -20,10 +20,10 @@ export class QuorumRead implements QuorumReader {
   /** The reply of the replica that was asked for the value. */
   #first: ReplicaReply | undefined;
   #byReplica: Operation<KeyOperation, OperationOutcome> | undefined;
-  /** No replica's reply matters any more. */
+  /** The read has left its batch, so further replies are ignored. */
   #over = false;
 
-  /** `number` is its index within its call. */
+  /** `number` is the read's index within its call. */
   constructor(call: OperationContext<KeyOperation, OperationOutcome>, command: KeyOperation, number: number) {
     this.#call = call;
     this.#command = command;
@@ -53,7 +53,7 @@ export class QuorumRead implements QuorumReader {
     if (!this.#batch) this.#leaveToReplica(now);
   }
 
-  /** Ends it with `cancelled`. */
+  /** Ends the read with `cancelled`. */
   giveUp(why: string): void {
     if (this.#byReplica) this.#byReplica.giveUp(why);
     else if (!this.#over) this.#settle(new SynodError('cancelled', why));

@@ -233,16 +233,16 @@ function listedWriteOf(write: RegisterWrite): KeyOperation | SynodError {
 }
 
 function writeOf(key: string, value: RegisterWrite['value']): KeyOperation | SynodError {
-  // To ask Node takes longer, but finds those of other realms too.
+  // `types.isUint8Array` is slower than `instanceof`, but also recognises arrays from other realms.
   if (value instanceof Uint8Array || types.isUint8Array(value)) return { type: 'write', key, value };
-  // Other things would be written as what a buffer makes of them: nothing, mostly.
+  // Any other type is refused, because converting it to a buffer would mostly give an empty value.
   if (typeof value !== 'string') {
     return new SynodError(
       'invalid_argument',
       `value: must be a string or a Uint8Array, got ${inspect(value, { depth: 0 })}`,
     );
   }
-  // An encoder would write another text than this, without a word.
+  // Encoding as UTF-8 would silently replace an unpaired surrogate, and so write another text.
   if (/\p{Surrogate}/u.test(value)) {
     return new SynodError(
       'invalid_argument',

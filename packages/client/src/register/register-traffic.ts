@@ -4,7 +4,7 @@ import { validationError } from '../calls/validation-error.js';
 import { QuorumRead } from './quorum-read.js';
 import type { CommandRouting } from '../calls/traffic.js';
 
-/** Operations of registers. */
+/** How the operations of registers are routed. */
 export const registerTraffic: CommandRouting<KeyOperation, OperationOutcome> = {
   session: (link) => link.registers,
   isRead: ({ type }) => type === 'read',

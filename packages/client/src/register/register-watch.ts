@@ -11,12 +11,12 @@ import { pause } from '../calls/pause.js';
 import { isMisdirected } from '../calls/retry.js';
 import type { ServerLink } from '../routing/server-link.js';
 
-/** How often in a row a watch is sent on by servers that do not agree on the layout. */
+/** Limits the consecutive redirects of a watch by servers that disagree on the layout. */
 const maxRedirects = 3;
 /** How long one server may take to return the layout. */
 const waitLimitMs = 2_000;
 
-/** After these another replica, or the same one later, may go on. */
+/** After these errors the watch continues, at another replica or later at the same one. */
 const passing: ReadonlySet<ErrorCode> = new Set([
   'unavailable',
   'not_ready',
@@ -32,7 +32,7 @@ export interface WatchOptions {
   readonly watchdogMs?: number;
 }
 
-/** The values of one register as they come, from one replica after the other. Ends with the signal. */
+/** Streams the values of one register, and moves on to the next replica when one fails. Ends when the signal fires. */
 export async function* watchRegister(
   core: ClientCore,
   key: string,
@@ -60,7 +60,9 @@ export async function* watchRegister(
   }
 }
 
-/** The values from one replica. Ends when it goes away or is found silent, or with the signal. */
+/**
+ * Streams the values from one replica. Ends when the replica goes away or is found silent, or when the signal fires.
+ */
 async function* watchAt(
   link: ServerLink,
   core: ClientCore,
@@ -79,7 +81,7 @@ async function* watchAt(
   }
 }
 
-/** Where a watch goes next. */
+/** Chooses the replica that a watch uses next. */
 class Replicas implements Chooser {
   readonly busy = [];
   replicas: readonly NodeId[] = [];
@@ -117,7 +119,7 @@ class Replicas implements Chooser {
     registerTraffic.session(link).probe({ type: 'read', key: this.#key }, now, this.replicas);
   }
 
-  /** The server serves it. */
+  /** Called when the chosen server has sent a value, which shows that it was the right one to ask. */
   agreed(): void {
     this.#redirects = 0;
   }

@@ -8,8 +8,9 @@ import { registerTraffic } from './register-traffic.js';
 import type { Timed } from '../calls/timer-wheel.js';
 
 /**
- * Detects a watched replica that has gone silent, which looks the same as one that has nothing new. It reads the
- * register periodically, and the replica must have sent what one read found before the next is due.
+ * Detects a watched replica that has gone silent, which looks the same as one that has nothing new. The watchdog reads
+ * the register periodically. Before the next read is due, the replica must have sent the value that the last read
+ * found, or a newer one.
  */
 export class WatchWatchdog implements Timed {
   due = 0;

@@ -4,7 +4,7 @@ import type { Servers } from './servers.js';
 
 /** The operation for which a server is chosen. */
 export interface Chooser {
-  /** The servers where it is already in flight. */
+  /** The servers at which the operation is already in flight. */
   readonly busy: readonly { readonly link: ServerLink }[];
   /** The replicas of which the server needs a majority. */
   readonly replicas?: readonly NodeId[];

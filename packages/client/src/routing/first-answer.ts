@@ -4,7 +4,7 @@ import { abortWith } from '../calls/arguments.js';
 import { isPassing } from '../calls/retry.js';
 import type { ServerLink } from './server-link.js';
 
-/** A server that has not answered after this time keeps its chance, but the next one is asked too. */
+/** If a server has not answered after this time, the next one is asked too. The first may still answer. */
 const waitLimitMs = 250;
 /** A server that was overtaken is tried again in the background at most this often. */
 const probeMs = 1_000;
@@ -18,8 +18,8 @@ const overtaken = new WeakMap<ServerLink, number>();
 type Ask<T> = (link: ServerLink, options: CallOptions) => Promise<T>;
 
 /**
- * Asks one server after the other, the next one as soon as one fails or lets us wait; the first answer wins and the
- * others are given up. Rejects with `unavailable` if none answers and any of them might later.
+ * Asks one server after the other, and moves on to the next as soon as one fails or is slow. It returns the first
+ * answer, and cancels the other requests. Rejects with `unavailable` if no server answers, but one of them might later.
  */
 export async function firstAnswer<T>(
   preferred: readonly ServerLink[],
@@ -86,7 +86,10 @@ function probeIfDue<T>(link: ServerLink, ask: Ask<T>): void {
   );
 }
 
-/** Servers of another kind refuse what they do not serve: they say nothing of those that are away. */
+/**
+ * Chooses the error to report when all servers have failed. A temporary failure takes precedence: a server of another
+ * kind refuses a service that it lacks, which says nothing about the servers that are down.
+ */
 function whatWentWrong(problems: readonly Error[]): Error {
   const mayPass = problems.findLast((problem) => isPassing(problem) || hasCode(problem, 'deadline'));
   const last = problems.at(-1)!;

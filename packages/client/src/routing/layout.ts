@@ -8,7 +8,7 @@ import { LookupTimeout } from '../calls/lookup-timeout.js';
 /** The least time between two calls of `refresh` that ask a server. */
 const refreshMs = 1_000;
 
-/** The layout of registers and tokens: learned once when it is first needed, and anew when it misled somebody. */
+/** The layout of registers and tokens. It is fetched when first needed, and again when it may be out of date. */
 export class Layout {
   readonly #servers: Servers;
   readonly #lookupTimeout = new LookupTimeout();
@@ -20,7 +20,7 @@ export class Layout {
     this.#servers = servers;
   }
 
-  /** As last learned. */
+  /** The routes of the layout that was fetched last; undefined before the first. */
   get routes(): Routes | undefined {
     return this.#routes;
   }
@@ -47,7 +47,7 @@ export class Layout {
     this.renew(this.#routes, () => {});
   }
 
-  /** Asks for the layout of this moment. */
+  /** Fetches the current layout, and records its addresses and routes. */
   async learn(options: CallOptions, first?: ServerLink): Promise<Routes> {
     const layout = await this.ask(options, first);
     await this.#servers.areAt(layout.nodes);

@@ -23,12 +23,12 @@ export class Routes {
     this.#ofToken = new Map(tokens.map((token) => [token.id, accessOf(token)]));
   }
 
-  /** Undefined: no register of that key is configured. */
+  /** Returns undefined if no register with this key is configured. */
   ofKey(key: string): Access | undefined {
     return this.#ofKey(key);
   }
 
-  /** Undefined: no token of that id is configured. */
+  /** Returns undefined if no token with this id is configured. */
   ofToken(id: string): Access | undefined {
     return this.#ofToken.get(id);
   }

@@ -1,6 +1,6 @@
 import { SynodError, type NodeId } from '@synod/kernel';
 
-/** A server that failed is looked after this often, as long as somebody would use it. */
+/** A server that has failed is probed this often, as long as operations would otherwise use it. */
 const probeMs = 1_000;
 
 /** A server's answer that it has no majority of one replica set, or is not ready. */
@@ -21,21 +21,21 @@ const readFromMajority: ReadonlySet<string> = new Set(['exists', 'dropped', 'nev
 /** What one client has seen of how a server answers. Times are those of `performance.now()`. */
 export class ServerHealth {
   #answeredAt = -Infinity;
-  /** When the latest question was asked that it has answered. */
+  /** Of all requests that the server has answered, when the latest was sent. */
   #reached = -Infinity;
-  /** When to look after it; 0: nothing speaks against it. */
+  /** When the server is next due for a probe, or 0 if it has not failed since its last answer. */
   #probeAt = 0;
-  /** By replica set: a server may have a majority of one and not of another. */
+  /** The latest refusal for each replica set. A server may reach a majority of one set and not of another. */
   readonly #refusals = new Map<string, Refusal>();
 
-  /** `askedAt`: when it was asked what it answered. */
+  /** Records an answer of the server. `askedAt` is when the answered request was sent. */
   answered(now: number, askedAt = -Infinity): void {
     this.#answeredAt = now;
     this.#reached = Math.max(this.#reached, askedAt);
     this.#probeAt = 0;
   }
 
-  /** It could not be reached, or let somebody wait for too long. */
+  /** Records that the server could not be reached, or took too long to answer. */
   failed(now: number): void {
     this.#probeAt = now + probeMs;
   }
@@ -54,12 +54,12 @@ export class ServerHealth {
     return replicas && this.#refusals.size > 0 ? this.#refusals.get(replicas.join()) : undefined;
   }
 
-  /** Nothing speaks against it since its last answer. */
+  /** True unless the server has failed since its last answer. */
   get isGood(): boolean {
     return this.#probeAt === 0;
   }
 
-  /** Whether it is time to look after it: then nobody else need do so for a while. */
+  /** Whether a probe of the server is due. If so, the caller sends it, and the next one is due after `probeMs`. */
   takeProbe(now: number, replicas?: readonly NodeId[]): boolean {
     const refusal = this.refusal(replicas);
     if (this.isGood ? !refusal || now < refusal.probeAt : now < this.#probeAt) return false;
@@ -68,14 +68,14 @@ export class ServerHealth {
     return true;
   }
 
-  /** How long it has answered nothing at all, milliseconds. */
+  /** The milliseconds since the server last answered anything. */
   quietMs(now: number): number {
     return now - this.#answeredAt;
   }
 
   /**
-   * Whether it does not get round to what it was asked then: it has answered later questions, or none for `ms`. One that is
-   * busy with what came before will.
+   * Whether the server seems to be neglecting a request that was sent at `askedAt`: it has answered a later request, or
+   * nothing for `ms`. Otherwise it is only busy with earlier requests, and will get to this one.
    */
   neglects(askedAt: number, now: number, ms: number): boolean {
     return this.#reached > askedAt || this.quietMs(now) >= ms;

@@ -37,7 +37,10 @@ export class ServerLink {
     return this.#id;
   }
 
-  /** From now on nobody else who comes to its address answers in its name: two names for one server would be two votes. */
+  /**
+   * Records the server's id, unless one is known. From now on calls name that id, so another server at this address
+   * refuses them. Otherwise one server could answer under two names, and count as two votes.
+   */
   isCalled(id: NodeId): void {
     if (this.#id !== undefined) return;
     this.#id = id;

@@ -221,7 +221,7 @@ export class Servers {
     return moved;
   }
 
-  /** Calls in flight at the old address fail, and their retries go to the new one. */
+  /** Replaces a server's link, or adds one. Calls in flight at the old address fail, and are retried at the new one. */
   #move(from: ServerLink | undefined, to: ServerLink): void {
     if (from && this.#given.includes(from)) this.#left.add(from);
     this.#learned = [...this.#learned.filter((other) => other !== from), to];

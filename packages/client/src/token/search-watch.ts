@@ -1,16 +1,17 @@
-// A server sends nothing while it searches a token's domain, just like one that is frozen or silent about that token. To
-// tell them apart, the client asks it for the token's register: that needs no search, and is silenced with the token.
+// A server sends nothing while it searches a token's domain, just like one that is frozen or was told to be silent
+// about that token. To tell them apart, the client asks the server for the token's register. That read needs no search,
+// and a silence about the token mutes it too.
 import { SynodError } from '@synod/kernel';
 import { tokenKey } from '@synod/tokens/internal/vocabulary';
 import { decodeToken } from '@synod/tokens/vocabulary';
 import type { Submission } from '@synod/transport/client';
 import type { ServerLink } from '../routing/server-link.js';
 
-/** Far fewer than any machine hashes. A read that takes longer than this explains has been lost. */
+/** A search rate far below that of any machine. A read that takes longer than a search at this rate has been lost. */
 const leastNumbersPerMs = 100;
 /** A searching server is asked again after this time. */
 const pollMs = 250;
-/** It may be quiet for this long, because the search keeps its cores busy. */
+/** A searching server may take this long to answer again, because the search keeps its cores busy. */
 const quietMs = 750;
 
 /** The longest that a search of so many numbers is waited for. */
@@ -25,7 +26,7 @@ export function numbersToSearch(value: Uint8Array | undefined): bigint {
 }
 
 type SearchState =
-  /** The first question is open. It is a read, which also shows that the server has a majority. */
+  /** The first question is unanswered. It is a read, so its answer also shows that the server has a majority. */
   | { readonly state: 'unknown' }
   | { readonly state: 'searching'; readonly numbers: bigint; readonly heardAt: number }
   /** No search explains the delay. */
@@ -38,7 +39,10 @@ export class SearchWatch {
   readonly #onSearching: () => void;
   readonly #startedAt = performance.now();
   #finding: SearchState = { state: 'unknown' };
-  /** It is never repeated. A silence that has swallowed it may have swallowed the read's answer too. */
+  /**
+   * The unanswered question, if there is one. It is never sent again: if a silence has dropped its answer, it may have
+   * dropped the answer to the token's read too.
+   */
   #question: Submission | undefined;
 
   /** `onSearching` is called whenever the server shows that it searches. */
@@ -61,7 +65,7 @@ export class SearchWatch {
     return this.#finding.state === 'searching' && now - this.#finding.heardAt < quietMs;
   }
 
-  /** Asks a searching server for another sign of life, if one is due. That involves none of its peers. */
+  /** Asks a searching server for another sign of life, if one is due. The server answers without asking its peers. */
   poll(now: number): void {
     const finding = this.#finding;
     if (finding.state !== 'searching' || this.#question || now - finding.heardAt < pollMs) return;
@@ -87,7 +91,7 @@ export class SearchWatch {
   }
 }
 
-/** The read itself reports a value that is no token. */
+/** Returns 0 for a value that is not a token. The token's read reports that error itself. */
 function numbersOrNone(value: Uint8Array | undefined): bigint {
   try {
     return numbersToSearch(value);

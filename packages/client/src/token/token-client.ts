@@ -125,7 +125,7 @@ export class TokenHandle {
     );
   }
 
-  /** @internal Reads the token's register, without a search, where an operation of this type would go. */
+  /** @internal Reads the token's register without a search, at a server that would get an operation of this type. */
   readRegister(type: 'read' | 'write', options: CallOptions): Promise<RegisterValue> {
     const read = { type: 'read', key: tokenKey(this.id) } as const;
     const answer = ask(this.#core, storedTokenTraffic(this.id, type), read, options, (outcome) =>
@@ -134,7 +134,7 @@ export class TokenHandle {
     return type === 'read' ? answer : this.#fromWriter(answer);
   }
 
-  /** Adds the next step to the error of a writer that cannot be reached, in a cluster that can. */
+  /** Adds advice on what to do to the error if the token's writer cannot be reached, but the layout was fetched. */
   async #fromWriter<Result>(answer: Promise<Result>): Promise<Result> {
     try {
       return await answer;

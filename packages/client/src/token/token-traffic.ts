@@ -6,7 +6,7 @@ import type { CommandRouting } from '../calls/traffic.js';
 import { registerTraffic } from '../register/register-traffic.js';
 import { SearchWatch } from './search-watch.js';
 
-/** Operations of tokens. */
+/** How the operations of tokens are routed. */
 export const tokenTraffic: CommandRouting<TokenOperation, TokenOutcome> = {
   session: (link) => link.tokens,
   isRead: ({ type }) => type === 'read',
@@ -16,13 +16,16 @@ export const tokenTraffic: CommandRouting<TokenOperation, TokenOutcome> = {
   rejection: ({ id }) => validationError(() => checkId(id)),
   unknown: ({ id }) => unknownToken(id),
   describe: ({ type, id }) => `the ${type} of token ${JSON.stringify(id)}`,
-  // A reader may have to search for long, and would begin again.
+  // A token's read may need a long search at a server, which would start over if the read were sent again.
   readByQuorum: undefined,
   isBrief: false,
   watchSearch: (link, { id }, onSearching) => new SearchWatch(link, id, onSearching),
 };
 
-/** Reads of a token's register, which go where an operation of this type would go, and fail in its words. */
+/**
+ * Routes a read of a token's register to the servers that would get a token operation of this type. Its errors name
+ * that operation and the token, not the register.
+ */
 export function storedTokenTraffic(id: string, type: 'read' | 'write'): CommandRouting<KeyOperation, OperationOutcome> {
   return {
     ...registerTraffic,
