@@ -8,7 +8,7 @@ import { LedgerConnection } from '../ledger/ledger-connection.js';
 import { RegisterConnection } from '../register/register-connection.js';
 import { TokenConnection } from '../token/token-connection.js';
 
-/** All services of one server over one connection, as they are: no retries, no failover. Connects on first use. */
+/** Calls all services of one server over one connection, without retries or failover. Connects on first use. */
 export class ServerConnection {
   readonly node: NodeConnection;
   readonly ledger: LedgerConnection;
@@ -18,7 +18,7 @@ export class ServerConnection {
   readonly admin: AdminConnection;
   readonly #connection: Connection;
 
-  /** `address`: `host:port` */
+  /** `address` is the server's `host:port`. */
   constructor(address: string, options?: ConnectionOptions) {
     this.#connection = new Connection(address, options);
     this.node = new NodeConnection(this.#connection);

@@ -73,7 +73,10 @@ export function readSelection(
   return { limit, after, catchUp, accounts: accounts.filter((account) => rights.allows('balance', account)) };
 }
 
-/** Half of the time that the caller has left, so that an answer without a majority still reaches it. */
+/**
+ * How long a read may wait for a majority: half of the time that the caller has left, up to `longestWaitMs`. An answer
+ * without a majority then still reaches the caller in time.
+ */
 function waitMsOf(call: OpenCall): number {
   const deadline = Number(call.getDeadline?.() ?? Number.POSITIVE_INFINITY);
   return Math.min(longestWaitMs, Math.max(0, deadline - Date.now()) / 2);

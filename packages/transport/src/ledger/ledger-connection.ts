@@ -41,12 +41,12 @@ type ReadOptions = CallOptions & { readonly requireMajority?: boolean | undefine
 
 const read = { readOnly: true };
 const change = { readOnly: false };
-/** A change that names its transfers or accounts by their ids, so that a second copy finds them decided. */
+/** The options of a change that names its transfers or accounts by id, so that repeating it has no further effect. */
 const changeWithId = { readOnly: false, isIdempotent: true };
 
 /**
- * The calls of one server, as they are: no retries, no failover. Every method rejects with `SynodError`.
- * Connects on first use.
+ * Calls the ledger service of one server, without retries or failover. Every method rejects with `SynodError`. Connects
+ * on first use.
  */
 export class LedgerConnection extends ServiceConnection {
   async transfer(command: TransferCommand, options?: CallOptions): Promise<TransferOutcome> {
@@ -57,7 +57,7 @@ export class LedgerConnection extends ServiceConnection {
     });
   }
 
-  /** One result for each, in order. At most 10,000, and 2 MiB together. */
+  /** Returns one result for each transfer, in order. A batch holds at most 10,000 transfers and 2 MiB. */
   async transferBatch(commands: readonly TransferCommand[], options?: CallOptions): Promise<TransferResult[]> {
     const request = { transfers: commands.map(writeTransferRequest) };
     const { results } = await this.connection.unary(methods.transferBatch, request, { ...options, ...changeWithId });
@@ -82,7 +82,10 @@ export class LedgerConnection extends ServiceConnection {
     return this.connection.unary(methods.balanceMap, request, { ...options, ...read });
   }
 
-  /** At most 10,000, and 2 MiB together. Returns the accounts as they exist, perhaps with another home. */
+  /**
+   * Opens at most 10,000 accounts, in a request of at most 2 MiB. Returns the accounts as they exist, so one that was
+   * opened earlier may have another home.
+   */
   async openAccounts(accounts: readonly NewAccount[], options?: CallOptions): Promise<NewAccount[]> {
     const request = {
       accounts: accounts.map(({ id, home }) => ({ id: checkName(id, 'id'), home: checkName(home, 'home') })),
@@ -104,8 +107,8 @@ export class LedgerConnection extends ServiceConnection {
   }
 
   /**
-   * One page of at most 1,000 movements, and whether more follow. A server up to 0.3.0 confirms nothing and has no
-   * opening balance; asked for a period, it makes this reject with `refused`.
+   * Returns one page of at most 1,000 movements, and whether more follow. A server up to 0.3.0 neither confirms a page
+   * nor sends an opening balance. If such a server is asked for a period, the call rejects with `refused`.
    */
   async statement(
     account: AccountId,
@@ -123,7 +126,7 @@ export class LedgerConnection extends ServiceConnection {
     return readStatementPage(response);
   }
 
-  /** The local log, without the entries up to the sequence `after` (default 0), and what is pending. */
+  /** Returns the entries of the local log after the sequence number `after` (default 0), and the pending transfers. */
   log({ after = 0, ...options }: CallOptions & { after?: number } = {}): Promise<LocalLog> {
     return readLog(this.connection.pages(methods.log, { after }, { timeoutMs: defaultTimeoutMs, ...options }));
   }
@@ -166,7 +169,9 @@ export class LedgerConnection extends ServiceConnection {
     return readReport(report);
   }
 
-  /** The current report, then one after each change; a slow reader gets only the latest. Ends with the signal. */
+  /**
+   * Streams the current report, then one after each change, until the signal fires. A slow reader gets only the latest.
+   */
   async *watchStatus(options: CallOptions = {}): AsyncGenerator<ServerReport> {
     for await (const { report } of watchLatest(this.connection, methods.watchStatus, {}, options)) {
       yield readReport(report);
@@ -204,7 +209,7 @@ function explainOldServer(error: unknown, release = '0.2.0'): never {
   throw new SynodError('refused', message, { cause: error });
 }
 
-/** Transfers as they travel on a session. */
+/** How a session encodes transfers, estimates their size and decodes their results. */
 const ledgerSessionWire: SessionWire<TransferCommand, TransferOutcome, TransferRequest, WireTransferResult> = {
   method: ledgerSession,
   stops: false,

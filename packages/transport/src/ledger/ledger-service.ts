@@ -33,27 +33,27 @@ import { readGather, writeOutcome } from './transfer-wire.js';
 export interface LedgerServiceOptions {
   /** Transfers in flight above which new ones are refused with `resource_exhausted`. Default 200,000. */
   readonly maxTransfersInFlight?: number;
-  /** Sees each transfer of a session as one call of `synod.ledger.v1.LedgerService/Session`. */
+  /** Is told of each transfer of a session, as one call of `synod.ledger.v1.LedgerService/Session`. */
   readonly calls?: CallObserver;
-  /** What the server keeps to itself. Default: nothing. */
+  /** Decides which answers the server withholds. Default: none. */
   readonly silence?: Muting;
-  /** What all operations of the server hold. Default: one of this service's own. */
+  /** The memory budget that all operations of the server share. Default: a separate one for this service. */
   readonly backlog?: Backlog;
 }
 
-/** The size of a page of a log or of blocks. */
+/** The bytes of the backlog that are reserved for one page of a log or of blocks. */
 const pageBytes = 192 * 1024;
 
-/** About what an answer holds for each entry of a log, for each transfer of a block and for each account, bytes. */
+/** The approximate bytes that an answer holds for each entry of a log, each transfer of a block and each account. */
 const [entryBytes, transferBytes, accountBytes] = [64, 256, 256];
 
-/** Transfers on a page of a queue. */
+/** The most pending transfers on one page of an account's queue. */
 const pendingPage = 1000;
 
-/** Items of a `TransferBatch`, at most. */
+/** The most transfers in one `TransferBatch`. */
 const maxBatch = 10_000;
 
-/** `synod.ledger.v1.LedgerService` in front of a server. */
+/** Creates the gRPC service `synod.ledger.v1.LedgerService`, which passes its calls to `backend`. */
 export function ledgerService(backend: LedgerBackend, options: LedgerServiceOptions = {}): GrpcService {
   const { maxTransfersInFlight = 200_000, calls, silence = never, backlog = new Backlog() } = options;
   const admission = new TransferAdmission(backend, { limit: maxTransfersInFlight, silence, backlog });
@@ -101,7 +101,8 @@ export function ledgerService(backend: LedgerBackend, options: LedgerServiceOpti
     balanceMap: unary(async (request, call) => {
       const rights = rightsOf(call);
       const selection = readSelection(request, rights);
-      // Waits for a round, if one is needed, before it takes a turn among the large answers.
+      // Large answers are built one at a time. So this call catches up, which may take a round, before it takes its
+      // turn.
       if (selection.catchUp) await ask(backend, { type: 'balance-map', ...selection, limit: 0 }, 'balance-map');
       const { answer, release } = await large.make(
         call,
@@ -175,12 +176,12 @@ async function* blocks(
     );
     try {
       const { blocks, height } = answer;
-      // The chain may grow while it is read: what was there at first is the end.
+      // The chain may grow while it is read. The stream ends at the height of the first answer.
       end = Math.min(end, height + 1);
       const last = blocks.at(-1);
       if (!last) return;
       yield* writeBlocks(blocks, height);
-      next = last.height + 1; // some below may be missing
+      next = last.height + 1; // the server may lack some of the blocks below it
     } finally {
       release();
     }

@@ -6,9 +6,9 @@ import { decodeItems, decodeResults, encodeItems, encodeResults } from '@synod/r
 import { reject } from '@synod/rpc/internal/encoding/wire-checks';
 
 /*
- * The frames of sessions with the ledger, as synod/ledger/v1/ledger_service.proto has them, written and read by hand like
- * those with registers: the same bytes, and what is unusual is left to generated code. A field that is added to these
- * messages must be written here, too.
+ * The frames of ledger sessions, as in synod/ledger/v1/ledger_service.proto. Like those of register sessions, they are
+ * encoded and decoded by hand. The bytes are the same as those of generated code, and anything unusual falls back to
+ * that code. A field that is added to these messages must be written here, too.
  */
 
 export const ledgerSession = {

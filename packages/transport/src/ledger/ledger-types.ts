@@ -4,21 +4,21 @@ import type * as wire from '@synod/rpc/internal/gen/synod/ledger/v1/types';
 import { hex, nonEmpty, positive, reject, required, unhex } from '@synod/rpc/internal/encoding/wire-checks';
 
 /*
- * The types of synod/ledger/v1/types.proto and those of the ledger. Ballots and transfers look the same on both
- * sides, so that only their reading needs a function. All readers throw `SynodError` `invalid_argument`.
+ * Converts between the types of synod/ledger/v1/types.proto and those of the ledger. Ballots and transfers have the
+ * same shape on both sides, so only reading them needs a function. All readers throw `SynodError` `invalid_argument`.
  */
 
-/** Bytes of a SHA-256. */
+/** The length of a SHA-256 hash in bytes. */
 export const hashLength = 32;
 const sha256 = /^[\da-f]{64}$/;
 
-/** A ballot that some server made. */
+/** Reads a ballot that a server has issued: its round is positive, and it names the server. */
 export function readBallot(from: wire.Ballot | undefined, field: string): Ballot {
   const { round, server } = required(from, field);
   return { round: positive(round, `${field}.round`), server: nonEmpty(server, `${field}.server`) };
 }
 
-/** The same, or the value of `noBallot`, which is spelled out so that clients load no Paxos code. */
+/** Like `readBallot`, but also accepts `noBallot`. That value is spelled out, so that clients load no Paxos code. */
 export function readBallotOrNone(from: wire.Ballot | undefined, field: string): Ballot {
   return from?.round === 0 && from.server === '' ? { round: 0, server: '' } : readBallot(from, field);
 }
@@ -27,7 +27,7 @@ export function readTransfer(wireTransfer: wire.Transfer | undefined, field: str
   return checkTransfer(plainTransfer(required(wireTransfer, field)), field);
 }
 
-/** Without the members that are not set. */
+/** Copies a transfer without the optional fields that are not set. */
 function plainTransfer({ id, from, to, amount, memo, opensAt }: wire.Transfer): Transfer {
   const transfer = { id, from, to, amount };
   if (memo === undefined && opensAt === undefined) return transfer;
@@ -76,7 +76,7 @@ export function writeBlock(block: LedgerBlock): wire.Block {
   };
 }
 
-/** To be spread into a block, which has no such field without one. */
+/** Returns an object to spread into a block, so that a block without a change has no `change` field. */
 export function readChange(from: wire.Change | undefined): { change?: Change } {
   if (!from) return {};
   const server = nonEmpty(from.server, 'change.server');
@@ -84,7 +84,7 @@ export function readChange(from: wire.Change | undefined): { change?: Change } {
   return { change: { server, disk, address: nonEmpty(from.address, 'change.address') } };
 }
 
-/** To be spread into a block, message or movement, which has no such field without a time. */
+/** Returns an object to spread into a block, message or movement, so that one without a time has no `time` field. */
 export function readTime({ time }: { readonly time?: bigint | undefined }): { time?: number } {
   if (time === undefined) return {};
   if (time > Number.MAX_SAFE_INTEGER) reject('time', 'is above 2^53-1');
@@ -100,7 +100,7 @@ export function readOptional(number: bigint | undefined): number | undefined {
   return number === undefined ? undefined : Number(number);
 }
 
-/** Whether the block has the hash it claims is for the protocol to check. */
+/** Reads a block and checks its form. The protocol checks whether its hash matches its content. */
 export function readBlock(from: wire.Block | undefined): LedgerBlock {
   const { height, previous, ballot, entries, change, time, hash } = required(from, 'block');
   return checkBlock({

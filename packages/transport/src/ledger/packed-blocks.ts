@@ -6,8 +6,9 @@ import { reject } from '@synod/rpc/internal/encoding/wire-checks';
 import { checkBlock, checkEntry } from './ledger-types.js';
 
 /*
- * What each round carries, in the bytes that are hashed and stored (docs/internals/stored-formats.md#ledger): a block is encoded
- * once, by its proposer. Readers throw `SynodError` `invalid_argument`.
+ * Encodes the logs and blocks that each round carries, in the format that is also hashed and stored
+ * (docs/internals/stored-formats.md#ledger). So a block is encoded only once, by its proposer. Readers throw
+ * `SynodError` `invalid_argument`.
  */
 
 export function packLog(log: readonly LoggedTransfer[]): Buffer {
@@ -28,7 +29,7 @@ export function packBlock(block: LedgerBlock): Buffer {
   return asBuffer(writer.finish());
 }
 
-/** Whether the block has the hash it claims is for the protocol to check. */
+/** Decodes a block and checks its form. The protocol checks whether its hash matches its content. */
 export function unpackBlock(bytes: Uint8Array): LedgerBlock {
   return checkBlock(unpack(bytes, 'block', readBlock));
 }

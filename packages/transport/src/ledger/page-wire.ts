@@ -14,11 +14,11 @@ import {
 } from './ledger-types.js';
 
 /*
- * Long logs and blocks in pages, so that a client needs no message longer than 4 MiB, the default limit of gRPC.
+ * Splits long logs and blocks into pages, so that no message to a client exceeds 4 MiB, the default limit of gRPC.
  * Readers throw `SynodError` `invalid_argument`.
  */
 
-/** At least one page, even of an empty log. */
+/** Yields at least one page, even for an empty log. */
 export function* writeLog({ server, height, entries, pending }: LocalLog): Generator<LogResponse> {
   const page = (part: Partial<LogResponse>): LogResponse => ({ server, height, entries: [], pending: [], ...part });
   if (entries.length === 0 && pending.length === 0) yield page({});
@@ -38,7 +38,7 @@ export async function readLog(pages: AsyncIterable<LogResponse>): Promise<LocalL
   return { server, height, entries, pending };
 }
 
-/** `height`: the server's. */
+/** Splits blocks into pages. `height` is the height of the server's chain. */
 export function* writeBlocks(blocks: readonly LedgerBlock[], height: number): Generator<BlocksResponse> {
   for (const parts of inPages(blocks.flatMap(split), partSize)) yield { parts, height };
 }
@@ -90,7 +90,7 @@ function join(parts: readonly BlockPart[]): LedgerBlock {
   };
 }
 
-/** Tags, lengths and numbers around the texts of one entry, at most. */
+/** The most bytes that tags, lengths and numbers add to the strings of one entry. */
 const overhead = 32;
 
 function transferSize({ id, from, to, memo = '', opensAt = '' }: Transfer): number {
@@ -101,7 +101,7 @@ function entrySize({ owner, value }: LoggedTransfer): number {
   return owner.length + transferSize(value);
 }
 
-/** A part was cut to fit a page; here only small ones still count one by one. */
+/** Estimates the size of a block's part. Each part already fits a page, so this only decides how many share one. */
 function partSize({ entries }: BlockPart): number {
   return entries.reduce((size, { owner, transfer }) => size + owner.length + transferSize(transfer!), 4 * overhead);
 }

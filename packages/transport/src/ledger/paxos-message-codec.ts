@@ -235,12 +235,18 @@ interface Named {
   readonly height: number;
 }
 
-/** A message of a running proposal: some server made its ballot, for a height that can be decided. */
+/**
+ * Reads the ballot and height of a message that belongs to a proposal. It must have a real ballot, and a height of at
+ * least 1.
+ */
 function readProposal({ ballot, height }: Named) {
   return { ballot: readBallot(ballot, 'ballot'), height: positive(height, 'height') };
 }
 
-/** A message of the background exchange: its sender may have seen no ballot and committed no block yet. */
+/**
+ * Reads the ballot and height of a message that servers exchange in the background. Both may be zero, because the
+ * sender may have seen no ballot and committed no block yet.
+ */
 function readStanding({ ballot, height }: Named) {
   return { ballot: readBallotOrNone(ballot, 'ballot'), height };
 }

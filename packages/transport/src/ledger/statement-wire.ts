@@ -47,7 +47,7 @@ export function readStatementPage(response: wire.StatementResponse): ReceivedPag
   };
 }
 
-/** A transfer that opens no account. */
+/** Reads a payment, which is a transfer that opens no account. */
 export function readPayment({ id, from, to, amount, memo }: Omit<Transfer, 'opensAt'>): Transfer {
   return { id, from, to, amount, ...(memo !== undefined && { memo }) };
 }

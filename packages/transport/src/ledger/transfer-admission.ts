@@ -11,7 +11,7 @@ import { wholeServer, type Topic } from '@synod/rpc/internal/silence/topic';
 import type { LedgerBackend } from './ledger-backend.js';
 import { readTransferRequest, writeResult } from './transfer-wire.js';
 
-/** Through here every transfer enters. */
+/** Admits every transfer that a client sends, whether alone, in a batch or on a session. */
 export class TransferAdmission extends AdmissionController<TransferRequest, TransferOutcome, WireResult> {
   readonly #backend: LedgerBackend;
 

@@ -7,10 +7,10 @@ import { senseless } from '@synod/rpc/internal/errors/wire-errors';
 import * as wire from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
 import { checkName } from '@synod/rpc/internal/encoding/name-checks';
 
-/** A transfer's end: what was decided, or why it was not. */
+/** The result of a transfer: its outcome, or the error that it failed with. */
 export type TransferResult = TransferOutcome | SynodError;
 
-/** Throws `SynodError` `invalid_argument`, so that nonsense fails alone and not with the stream it would travel on. */
+/** Throws `SynodError` `invalid_argument`, so that an invalid transfer fails alone and does not end its session. */
 export function writeTransferRequest(command: TransferCommand): wire.TransferRequest {
   return {
     transfer: checkTransfer(command.transfer),
@@ -57,7 +57,7 @@ export function writeResult(result: TransferResult): wire.TransferResult {
   return { result: { $case: 'failure', value: writeFailure(result) } };
 }
 
-/** Never throws: what makes no sense is an `internal` error, and nobody knows what happened. */
+/** Never throws. A malformed result becomes an `internal` error, which says that the outcome is unknown. */
 export function readResult(from: wire.TransferResult | undefined): TransferResult {
   const result = from?.result;
   try {

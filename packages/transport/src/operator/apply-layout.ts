@@ -19,7 +19,10 @@ export interface LayoutPlan {
   readonly removedNodes: readonly NodeId[];
   /** The addresses that are new to the cluster. `from` is absent for a new node. */
   readonly addresses: readonly { node: NodeId; from?: string; to: string }[];
-  /** Each has either `key` or `token`. `from` is absent for a new one. */
+  /**
+   * The registers and tokens whose writer or replicas change. Each has either `key` or `token`. `from` is absent for a
+   * new one.
+   */
   readonly moves: readonly { key?: string; token?: string; from?: Replication; to: Replication }[];
 }
 
@@ -33,22 +36,25 @@ export interface ApplyOrder {
   readonly allowsMissing?: boolean;
   /** Gets the plan before anything changes, and resolves to whether it is carried out. */
   readonly confirm: (plan: LayoutPlan) => Promise<boolean>;
-  /** Ends it with `cancelled`. The error says whether the change goes on. */
+  /** Ends the call with `cancelled`. The error says whether the change goes on. */
   readonly signal?: AbortSignal;
   /** Called every few seconds while the change waits. */
   readonly onProgress?: (progress: ApplyProgress) => void;
 }
 
 export interface AppliedLayout {
-  /** The number of the layout that is in force. */
+  /** The number of the active layout. */
   readonly layout: number;
-  /** The nodes that did not answer at the end: those of the file, and after a dry run also those that it would remove. */
+  /**
+   * The nodes that did not answer the last step. It covers the nodes of the configuration file, and after a dry run
+   * also those that the change would remove.
+   */
   readonly missing: readonly NodeId[];
 }
 
 /**
- * Takes a running cluster of registers to a configuration, and resolves when every node that gains a role holds its keys.
- * Rejects with `SynodError`, which is indefinite if the change may have been chosen.
+ * Changes a running cluster of registers to match a configuration, and resolves when every node that gains a role holds
+ * its keys. Rejects with `SynodError`, which is indefinite if the change may have been chosen.
  */
 export async function applyLayout(order: ApplyOrder): Promise<AppliedLayout> {
   const { config, ask, timeoutMs, allowsMissing, confirm, signal, onProgress } = order;
@@ -75,7 +81,7 @@ export async function applyLayout(order: ApplyOrder): Promise<AppliedLayout> {
   }
 }
 
-/** Throws `SynodError` `invalid_argument` if the target cannot follow. */
+/** Describes the change from `latest` to `target`. Throws `SynodError` `invalid_argument` if it is not allowed. */
 function planOf(latest: Layout, target: Target): LayoutPlan {
   successorOf(latest, target, target.fingerprint);
   const [before, after] = [latest, target].map(({ nodes }) => nodes.map(({ id }) => id)) as [NodeId[], NodeId[]];

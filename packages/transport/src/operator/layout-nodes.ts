@@ -13,7 +13,7 @@ const firstAnswerMs = 10_000;
 const pauseMs = 200;
 /** The least time before a report of progress, and between two. */
 const reportMs = 2_000;
-/** A report that says nothing new is repeated after this time. */
+/** A progress report that has not changed is repeated after this time. */
 const repeatMs = 10_000;
 const passing: readonly ErrorCode[] = ['unavailable', 'deadline', 'not_ready', 'cancelled', 'internal'];
 /** The gRPC status for a method that the server does not have. */
@@ -33,7 +33,7 @@ interface LayoutNodesOptions {
   readonly onProgress?: ((progress: ApplyProgress) => void) | undefined;
 }
 
-/** Carries the steps of one `synod cluster apply` to the nodes, and decides how long they are repeated. */
+/** Sends the steps of one `synod cluster apply` to the nodes, and decides how long they are repeated. */
 export class LayoutNodes {
   /** The nodes that did not answer the last step. */
   silent: readonly NodeId[] = [];
@@ -47,9 +47,9 @@ export class LayoutNodes {
   /** The number of a layout that a node has reported as chosen, but not yet open. */
   #learned: number | undefined;
   #deadline = 0;
-  /** The farthest stage of layout that a step has reached. */
+  /** The highest stage of the change, as `stageOf` counts, that a step has reached. */
   #stage = -1;
-  /** Where the copy of each node was last seen. */
+  /** The last reported position of each node that copies keys. */
   readonly #positions = new Map<NodeId, number>();
   #lastReport = { text: '', at: 0 };
 
@@ -57,7 +57,7 @@ export class LayoutNodes {
     this.#options = options;
   }
 
-  /** The state of the first of these addresses at which a member answers. */
+  /** Returns the state of the first of these addresses at which a member of the cluster answers. */
   async first(addresses: readonly string[]): Promise<LayoutState> {
     const timeoutMs = Math.max(pollMs, Math.min(firstAnswerMs, this.#options.timeoutMs));
     const askAll = (asked: readonly string[]): Promise<(LayoutState | SynodError)[]> =>
@@ -105,7 +105,9 @@ export class LayoutNodes {
     return states.filter((state) => state !== undefined);
   }
 
-  /** The step in flight has ended by now, so it is known how far the change is. */
+  /**
+   * Throws `cancelled` if the signal has fired. No step is in flight here, so the error can say how far the change is.
+   */
   #endIfInterrupted(): void {
     if (!this.#options.signal?.aborted) return;
     if (this.#learned !== undefined) {
@@ -171,7 +173,8 @@ export class LayoutNodes {
       new SynodError(code, `${address}: ${why}`, { definite: !this.#mayHaveChanged });
     const state = await connection.registers.changeLayout(request, { timeoutMs }).catch((error: unknown) => {
       if (!(error instanceof SynodError)) throw error;
-      // A mistyped address that is being corrected may lead to any other server.
+      // An address that the new configuration drops may have been mistyped, and lead to any other server. So an error
+      // from there only counts as a node that is down, unless the server cannot change layouts at all.
       const isGivenUp = this.#first !== undefined && !this.wanted.some((node) => node.address === address);
       const isOld = (error.cause as { code?: number } | undefined)?.code === unimplemented;
       if (passing.includes(error.code) || (isGivenUp && !isOld)) return refusal(error.code, error.message);
@@ -181,7 +184,7 @@ export class LayoutNodes {
     if (state instanceof SynodError) return state;
     if (state.layout.previous) this.#learned = numberOf(state.layout);
     const first = this.#first;
-    // The steps themselves compare the cluster ids, because that takes the groups of the layout.
+    // Only the generations are compared here. The steps compare the cluster ids, which needs the layout's groups.
     if (!first || state.isEmpty || state.generation === first.generation) return state;
     const advice = 'Restore the same backup for both, or start a new node on an empty data directory';
     throw refusal('invalid_argument', `${state.node} has another cluster id than ${first.node}. ${advice}`);

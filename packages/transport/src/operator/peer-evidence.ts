@@ -1,5 +1,5 @@
-// A server reports each of its peers with a problem in words, and released servers send nothing else. The commands use those
-// words to tell a peer that runs from one that may be down.
+// A server describes its problem with each peer in a text, and released servers send nothing but that text. The
+// operator's commands read it to tell a peer that runs from one that may be down.
 
 /**
  * - `reached`: messages go both ways, although the peer may not be ready.

@@ -1,8 +1,8 @@
-// `synod cluster repair`. It is only a client that reads: a read whose replies differ imposes the newest on all replicas.
-// So it is as safe beside writes, and when it is interrupted, as any other read.
+// `synod cluster repair`. It is only a client that reads, because a read whose replies differ writes the newest value
+// back to all replicas. So it is as safe as any other read, also beside writes and when it is interrupted.
 //
 // 1. List the keys of all servers.
-// 2. Ask each key's replicas for their timestamps. The newest becomes the target, so that later writes do not prolong it.
+// 2. Ask each key's replicas for their timestamps. The newest is the target, so later writes do not prolong the repair.
 // 3. Look again after a moment, because a write reaches some replicas later than others. What is still behind is stale.
 // 4. Read each stale key, and look again. A copy is repaired once its own server has shown the target or a newer one.
 import { quorumSize, type NodeId } from '@synod/kernel';
@@ -36,15 +36,15 @@ export interface ServerRepair {
   readonly id: NodeId;
   /** How many of its copies were found to be stale or missing. */
   readonly stale: number;
-  /** How many of those it has shown to be up to date since. */
+  /** How many of the stale copies the server has since shown to be up to date. */
   readonly repaired: number;
-  /** Why it was given up, if it was. Its counts are then incomplete. */
+  /** Why the repair gave up on this server, if it did. The server's counts are then incomplete. */
   readonly problem: string | undefined;
 }
 
 export interface RepairProgress {
   readonly step: 'listing' | 'comparing' | 'repairing';
-  /** In keys. */
+  /** How many keys this step has handled. */
   readonly done: number;
   /** Undefined while the keys are listed. */
   readonly total: number | undefined;
@@ -131,8 +131,9 @@ export class Repair {
 
   /** Returns the keys that are still behind. */
   async #repair(stale: readonly Lag[]): Promise<Lag[]> {
-    // A read asks only a majority, and imposes nothing if that agrees. Usually a stale replica's own copy disagrees. But if
-    // the newest copy is on a minority, that majority may miss it. So from the second pass on, every replica reads.
+    // A read asks only a majority, and writes nothing back if that majority agrees. The first pass reads at a stale
+    // replica, whose own copy usually disagrees. But if the newest copy is on a minority, that majority may miss it. So
+    // from the second pass on, every replica reads.
     let readersOf = ({ behind }: Lag): readonly NodeId[] => this.#servers.reachable(behind).slice(0, 1);
     let done = 0;
     let progressedAt = performance.now();
@@ -155,13 +156,16 @@ export class Repair {
     }
   }
 
-  /** Crosses off the replicas that have reached their targets. */
+  /** Asks for the timestamps again, and removes from `behind` the replicas that have reached the target. */
   async #lookAgain(lags: readonly Lag[]): Promise<void> {
     const found = await this.#servers.timestamps((id) => keysOf(lags.filter(({ behind }) => behind.includes(id))));
     for (const lag of lags) lag.behind = lag.behind.filter((id) => isOlder(found.get(id)?.get(lag.key), lag.target));
   }
 
-  /** It takes a majority for the read, and in it a replica that is behind and one that is not. */
+  /**
+   * Whether a read can repair the key. A majority of its replicas must be reachable, and the reachable ones must
+   * include one that is behind and one that is not.
+   */
   #canRepair({ key, behind }: Lag): boolean {
     const replicas = this.#replicasOf(key);
     const reachable = this.#servers.reachable(replicas).length;
@@ -183,7 +187,7 @@ export class Repair {
     if (batch.length > 0) yield batch;
   }
 
-  /** None for a key of a later layout. */
+  /** Returns no replicas for a key that only a later layout has. */
   #replicasOf(key: string): readonly NodeId[] {
     return this.#patternOf(key)?.replicas ?? [];
   }
@@ -222,7 +226,7 @@ function keysOf(lags: readonly Lag[]): string[] {
   return lags.map(({ key }) => key);
 }
 
-/** How many copies each server is behind with. */
+/** Counts the stale copies of each server. */
 function countCopies(lags: readonly Lag[]): Map<NodeId, number> {
   const counts = new Map<NodeId, number>();
   for (const { behind } of lags) {

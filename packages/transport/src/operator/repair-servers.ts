@@ -1,5 +1,5 @@
-// The requests of a repair. Each goes to all servers at once. A server that fails is asked again until the time limit, and
-// is then given up for the rest of the repair, so that it costs that time only once.
+// The requests of a repair. Each goes to all servers at once. A server that fails is asked again until the time limit,
+// and is then given up for the rest of the repair, so that it costs that time only once.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { invariant, SynodError, type NodeId } from '@synod/kernel';
 import type { Timestamp } from '@synod/register';
@@ -8,7 +8,7 @@ import { RegisterConnection } from '../register/register-connection.js';
 import type { RegisterLayout } from '../register/register-layout.js';
 
 const retryMs = 200;
-/** A timer of Node that is set for longer runs at once. */
+/** Node fires a timer at once if it is set for longer than this. */
 const longestTimerMs = 2 ** 31 - 1;
 
 /** Why a server is given up. */
@@ -20,7 +20,7 @@ export interface ServerProblem {
 
 export interface ServersOfRepair {
   readonly cluster: string;
-  /** With the addresses at which the servers can be reached from here. */
+  /** The cluster's layout, with the addresses at which this process can reach the servers. */
   readonly layout: RegisterLayout;
   /** How long a server may be silent, or may keep failing. */
   readonly timeoutMs: number;
@@ -30,11 +30,11 @@ export interface ServersOfRepair {
 /** One attempt at a request. A long one calls `heard` at each part of its answer, which restarts the time limit. */
 type Request = (connection: RegisterConnection, id: NodeId, heard: () => void) => Promise<void>;
 
-/** The time limit is this file's own. It ends a call by closing the connection. */
+/** The calls have no time limit of their own. `#ask` enforces one by closing the connection. */
 const unlimited = { timeoutMs: Infinity };
 
 export class RepairServers {
-  /** The servers that are a replica of anything. */
+  /** The servers that are a replica of at least one register or token. */
   readonly all: readonly NodeId[];
   readonly #options: ServersOfRepair;
   readonly #connections = new Map<NodeId, RegisterConnection>();
@@ -87,7 +87,7 @@ export class RepairServers {
     });
   }
 
-  /** What each server holds durably. Those that are given up are left out. */
+  /** Returns the timestamps that each server holds durably. Servers that are given up are left out. */
   async timestamps(keysAt: (id: NodeId) => string[]): Promise<Map<NodeId, Map<string, Timestamp | undefined>>> {
     const found = new Map<NodeId, Map<string, Timestamp | undefined>>();
     await this.#askAll(async (connection, id) => {
@@ -106,7 +106,7 @@ export class RepairServers {
     return found;
   }
 
-  /** Reads keys for the write-back. A token is read as its register, so that no server searches. */
+  /** Reads keys, so that their newest values are written back. A token is read as its register, to avoid a search. */
   read(keysAt: (id: NodeId) => string[]): Promise<void> {
     return this.#askAll(async (connection, id) => {
       const reads = keysAt(id).map((key) => ({ type: 'read', key }) as const);
@@ -148,7 +148,7 @@ export class RepairServers {
         const failure = await request(connection, id, heard).catch(asFailure);
         this.#throwIfInterrupted();
         if (!failure) return undefined;
-        // The connection is closed.
+        // The timer has closed the connection, so the time is up.
         if (failure.code === 'cancelled') return problem;
         problem = {
           message: failure.message,
@@ -185,7 +185,7 @@ async function submitAll(
   });
 }
 
-/** Throws what is no failure of one server. */
+/** Returns an error that is one server's failure. Throws any other, such as `permission_denied`, to end the repair. */
 function asFailure(error: unknown): SynodError {
   if (!(error instanceof SynodError) || error.code === 'permission_denied') throw error;
   return error;

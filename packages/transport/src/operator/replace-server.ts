@@ -17,15 +17,15 @@ export interface ReplaceAnswer {
   readonly takesPart: boolean;
 }
 
-/** Between two rounds of attempts. */
+/** The pause between two rounds of attempts. */
 const pauseMs = 500;
 /** A server that does not describe itself in this time counts as down. */
 const waitLimitMs = 2_000;
 /** How long the new server may take to listen. It is short, because a mistyped address looks the same. */
 const startLimitMs = 5_000;
-/** How long it may take to open its disk. A register server first asks its peers for the layout, for up to five seconds. */
+/** How long it may take to open its disk. A register server first asks its peers for the layout, for up to 5 s. */
 const openLimitMs = 15_000;
-/** How often a long wait is looked into. */
+/** How often the reason for a long wait is checked. */
 const explainEveryMs = 3_000;
 
 export interface ReplaceOrder {
@@ -35,7 +35,7 @@ export interface ReplaceOrder {
   /** The `host:port` of the servers to ask. Default: all peers in the new server's configuration. */
   readonly ask: readonly string[] | undefined;
   readonly timeoutMs: number;
-  /** Is told what a long wait is for, and again whenever that changes. */
+  /** Is called with the reason for a long wait, and again whenever that reason changes. */
   readonly onWait?: (message: string) => void;
 }
 
@@ -63,11 +63,13 @@ export async function replaceServer(order: ReplaceOrder): Promise<ReplaceOutcome
     throw new SynodError('invalid_argument', `${address}: ${server} knows no other server; name one with --connect`);
   }
   const statuses = status.founding === undefined ? [] : await Promise.all(asked.map(statusOf));
-  // Servers of other groups may have another cluster id. The new server's status omits them once their link is refused.
+  // Servers of other groups may rightly have another cluster id, so they are not compared. They can be recognised
+  // because the new server's status omits them from its peers once their link is refused.
   const unrelated = others.filter(({ id }) => status.peers?.every(({ peer }) => peer !== id));
   const isRelated = (at: string): boolean => !unrelated.some((other) => other.address === at);
   const stranger = asked.find((at, i) => isRelated(at) && areOfOtherHistories(status, statuses[i] ?? {}));
-  // A repeated command may come before that refusal. By then, the server's own group has accepted it.
+  // A repeated command may come before those links are refused. But by then the server's own group has accepted it, and
+  // in that case a server with another cluster id is no reason to fail.
   const isOfOwnHistory = (other: Partial<NodeStatus>): boolean =>
     Boolean(other.founding) && !areOfOtherHistories(status, other);
   const isAccepted = next.since > 0 && statuses.some(isOfOwnHistory);
@@ -129,7 +131,7 @@ function refuseOther(next: NodeDescription, server: string, address: string, has
   if (id !== server) throw wrong(`is ${id} of cluster ${cluster}, not ${server}: start the new server as ${server}`);
   if (disk === '') throw wrong(`servers of this kind cannot be replaced, or it is still starting`);
   const isReplica = next.services.includes('synod.replica.v1.ReplicaService');
-  // A replica's founder may have moved with its disk.
+  // An initial member of a replica group may have moved with its disk, so a replica with a cluster id passes too.
   if (waits || since > 0 || (isReplica && hasHistory)) return;
   const option = isReplica ? '`replacement: true`' : '--replacement';
   throw wrong(`${id} was not started as a replacement; start it on an empty data directory, with ${option}`);
@@ -158,8 +160,8 @@ async function refuseAlive(
 }
 
 /**
- * Replicas that wait for their first start cannot accept a replacement. They could still carry out the request later, and so
- * shut out the server that the operator has restored meanwhile. Their status shows this state only in its text.
+ * Replicas that wait for their first start cannot accept a replacement. They could still carry out the request later,
+ * and so shut out the server that the operator has restored meanwhile. Their status shows this state only in its text.
  */
 async function refuseBeforeFirstStart(asked: readonly string[]): Promise<void> {
   const statuses = await Promise.all(asked.map(statusOf));
@@ -191,7 +193,10 @@ async function untilReplaced(
   }
 }
 
-/** The last error often comes from a healthy server, which has only waited for the others. */
+/**
+ * Explains why no majority accepted the replacement in time. The last error alone may mislead: it often comes from a
+ * healthy server, which has only waited for the others.
+ */
 async function whyTimeRanOut(
   { server, address }: Pick<ReplaceOrder, 'server' | 'address'>,
   asked: readonly string[],
@@ -233,7 +238,7 @@ async function emptyPeersOf(address: string): Promise<string | undefined> {
 
 /** What keeps the other members from voting on the replacement of `server`, one phrase each. */
 async function obstaclesTo(server: string, asked: readonly string[]): Promise<string[]> {
-  // A server that waits itself knows only the addresses in its file, which may be out of date.
+  // A server that is itself a waiting replacement knows only the addresses in its file, which may be out of date.
   const answers = await Promise.all(asked.map((address) => describe(address, waitLimitMs).catch(() => undefined)));
   const known = answers.find((answer) => answer && !answer.waits) ?? answers.find((answer) => answer);
   if (!known) return [`no server answers at ${asked.join(', ')}`];
@@ -245,7 +250,7 @@ async function obstaclesTo(server: string, asked: readonly string[]): Promise<st
     if (state.waits) return [`${id} is a replacement that has no vote yet`];
     const cutOff = state.unreachable.filter((peer) => running.includes(peer));
     if (cutOff.length > 0) return [`${id} cannot reach ${cutOff.join(', ')}`];
-    // The lack of a majority only follows from the obstacles of the others.
+    // `no majority` is not reported, because it only follows from the obstacles of the other members.
     const hasOwnProblem = state.problem !== undefined && state.problem !== 'no majority';
     return hasOwnProblem ? [`${id} runs, but is not ready (${state.problem})`] : [];
   });

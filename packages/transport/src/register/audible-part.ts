@@ -2,8 +2,9 @@ import { phaseOf, type RegisterMessage } from '@synod/register';
 import { wholeServer, type Topic } from '@synod/rpc/internal/silence/topic';
 
 /**
- * The part of a peer message that is still sent during a silence; undefined if none. A list loses the items of muted
- * registers. A page is sent whole or not at all, because it would be wrong without one of its cells.
+ * Returns the part of a peer message that is still sent during a silence, or undefined if nothing is. A message with
+ * items loses those of muted registers. A page is sent whole or not at all, because it would be wrong without one of
+ * its cells.
  */
 export function audiblePart(message: RegisterMessage, mutes: (topic: Topic) => boolean): RegisterMessage | undefined {
   const phase = phaseOf(message);

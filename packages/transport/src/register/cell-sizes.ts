@@ -1,7 +1,7 @@
 import type { MachineDefinition, Output } from '@synod/kernel';
 import { nameInKey, type RegisterProtocol, type RegisterRecord } from '@synod/register';
 
-/** Values below this are not remembered one by one, bytes. */
+/** The size in bytes from which a value counts as large. The sizes of smaller values are not tracked. */
 const large = 4 * 1024;
 
 /** Tracks the sizes of a node's large values, from the records that it persists. */
@@ -27,7 +27,7 @@ export class CellSizes {
     for (const { key, value } of persist) this.#note(key, value);
   }
 
-  /** About the bytes of its value; 0 if it is small. */
+  /** Returns the approximate bytes of a register's value, or 0 if it is small. */
   of(key: string): number {
     return this.#bytes.size === 0 ? 0 : (this.#bytes.get(key) ?? 0);
   }

@@ -1,11 +1,11 @@
 import type { Incarnation } from '@synod/register';
 
-/** How many are remembered: those of a cluster's nodes, and of some of their former incarnations. */
+/** How many incarnations are cached: enough for those of a cluster's nodes, and for some of their former ones. */
 const most = 64;
 
 /**
- * Incarnations as 8 bytes, big-endian. Every message names one or two of the same few: their digits are worked out once,
- * and read as one string however often they come.
+ * Converts incarnations between hexadecimal text and 8 bytes, big-endian. Every message names one or two of the same
+ * few incarnations. So each conversion is cached, and reading the same bytes again returns the same string.
  */
 export class Incarnations {
   readonly #bytes = new Map<Incarnation, Uint8Array>();
@@ -22,7 +22,7 @@ export class Incarnations {
     return bytes;
   }
 
-  /** The incarnation whose bytes stand at an offset; there must be eight. */
+  /** Reads the incarnation at the offset `at`. The buffer must hold eight bytes from there. */
   read(bytes: Buffer, at: number): Incarnation {
     const high = bytes.readInt32BE(at);
     const low = bytes.readInt32BE(at + 4);

@@ -22,9 +22,9 @@ import { Incarnations } from './incarnations.js';
 export type PackedMessage = ReadMessage | ValueMessage | WriteMessage | AckMessage;
 
 /*
- * One byte for the type, then its fields, as in docs/internals/stored-formats.md. No Protobuf message begins with such
- * a byte: the lowest three bits of a Protobuf tag are never all set. As Protobuf these messages cost four times the CPU
- * time.
+ * A packed message is one byte for the type, and then its fields, as in docs/internals/stored-formats.md. No Protobuf
+ * message begins with such a byte, because the lowest three bits of a Protobuf tag are never all set. As Protobuf,
+ * these messages cost four times the CPU time.
  */
 const types = { read: 0x0f, value: 0x17, write: 0x1f, ack: 0x27, timestamp: 0x2f } as const;
 
@@ -186,7 +186,7 @@ function readingWrites(bytes: Buffer): (reader: PackedReader) => WriteItem {
   };
 }
 
-/** `before`: the cell before it in the message, whose incarnation it may share. */
+/** `before` is the previous cell of the message, whose writer and incarnation this one may share. */
 function readCell(reader: PackedReader, bytes: Buffer, before: Cell | undefined): Cell | undefined {
   const flag = reader.byte();
   if (flag === 0) return undefined;
@@ -203,7 +203,7 @@ function readLife(reader: PackedReader, bytes: Buffer): Pick<Cell, 'writer' | 'i
   return { writer: nonEmpty(reader.text(), 'cell.writer'), incarnation: incarnations.read(bytes, reader.skip(8)) };
 }
 
-/** Nearly always the initial configuration, which takes one byte. */
+/** Writes a configuration's id. It is nearly always that of the initial configuration, which takes only one byte. */
 function writeConfigId(mark: ConfigId): void {
   writer.byte(mark === initialConfigId ? 0 : 1);
   if (mark !== initialConfigId) writer.raw(incarnations.bytesOf(mark));

@@ -10,14 +10,14 @@ import { checkOperation } from './register-checks.js';
 
 /** The approximate memory of an operation in flight, in addition to its payload. */
 const operationBytes = 512;
-/** The same for one key of many, and for what is said of it. */
+/** The approximate memory of each key of a `consult`, and of the reply for that key. */
 const keyBytes = 128;
-/** Values in one answer, bytes: a page of them, and one more. */
+/** The most bytes of values in one answer: a full page, and one more value. */
 const mostReplied = defaultLimits.pageBytes + defaultLimits.valueBytes;
 
-/** Through here every operation of a register enters. */
+/** Admits every register operation that a client sends, whether alone or on a session. */
 export class RegisterAdmission extends AdmissionController<RegisterOperation, OperationOutcome, OperationAnswer> {
-  /** An item without a request and one whose request has no operation are the same here. */
+  /** The field that the error names, both for an item without a request and for a request without an operation. */
   protected override readonly asked = 'operation';
   readonly #backend: RegisterBackend;
 

@@ -4,7 +4,7 @@ import { reject } from '@synod/rpc/internal/encoding/wire-checks';
 import type { RegisterOperation } from './operation.js';
 
 const maxValueBytes = 1024 * 1024;
-/** The most keys in one message. */
+/** The most keys in one `consult`. */
 export const maxConsultKeys = 1_000;
 
 /** Throws `SynodError` `invalid_argument`. */
@@ -22,7 +22,7 @@ export function checkOperation(operation: RegisterOperation): RegisterOperation 
   return operation;
 }
 
-/** An invalid key only gets no reply, but none may be excessively long. */
+/** Checks the number and the length of the keys. A key that is otherwise invalid is no error: it only gets no reply. */
 function checkConsult(consult: ConsultCommand): ConsultCommand {
   const { length } = consult.keys;
   if (length < 1 || length > maxConsultKeys) reject('keys', `must number 1 to ${maxConsultKeys}, got ${length}`);

@@ -25,7 +25,7 @@ export type RegisterValue = Omit<ReadResult, 'type'>;
 
 const read = { readOnly: true };
 
-/** The registers of one server, as they are: no retries, no failover. Every method rejects with `SynodError`. */
+/** Calls the register service of one server, without retries or failover. Every method rejects with `SynodError`. */
 export class RegisterConnection extends ServiceConnection {
   async read(key: string, options?: CallOptions): Promise<RegisterValue> {
     const response = await this.connection.unary(methods.read, { key: checkKey(key) }, { ...options, ...read });
@@ -42,7 +42,10 @@ export class RegisterConnection extends ServiceConnection {
     return this.connection.change(methods.delete, { key: checkKey(key) }, readWritten, options);
   }
 
-  /** The current value, then newer ones as a majority holds them; not all of them. Ends with the signal. */
+  /**
+   * Streams the current value, then newer ones once a majority holds them, until the signal fires. Values may be
+   * skipped.
+   */
   async *watch(key: string, options: CallOptions = {}): AsyncGenerator<RegisterValue> {
     try {
       for await (const page of this.connection.pages(methods.watch, { key: checkKey(key) }, options)) {
@@ -54,7 +57,7 @@ export class RegisterConnection extends ServiceConnection {
     }
   }
 
-  /** Which registers and tokens there are, and who may. */
+  /** Returns the configured registers and tokens, with their writers and replicas. */
   layout(options?: CallOptions): Promise<RegisterLayout> {
     return this.connection.unary(methods.layout, {}, { ...options, ...read });
   }
@@ -66,7 +69,7 @@ export class RegisterConnection extends ServiceConnection {
     );
   }
 
-  /** @internal The numbered layout, for a peer. The server first learns `learn`, a chosen layout. */
+  /** @internal Fetches the numbered layout for a peer. The server first adopts `learn`, a layout that was chosen. */
   async fetchLayout(options?: CallOptions, learn?: LayoutState['layout']): Promise<LayoutState> {
     const request = { learn: writeNumbered(learn) };
     return readState((await this.connection.unary(methods.fetchLayout, request, { ...options, ...read })).state);
@@ -89,7 +92,9 @@ export class RegisterConnection extends ServiceConnection {
     return readReport(report);
   }
 
-  /** The current report, then one after each change; a slow reader gets only the latest. Ends with the signal. */
+  /**
+   * Streams the current report, then one after each change, until the signal fires. A slow reader gets only the latest.
+   */
   async *watchStatus(options: CallOptions = {}): AsyncGenerator<RegisterReport> {
     for await (const { report } of watchLatest(this.connection, methods.watchStatus, {}, options)) {
       yield readReport(report);
@@ -101,7 +106,7 @@ export class RegisterConnection extends ServiceConnection {
   }
 }
 
-/** Operations of registers as they travel on a session. */
+/** How a session checks register operations, estimates their size and reads their results. */
 const registerSessionWire: SessionWire<RegisterOperation, OperationOutcome, RegisterOperation, OperationAnswer> = {
   method: registerSession,
   stops: false,

@@ -2,9 +2,9 @@ import type { NodeId } from '@synod/kernel';
 import type { KeyPattern } from '@synod/register';
 import type { ServerAddress } from '@synod/rpc/internal/node/node-backend';
 
-/** Which registers and tokens there are, and who may do what with them. All nodes say the same. */
+/** The configured registers and tokens, with their writers and replicas. All nodes report the same layout. */
 export interface RegisterLayout {
-  /** In natural order. */
+  /** The nodes of the cluster, in natural order. */
   readonly nodes: readonly ServerAddress[];
   readonly registers: readonly KeyPattern[];
   readonly tokens: readonly TokenLayout[];

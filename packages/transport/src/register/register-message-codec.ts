@@ -136,7 +136,7 @@ function fromContent({ $case: type, value }: Content): RegisterMessage {
   }
 }
 
-/** Hardly ever anything but none. */
+/** Encodes a configuration's id. It is nearly always that of the initial configuration, which is sent as 0. */
 function writeConfigId(mark: ConfigId): bigint {
   return mark === initialConfigId ? 0n : writeIncarnation(mark);
 }

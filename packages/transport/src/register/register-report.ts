@@ -7,17 +7,20 @@ export interface RegisterReport {
   readonly node: NodeId;
   /** Whether it serves all its registers: its peers know its disk, and nothing is left to copy. */
   readonly ready: boolean;
-  /** It lost its disk, answers nothing, and copies its registers from all its peers. */
+  /** The node has lost its disk. It answers nothing, and copies its registers from all its peers. */
   readonly recovering: boolean;
-  /** Set while a change of layout is unfinished here: the keys that move are `sealed`, or it is `copying` keys that it lacks. */
+  /**
+   * Set while a change of layout is unfinished at this node. `sealed` means that the keys that move are paused, and
+   * `copying` that the node is copying keys that it lacks.
+   */
   readonly layoutChange?: 'sealed' | 'copying' | undefined;
-  /** Cells it holds, tombstones included. */
+  /** The number of cells that the node holds, tombstones included. */
   readonly cells: number;
-  /** Keys with operations that run or wait here. */
+  /** The number of keys with operations that run or wait at this node. */
   readonly active: number;
   /** The nodes that share a register with it, in natural order. */
   readonly peers: readonly PeerReport[];
-  /** What it is silent about. */
+  /** The silences that were ordered for this node, which say what it withholds. */
   readonly silences: readonly SilenceReport[];
   readonly performance: OperationStats;
 }
@@ -29,9 +32,9 @@ export interface PeerReport {
   readonly knowsThis: boolean;
 }
 
-/** Times in milliseconds. */
+/** A node's measurements of its operations. Times are in milliseconds. */
 export interface OperationStats {
-  /** Over the last ten seconds. */
+  /** The rate over the last ten seconds. */
   readonly operationsPerSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;

@@ -33,28 +33,31 @@ import { ValueFeed } from './value-feed.js';
 export interface RegisterServiceOptions {
   /** Operations in flight above which new ones are refused with `resource_exhausted`. Default 200,000. */
   readonly maxOperationsInFlight?: number;
-  /** Sees each operation of a session as one call of `synod.register.v1.RegisterService/Session`. */
+  /** Is told of each operation of a session, as one call of `synod.register.v1.RegisterService/Session`. */
   readonly calls?: CallObserver;
-  /** What the server keeps to itself. Default: nothing. */
+  /** Decides which answers the server withholds. Default: none. */
   readonly silence?: Muting;
-  /** What all operations of the server hold. Default: one of this service's own. */
+  /** The memory budget that all operations of the server share. Default: a separate one for this service. */
   readonly backlog?: Backlog;
-  /** How often a watched register is read though no hint came that it changed, milliseconds. Default 1,000. */
+  /** How often a watched register is read even if this node has seen no change, in milliseconds. Default 1,000. */
   readonly watchPollMs?: number;
 }
 
-/** The frames of sessions are not those of generated code. */
+/** The handlers of the service. `session` has its own type, because its frames are not those of generated code. */
 type Implementation = Pick<RegisterServiceServer, Exclude<keyof typeof RegisterServiceService, 'session'>> & {
   session(call: SessionCall<RegisterOperation, OperationAnswer>): void;
 };
 
-/** A page has one value at least, as it is held and once more as it travels. */
+/**
+ * The bytes of the backlog that are reserved for one page of cells. A page has at least one value, of up to 1 MiB,
+ * which is in memory twice: as it is stored, and as it is sent.
+ */
 const pageBytes = 2 * 1024 * 1024;
 
-/** Cells asked for at once. */
+/** How many cells are requested from the state machine at once. */
 const pageCells = 1_000;
 
-/** `synod.register.v1.RegisterService` in front of a server. */
+/** Creates the gRPC service `synod.register.v1.RegisterService`, which passes its calls to `backend`. */
 export function registerService(backend: RegisterBackend, options: RegisterServiceOptions = {}): GrpcService {
   const { maxOperationsInFlight = 200_000, calls, silence = never, watchPollMs = 1_000 } = options;
   const { backlog = new Backlog() } = options;
@@ -141,7 +144,7 @@ function expectOf<T extends OperationOutcome['type']>(
   return outcome as Extract<OperationOutcome, { readonly type: T }>;
 }
 
-/** The cells that the node holds, however many: those written meanwhile may be among them. */
+/** Streams all cells that the node holds, in pages. Cells that are written meanwhile may be included. */
 async function* cells(backend: RegisterBackend): AsyncGenerator<CellsResponse> {
   for (let from: number | undefined = 0; from !== undefined;) {
     const page: Extract<RegisterResult, { readonly type: 'cells' }> = await ask(

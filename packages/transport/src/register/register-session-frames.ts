@@ -48,7 +48,7 @@ const incarnations = new Incarnations();
 const incarnationBytes = 8;
 const maxUint32 = 0xffff_ffff;
 
-/** Throws only on bytes that are no Protobuf; operations are unchecked, so that one that makes no sense fails alone. */
+/** Throws only if the bytes are not Protobuf. The operations are checked later, so that an invalid one fails alone. */
 function decodeRequest(bytes: Buffer): Request {
   try {
     return { items: decodeItems(bytes, decodeOperation) };
@@ -63,7 +63,9 @@ function decodeRequest(bytes: Buffer): Request {
   }
 }
 
-/** Throws only on bytes that are no Protobuf; a result that makes no sense is an `internal` error of its own. */
+/**
+ * Throws only if the bytes are not Protobuf. A malformed result becomes an `internal` error of that operation alone.
+ */
 function decodeResponse(bytes: Buffer): Response {
   try {
     return { results: decodeResults(bytes, (reader, end) => decodeResult(reader, bytes, end)) };
@@ -116,7 +118,7 @@ function decodeConsult(reader: FieldReader, end: number): RegisterOperation {
   return { type: 'consult', keys, timestampOnly };
 }
 
-/** Any other form of it generated code reads. */
+/** Reads `true`, encoded as the byte 1. It throws on any other encoding, which leaves the frame to generated code. */
 function isTrue(reader: FieldReader): boolean {
   reader.expect(1);
   return true;

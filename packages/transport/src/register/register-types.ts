@@ -5,8 +5,8 @@ import { asBuffer } from '@synod/rpc/internal/encoding/as-buffer';
 import { nonEmpty, positive, required } from '@synod/rpc/internal/encoding/wire-checks';
 
 /*
- * The types of synod/register/v1/types.proto and those of the registers. All readers throw `SynodError`
- * `invalid_argument`, naming the field. Values are the same bytes on both sides, never copied.
+ * Converts between the types of synod/register/v1/types.proto and those of the registers. All readers throw
+ * `SynodError` `invalid_argument`, naming the field. Values are the same bytes on both sides, and are never copied.
  */
 
 /** Incarnations and identities are 16 hexadecimal digits, on the wire a number of 64 bits. */

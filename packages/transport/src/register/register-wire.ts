@@ -9,11 +9,11 @@ import { readTag, writeTag } from './register-types.js';
 import type { OperationOutcome, RegisterOperation } from './operation.js';
 
 /*
- * Operations of registers and how they ended, between synod/register/v1/register_service.proto as generated code has it
- * and what the rest of the code knows.
+ * Converts register operations and their results between the generated types of
+ * synod/register/v1/register_service.proto and the types that the rest of the code uses.
  */
 
-/** Unchecked, so that nonsense fails alone and not with what it travelled with. */
+/** Does not check the operation. That happens later, so that an invalid request fails alone and not with its batch. */
 export function readOperation({ $case: type, value }: NonNullable<wire.Operation['operation']>): RegisterOperation {
   switch (type) {
     case 'write':
@@ -25,7 +25,7 @@ export function readOperation({ $case: type, value }: NonNullable<wire.Operation
   }
 }
 
-/** Never throws: what makes no sense is an `internal` error, and nobody knows what happened. */
+/** Never throws. A malformed result becomes an `internal` error, which says that the outcome is unknown. */
 export function readResult(from: wire.OperationResult | undefined): OperationOutcome | SynodError {
   const result = from?.result;
   try {
@@ -54,7 +54,7 @@ export function readRead({ value, tag }: wire.ReadResponse): ReadResult {
   return { type: 'value', value, tag: tag && readTag(tag, 'tag') };
 }
 
-/** One with nothing in it says nothing. */
+/** Returns undefined for an empty message, which means that the replica has no reply for that key. */
 function readReply({ value, tag, incarnation, replicas, basis }: wire.ReplicaReply): ReplicaReply | undefined {
   if (!value && !tag && incarnation.length === 0 && replicas === 0 && basis.length === 0) return undefined;
   return {

@@ -2,7 +2,7 @@ import type { RegisterBackend } from './register-backend.js';
 import { ValueWatch, type ValueWatchOptions } from './value-watch.js';
 import { ValueWatcher, type WatchCall } from './value-watcher.js';
 
-/** All that is watched at one server. */
+/** Holds all register watches of one server. The watchers of one register share a `ValueWatch`. */
 export class ValueFeed {
   readonly #backend: RegisterBackend;
   readonly #options: ValueWatchOptions;

@@ -13,7 +13,10 @@ export interface ValueWatchOptions {
   readonly silence: Muting;
   /** The server's memory budget, which also counts values that wait for their watchers. */
   readonly backlog: Backlog;
-  /** A message to this node may be lost: without a hint, a watched register is read this often. Milliseconds. */
+  /**
+   * How often a watched register is read without a hint of a change, in milliseconds. The hint can be missing, because
+   * a message to this node may be lost.
+   */
   readonly pollMs: number;
 }
 
@@ -47,7 +50,7 @@ export class ValueWatch implements Waiting {
     this.#read();
   }
 
-  /** Returns whether nobody is left. */
+  /** Removes a watcher, and returns whether it was the last. */
   remove(watcher: ValueWatcher): boolean {
     this.#watchers.delete(watcher);
     return this.#watchers.size === 0;

@@ -9,11 +9,11 @@ import { writeRead } from './register-wire.js';
 
 export type WatchCall = ServerWritableStream<WatchRequest, WatchResponse>;
 
-/** Values that wait for one slow reader, at most. */
+/** The most values that may wait for one slow reader. */
 const maxWaiting = 1_000;
 const maxWaitingBytes = 4 * 1024 * 1024;
 
-/** One reader of one register: it sees tags rise. */
+/** Sends the values of one register to one client, with rising tags. */
 export class ValueWatcher {
   readonly #call: WatchCall;
   readonly #backlog: Backlog;
@@ -29,7 +29,7 @@ export class ValueWatcher {
     this.#backlog = backlog;
   }
 
-  /** It has seen a value. */
+  /** Whether the watcher has been offered its first value. */
   get hasBegun(): boolean {
     return this.#hasBegun;
   }
@@ -58,7 +58,10 @@ export class ValueWatcher {
     });
   }
 
-  /** Its call has ended. What was not read by then never will be; whether grpc-js says of it that it was varies. */
+  /**
+   * Called when the call has ended. It releases the bytes of all unread values from the backlog, because they will
+   * never be read, and grpc-js does not always call back for their writes.
+   */
   gone(): void {
     this.#read(this.#waitingBytes);
     this.#isGone = true;

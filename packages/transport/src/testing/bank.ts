@@ -27,15 +27,18 @@ import type { LedgerBackend } from '../ledger/ledger-backend.js';
 
 export interface BankOptions {
   readonly server?: string;
-  /** Home of each account; every account starts with 100. Default: one account of the server's own name, and S2. */
+  /**
+   * The home of each account. Every account starts with 100. Default: the accounts S1 and S2, each at the server of the
+   * same name.
+   */
   readonly homes?: Readonly<Record<AccountId, string>>;
 }
 
 const genesis = '0'.repeat(64);
 
 /**
- * A bank in memory behind the ledger service: one server without peers, consensus or disk. To test clients against: it
- * remembers what it was asked, and can be made to hold its answers back or to refuse.
+ * An in-memory bank behind the ledger service, for testing clients. It is one server without peers, consensus or disk.
+ * It records the commands that it gets, and can be made to hold its answers back or to refuse.
  */
 export class Bank implements LedgerBackend, NodeBackend, CallObserver {
   readonly server: string;
@@ -79,7 +82,7 @@ export class Bank implements LedgerBackend, NodeBackend, CallObserver {
     };
   }
 
-  /** From now on what is asked is done, but the answers wait for `release`. */
+  /** From now on commands still run, but their answers wait for `release`. */
   hold(): void {
     this.#held ??= [];
   }
@@ -165,12 +168,12 @@ export class Bank implements LedgerBackend, NodeBackend, CallObserver {
     return () => this.#messageListeners.delete(listener);
   }
 
-  /** As if a message to or from a peer had passed. */
+  /** Tells the listeners of a message, as if it had been sent to or received from a peer. */
   pass(message: TracedMessage): void {
     for (const listener of this.#messageListeners) listener(message);
   }
 
-  /** How many watch changes, events or messages now. */
+  /** The current number of listeners for changes, events and messages. */
   get watchers(): number {
     return this.#changeListeners.size + this.#eventListeners.size + this.#messageListeners.size;
   }

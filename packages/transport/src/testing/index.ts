@@ -1,7 +1,7 @@
 export { grpcMessage, RawStreams } from '@synod/rpc/internal/testing/raw-streams';
 /**
- * To test clients without a cluster: a bank in memory, registers without disks, both served over gRPC, and a relay that
- * stands still.
+ * Helpers for testing clients without a cluster: an in-memory bank and registers without disks, both served over gRPC,
+ * and a relay that makes a server look frozen.
  *
  * @packageDocumentation
  */

@@ -14,7 +14,7 @@ type Method<Request, Response> = Pick<
   'path' | 'requestSerialize' | 'responseDeserialize'
 >;
 
-/** What a foreign client does: it checks nothing, and sees statuses and trailing metadata as they are. */
+/** Makes calls as a third-party gRPC client would: it checks nothing, and sees raw statuses and trailing metadata. */
 export class RawCalls {
   readonly #client: Client;
 
@@ -36,7 +36,7 @@ export class RawCalls {
     });
   }
 
-  /** The error of a call that is to fail, as the wire carries it. */
+  /** Makes a call that is expected to fail, and returns its error as it was sent. */
   async failure<Request, Response>(method: Method<Request, Response>, request: Request): Promise<RawFailure> {
     const error = await this.unary(method, request).then(
       () => undefined,
@@ -70,12 +70,12 @@ export class RawCalls {
   }
 }
 
-/** A test that ends cancels its streams: that is no error of the test. */
+/** Ignores a stream's errors, because a test cancels its streams when it ends, which must not fail the test. */
 function bearing<Stream extends EventEmitter>(call: Stream): Stream {
   return call.on('error', () => undefined);
 }
 
-/** Undefined: the call did not fail, or the wire did not say. */
+/** An error as it was sent. A field is undefined if the call did not fail, or if the error did not include it. */
 export interface RawFailure {
   readonly status: number | undefined;
   readonly details: string | undefined;

@@ -33,7 +33,7 @@ export interface RegisterTestClusterOptions {
   /** Ids of the nodes. */
   readonly nodes: readonly NodeId[];
   readonly registers?: readonly KeyPattern[];
-  /** Its nodes are among `nodes`. */
+  /** The token scheme. All of its nodes must be among `nodes`. */
   readonly tokens?: TokenScheme;
   /** The options for the services of every node. */
   readonly services?: RegisterServiceOptions & TokenServiceOptions;
@@ -72,7 +72,7 @@ export class RegisterTestCluster {
     return this.nodes.map(({ address }) => address);
   }
 
-  /** Cuts one node off from all others, or heals that. */
+  /** Cuts one node off from all others, or reconnects it. */
   isolate(id: NodeId, isolated: boolean): void {
     for (const other of this.nodes) if (other.id !== id) this.#network.setLink(id, other.id, !isolated);
   }
@@ -144,12 +144,12 @@ export class TestNode implements RegisterBackend, NodeBackend {
     this.#tokens = scheme && new TokenManager({ self: id, scheme, registers: port, pool });
   }
 
-  /** Where it is, or was, served. */
+  /** The address at which the node is served, or was last served. */
   get address(): string {
     return `127.0.0.1:${this.#port}`;
   }
 
-  /** Serves it, again at the same address after `hangUp`. */
+  /** Serves the node over gRPC. After `hangUp`, it uses the same address again. */
   async serve(options: Partial<GrpcHostOptions> = {}): Promise<void> {
     const services = [nodeService(this), registerService(this, this.#options.services)];
     if (this.#tokens) services.push(tokenService({ ...bound(this.#tokens), keyOf: tokenKey }, this.#options.services));

@@ -1,7 +1,10 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
-/** Stands before a server and passes bytes both ways, until it stands still: as a process that was stopped (SIGSTOP). */
+/**
+ * A TCP proxy in front of a server. It passes bytes both ways until `standStill`, after which the server looks like a
+ * process that was stopped with SIGSTOP.
+ */
 export class Relay {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
@@ -11,7 +14,7 @@ export class Relay {
     this.#server = server;
   }
 
-  /** `to`: `host:port` */
+  /** Starts a relay to the server at `to`, which is a `host:port`. */
   static async before(to: string): Promise<Relay> {
     const [host, port] = to.split(':') as [string, string];
     const server = createServer();
@@ -25,13 +28,13 @@ export class Relay {
     return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  /** From now on connections are taken and stay open, but nothing passes. */
+  /** From now on connections are accepted and stay open, but no bytes pass. */
   standStill(): void {
     this.#isStill = true;
     for (const socket of this.#sockets) socket.pause();
   }
 
-  /** What was held up passes, and all that follows. */
+  /** Passes the bytes that were held up, and all that follow. */
   goOn(): void {
     this.#isStill = false;
     for (const socket of this.#sockets) socket.resume();

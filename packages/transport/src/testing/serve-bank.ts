@@ -3,7 +3,7 @@ import { nodeService } from '@synod/rpc/internal/node/node-service';
 import { ledgerService, type LedgerServiceOptions } from '../ledger/ledger-service.js';
 import type { Bank } from './bank.js';
 
-/** Serves a bank on a free port of the loopback. It counts its own calls. */
+/** Serves a bank on a free loopback port. The bank records the calls in `bank.calls`. */
 export function serveBank(
   bank: Bank,
   { maxTransfersInFlight, ...options }: LedgerServiceOptions & Partial<GrpcHostOptions> = {},

@@ -1,6 +1,6 @@
 import type { Muting, Topic } from '@synod/rpc/internal/silence/topic';
 
-/** Silent about what a test says, from when it says so. */
+/** A `Muting` for tests. It mutes nothing until the test calls `about` or `aboutEverything`. */
 export class SilentAbout implements Muting {
   #keys: readonly string[] | 'everything' = [];
 

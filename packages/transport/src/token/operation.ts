@@ -7,7 +7,7 @@ export type TokenOperation =
   | ({ readonly type: 'write' } & TokenWrite)
   | { readonly type: 'read'; readonly id: string };
 
-/** How it ended, if it did not fail. */
+/** The result of a token operation that did not fail. */
 export type TokenOutcome =
   | ({ readonly type: 'created' } & TokenChanged)
   | ({ readonly type: 'dropped' } & TokenChanged)

@@ -8,7 +8,7 @@ import type { TokenOperation, TokenOutcome } from './operation.js';
 import type { TokenBackend } from './token-backend.js';
 import { readOperation, writeResult } from './token-wire.js';
 
-/** Through here every operation of a token enters. */
+/** Admits every token operation that a client sends, whether alone or on a session. */
 export class TokenAdmission extends AdmissionController<Operation, TokenOutcome, OperationResult> {
   readonly #backend: TokenBackend;
 

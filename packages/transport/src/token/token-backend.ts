@@ -1,7 +1,7 @@
 import type { Tag } from '@synod/register';
 import type { Domain, Hashed, Token } from '@synod/tokens/vocabulary';
 
-/** Every operation of a token can be given up: a search for it stops. */
+/** The options of a token operation. Aborting `signal` abandons the operation, and stops its search. */
 export interface TokenCallOptions {
   readonly signal?: AbortSignal;
 }
@@ -12,7 +12,7 @@ export interface TokenWrite {
   readonly domain: Domain;
 }
 
-/** Each answer carries the tag of the write it rests on. */
+/** The result of a read. Like every result of a token operation, it has the tag of the write that it is based on. */
 export interface TokenRead {
   readonly token: Token;
   readonly tag: Tag;

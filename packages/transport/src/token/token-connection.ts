@@ -16,7 +16,7 @@ import { checkWrite, idOf, readChanged, readRead, readResult, writeOperation } f
 /** One stream of token operations to one server. */
 export type TokenSession = Session<TokenOperation, TokenOutcome>;
 
-/** The tokens of one server, as they are: no retries, no failover. Every method rejects with `SynodError`. */
+/** Calls the token service of one server, without retries or failover. Every method rejects with `SynodError`. */
 export class TokenConnection extends ServiceConnection {
   async create(id: string, options?: CallOptions): Promise<TokenChanged> {
     return this.connection.change(methods.create, { id: idOf(id) }, readChanged, options);
@@ -46,7 +46,7 @@ export class TokenConnection extends ServiceConnection {
   }
 }
 
-/** Operations of tokens as they travel on a session. */
+/** How a session encodes token operations, estimates their size and decodes their results. */
 const tokenSessionWire: SessionWire<TokenOperation, TokenOutcome, Operation, OperationResult> = {
   method: TokenServiceService.session,
   stops: true,

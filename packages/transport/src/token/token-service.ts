@@ -20,15 +20,15 @@ import { writeRead } from './token-wire.js';
 export interface TokenServiceOptions {
   /** Operations in flight above which new ones are refused with `resource_exhausted`. Default 10,000. */
   readonly maxOperationsInFlight?: number;
-  /** Sees each operation of a session as one call of `synod.token.v1.TokenService/Session`. */
+  /** Is told of each operation of a session, as one call of `synod.token.v1.TokenService/Session`. */
   readonly calls?: CallObserver;
-  /** What the server keeps to itself. Default: nothing. */
+  /** Decides which answers the server withholds. Default: none. */
   readonly silence?: Muting;
-  /** What all operations of the server hold. Default: one of this service's own. */
+  /** The memory budget that all operations of the server share. Default: a separate one for this service. */
   readonly backlog?: Backlog;
 }
 
-/** `synod.token.v1.TokenService` in front of a server. */
+/** Creates the gRPC service `synod.token.v1.TokenService`, which passes its calls to `backend`. */
 export function tokenService(backend: TokenBackend, options: TokenServiceOptions = {}): GrpcService {
   const { maxOperationsInFlight = 10_000, calls, silence = never, backlog } = options;
   const admission = new TokenAdmission(backend, { limit: maxOperationsInFlight, silence, backlog });

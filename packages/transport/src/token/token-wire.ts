@@ -9,8 +9,8 @@ import type { TokenOperation, TokenOutcome } from './operation.js';
 import type { TokenRead, TokenWrite } from './token-backend.js';
 
 /*
- * Operations of tokens and how they ended, as synod/token/v1/token_service.proto. What reads a request throws
- * `SynodError` `invalid_argument`, naming the field.
+ * Converts token operations and their results to and from synod/token/v1/token_service.proto. The functions that read a
+ * request throw `SynodError` `invalid_argument`, naming the field.
  */
 
 export function writeOperation(operation: TokenOperation): wire.Operation {
@@ -29,8 +29,8 @@ export function readOperation({ operation }: wire.Operation): TokenOperation {
 }
 
 /**
- * Throws `SynodError` `invalid_argument`. U+FFFD is what a decoder makes of bytes that are not UTF-8: the token would
- * have another name, and other hashes, than was asked for.
+ * Throws `SynodError` `invalid_argument`. A name with U+FFFD is refused, because a decoder puts that character in place
+ * of bytes that are not UTF-8. The token would then have another name, and other hashes, than the caller meant.
  */
 export function checkWrite({ id, name, domain }: TokenWrite): TokenWrite {
   checkName(name);
@@ -49,7 +49,7 @@ export function writeResult(result: TokenOutcome | SynodError): wire.OperationRe
   return { result: result instanceof SynodError ? { $case: 'failure', value: writeFailure(result) } : cased(result) };
 }
 
-/** Never throws: what makes no sense is an `internal` error, and nobody knows what happened. */
+/** Never throws. A malformed result becomes an `internal` error, which says that the outcome is unknown. */
 export function readResult(from: wire.OperationResult | undefined): TokenOutcome | SynodError {
   const result = from?.result;
   try {
