@@ -17,6 +17,8 @@ const members = ['127.0.0.1:7001', '127.0.0.1:7002', '127.0.0.1:7003'];
 const [name, number] = process.argv.slice(2);
 const self = members[Number(number) - 1];
 const common = { self, members, random: Math.random };
+/** The hash that the first block of a chain names as its predecessor. */
+const genesis = '0'.repeat(64);
 const text = { write: (writer, value) => writer.text(value), read: (reader) => reader.text() };
 
 /** Each system is a machine, the codec of its messages, and something to do with a node of it. */
@@ -47,7 +49,7 @@ const systems = {
     },
   },
   paxos: {
-    machine: () => replicatedLog({ ...common, genesis: '0'.repeat(64), codec: text }),
+    machine: () => replicatedLog({ ...common, genesis, codec: text }),
     codec: messageCodec(text),
     async use(node) {
       const { sequence, height } = await ask(node, { type: 'append', value: `hello from ${self}` });
@@ -57,7 +59,7 @@ const systems = {
   ledger: {
     machine() {
       const accounts = members.map((home, i) => ({ id: `A${i + 1}`, home, initial: 100n }));
-      return ledgerMachine({ ...common, accounts, genesis: '' });
+      return ledgerMachine({ ...common, accounts, genesis });
     },
     codec: paxosMessageCodec,
     async use(node) {
