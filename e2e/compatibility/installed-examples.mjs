@@ -31,6 +31,7 @@ export async function tryExample(project, program) {
   // The wallet listens while it waits for its bank, and has no handler for signals. e2e/processes/wallet.test.mjs gives it a bank.
   const isWallet = program === 'wallet.mjs';
   const ownArguments = isWallet ? [String(port), `127.0.0.1:${bankPort}`] : [];
+  /** @type {Record<string, string[][]>} */
   const ofClusters = {
     'words.mjs': [['S1'], ['S2'], ['S3']],
     'machines.mjs': ['1', '2', '3'].map((n) => ['tokens', n]),

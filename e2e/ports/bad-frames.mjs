@@ -17,6 +17,15 @@ function frameOf(kind, call, payload) {
 }
 
 /**
+ * @template T
+ * @param {() => number} random
+ * @param {T[]} items
+ */
+function pick(random, items) {
+  return /** @type {T} */ (items[drawIndex(random, items.length)]);
+}
+
+/**
  * The frames of three calls, of which one is repeated, left out, cut short or has a changed byte.
  *
  * @param {{ path: string, messages: Buffer[] }[]} requests
@@ -25,16 +34,15 @@ function frameOf(kind, call, payload) {
 export function damageFrames(requests, seed) {
   const random = seededRandom(seed, 'frames');
   const frames = [1, 2, 3].flatMap((call) => {
-    const { path, messages } = requests[drawIndex(random, requests.length)];
+    const { path, messages } = pick(random, requests);
     const open = frameOf(kinds.open, call, Buffer.from(`\x01${path}`));
     return [open, ...messages.map((message) => frameOf(kinds.message, call, message))];
   });
-  const at = drawIndex(random, frames.length);
-  const frame = frames[at];
+  const frame = pick(random, frames);
   const byte = drawIndex(random, frame.length);
   const changed = Buffer.from(frame).fill(drawIndex(random, 256), byte, byte + 1);
   const damages = [[frame, frame], [], [frame.subarray(0, byte)], [changed], [changed], [changed]];
-  frames.splice(at, 1, ...damages[drawIndex(random, damages.length)]);
+  frames.splice(frames.indexOf(frame), 1, ...pick(random, damages));
   return Buffer.concat(frames);
 }
 

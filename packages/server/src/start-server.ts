@@ -88,7 +88,7 @@ async function open<P extends ServedProtocol>(
   stop: Ends['stop'],
   opened: Opened,
 ): Promise<RunningServer> {
-  const { cluster, dataDirectory, logLevel, console, diskIo = 'auto' } = options;
+  const { dataDirectory, logLevel, console, diskIo = 'auto' } = options;
   const own = checkOptions(options);
   const replaced = (reason: string): void => server.fail(new SynodError('replaced', reason));
   const assembly = assemble(options, build, { stop, replaced }, opened);

@@ -22,7 +22,7 @@ test('who is asked later has only what is left of the time', async () => {
   expect(given[2]).toBeLessThan(given[1]!);
 });
 
-afterEach(() => jest.restoreAllMocks());
+afterEach(() => void jest.restoreAllMocks());
 
 test('a frozen server delays only one call, and is asked first again once it answers', async () => {
   const links = ['S1', 'S2'].map((id) => ({ id }) as ServerLink);

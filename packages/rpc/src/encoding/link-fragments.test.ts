@@ -9,7 +9,7 @@ const fragmentOf = (bytes: number, last = false, number = 0): LinkRequest => ({
   content: { $case: 'fragment', value: { data: Buffer.alloc(bytes, 7), last, number } },
 });
 
-afterEach(() => jest.restoreAllMocks());
+afterEach(() => void jest.restoreAllMocks());
 
 test('a fragment has the bytes of the generated code, and is read as that reads it', () => {
   const property = fc.property(fc.nat(20_000), fc.boolean(), fc.maxSafeNat(), (bytes, last, number) => {

@@ -4,6 +4,9 @@ import { InvariantError, SynodError, type ErrorCode } from '@synod/kernel';
 import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { connectionErrors } from '../error-fields.js';
 import { fromServiceError, toStatus } from './wire-errors.js';
+import { provideGrpc } from '../grpc/provide.js';
+
+provideGrpc();
 
 const change = { readOnly: false, cancelled: false };
 

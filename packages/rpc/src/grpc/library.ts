@@ -15,11 +15,11 @@ export interface GrpcLibrary {
 
 let provided: GrpcLibrary | undefined;
 
-export function provideGrpc(library: GrpcLibrary): void {
+export function useLibrary(library: GrpcLibrary): void {
   provided = library;
 }
 
 export function grpc(): GrpcLibrary {
-  invariant(provided, 'the module of `GrpcHost` is loaded before a link dials or a service answers');
+  invariant(provided, '`provideGrpc` is called before a link dials or a service answers');
   return provided;
 }

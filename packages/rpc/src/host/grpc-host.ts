@@ -1,18 +1,17 @@
 import type { Http2Session } from 'node:http2';
 import type { AddressInfo, Socket } from 'node:net';
 import { isPromise } from 'node:util/types';
-import { Client, credentials, Metadata, Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
+import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
 import { SynodError, type CallObserver, type NodeId } from '@synod/kernel';
 import { Episode } from '@synod/kernel/internal/episode';
 import { mayHaveFakeTimers, realTime } from '@synod/kernel/internal/real-time';
 import { Authoriser, type AccessControl } from '../access/authoriser.js';
-import { provideGrpc } from '../grpc/library.js';
+import { provideGrpc } from '../grpc/provide.js';
 import type { Backlog } from '../session/backlog.js';
 import { joinWrites, readFast } from '../stream/fast-path.js';
 import { RefusalLog } from '../tls/refusal-log.js';
 import type { ServerTls } from '../tls/server-tls.js';
 import { TlsAcceptor } from '../tls/tls-acceptor.js';
-import { TlsCredentials } from '../tls/tls-credentials.js';
 import { bind } from './bind.js';
 import { CallGuard } from './call-guard.js';
 import { watchCalls } from './call-watch.js';
@@ -31,7 +30,7 @@ import { acceptLongDeadlines } from './long-deadlines.js';
 import { acceptUrlAuthority } from './url-authority.js';
 import { lendWindows, widenWindows } from './windows.js';
 
-provideGrpc({ Client, credentials, Metadata, TlsCredentials });
+provideGrpc();
 
 export interface GrpcHostOptions {
   /** `host:port`; port 0 takes a free one. */

@@ -8,6 +8,9 @@ import { Dialer } from './dialer.js';
 import { helloTo } from './handshake.js';
 import { defaultLinkLimits, type LinkLimits } from './link-limits.js';
 import { HandMadePeer } from './testing/hand-made-peer.js';
+import { provideGrpc } from '../grpc/provide.js';
+
+provideGrpc();
 
 const hello = helloTo('S2', { self: 'S1', cluster: 'test', fingerprint: 'same' }, standingOf('S1'));
 const patient = { redialMinMs: 600_000, redialMaxMs: 600_000 };

@@ -1,11 +1,4 @@
-import {
-  credentials,
-  makeGenericClientConstructor,
-  Metadata,
-  status,
-  type ClientDuplexStream,
-  type StatusObject,
-} from '@grpc/grpc-js';
+import { credentials, Client, Metadata, status, type ClientDuplexStream, type StatusObject } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { standingOf, TestEndpoint } from '@synod/kernel/testing';
 import { PeerServiceService, type LinkRequest, type LinkResponse } from '../gen/synod/peer/v1/peer.js';
@@ -15,14 +8,13 @@ import { PeerNetwork } from './testing/peer-network.js';
 /** S1 is the node under test; S2 is this test itself, which speaks to S1 by hand. */
 let network: PeerNetwork;
 let endpoint: TestEndpoint;
-const PeerServiceClient = makeGenericClientConstructor(PeerServiceService, 'PeerService');
-let client: InstanceType<typeof PeerServiceClient>;
+let client: Client;
 
 beforeEach(async () => {
   const limits = { messageBytes: 1000, handshakeMs: 200 };
   network = await PeerNetwork.of(['S1', 'S2'], () => ({ limits }));
   endpoint = new TestEndpoint('S1', await network.transport('S1'));
-  client = new PeerServiceClient(network.address('S1'), credentials.createInsecure());
+  client = new Client(network.address('S1'), credentials.createInsecure());
 });
 
 afterEach(() => {
@@ -48,7 +40,8 @@ function fragment(length: number, last: boolean): LinkRequest {
 type Link = ClientDuplexStream<LinkRequest, LinkResponse>;
 
 function say(...requests: LinkRequest[]): Link {
-  const link = client.link();
+  const { path, requestSerialize, responseDeserialize } = PeerServiceService.link;
+  const link = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
   link.on('data', () => {});
   link.on('error', () => {});
   for (const request of requests) link.write(request);

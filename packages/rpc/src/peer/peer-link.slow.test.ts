@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
-import { credentials, makeGenericClientConstructor } from '@grpc/grpc-js';
+import { credentials, Client } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { standingOf, TestEndpoint, until } from '@synod/kernel/testing';
@@ -116,15 +116,14 @@ test.each(['', 'no port'])('a replaced node that gives its address as %j is dial
 
 describe('a link is up only when both streams lead to the same life of the peer', () => {
   let peer: HandMadePeer;
-  const PeerServiceClient = makeGenericClientConstructor(PeerServiceService, 'PeerService');
-  let client: InstanceType<typeof PeerServiceClient>;
+  let client: Client;
   let S1: TestEndpoint;
 
   beforeEach(async () => {
     peer = await HandMadePeer.listen();
     network = await PeerNetwork.of(['S1'], () => ({ peers: new Map([['S2', peer.address]]), limits: neverAgain }));
     S1 = new TestEndpoint('S1', await network.transport('S1'));
-    client = new PeerServiceClient(network.address('S1'), credentials.createInsecure());
+    client = new Client(network.address('S1'), credentials.createInsecure());
   });
 
   afterEach(() => {
@@ -134,7 +133,8 @@ describe('a link is up only when both streams lead to the same life of the peer'
 
   /** S2 dials S1; returns once S1 has said welcome. */
   async function dialAs(incarnation: bigint): Promise<void> {
-    const stream = client.link().on('error', () => {});
+    const { path, requestSerialize, responseDeserialize } = PeerServiceService.link;
+    const stream = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize).on('error', () => {});
     const own = { self: 'S2', cluster: 'test', fingerprint: 'same' };
     const hello = helloTo('S1', own, { ...standingOf('S2'), incarnation });
     stream.write({ content: { $case: 'hello', value: hello } });

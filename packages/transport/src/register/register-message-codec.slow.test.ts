@@ -153,7 +153,16 @@ describe('nonsense is refused by the name of its field', () => {
   const page = (cells: { key: string; cell: typeof wireCell | undefined }[], change = {}): Message => ({
     content: {
       $case: 'page',
-      value: { request: aRequest, incarnation: 1n, identity: 1n, peers: [], cells, next: 0, ...change },
+      value: {
+        vote: undefined,
+        request: aRequest,
+        incarnation: 1n,
+        identity: 1n,
+        peers: [],
+        cells,
+        next: 0,
+        ...change,
+      },
     },
   });
 

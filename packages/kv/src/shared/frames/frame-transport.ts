@@ -51,7 +51,7 @@ export class FrameTransport {
   readonly isAccepted: Promise<boolean>;
   readonly #socket: Socket;
   readonly #calls = new ChurnMap<number, OpenCall>();
-  #accept = (_isAccepted: boolean): void => {};
+  #accept: (isAccepted: boolean) => void = () => {};
   #lastId = 0;
   #ending = dropped;
 

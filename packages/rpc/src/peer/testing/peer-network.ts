@@ -5,6 +5,9 @@ import type { MessageCodec } from '../../encoding/message-codec.js';
 import { channelOptions, defaultLimits } from '../../host/limits.js';
 import type { LinkEvent } from '../link-event.js';
 import { PeerLinks, type PeerLinksOptions } from '../peer-links.js';
+import { provideGrpc } from '../../grpc/provide.js';
+
+provideGrpc();
 
 /** Text as UTF-8. */
 export const textCodec: MessageCodec<string> = {
