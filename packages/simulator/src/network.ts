@@ -8,6 +8,7 @@ import {
   type Time,
   type TransportEvents,
 } from '@synod/kernel';
+import type { Flight } from './flight.js';
 import type { Process } from './process.js';
 import { drawFrom, type Range } from './random.js';
 import type { Recorder } from './recorder.js';
@@ -54,13 +55,7 @@ export interface Topology {
   distanceMs(from: NodeId, to: NodeId): Time;
 }
 
-/** A message on its way. */
-export interface Flight<M = unknown> {
-  readonly from: NodeId;
-  readonly to: NodeId;
-  readonly message: M;
-  readonly arrival: Time;
-}
+export type { Flight };
 
 /** @internal Sees what becomes of each message. It may call the controls of the network from `sent`. */
 export interface Wiretap<M = unknown> {

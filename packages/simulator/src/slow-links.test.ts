@@ -1,7 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { drawSchedule } from './draw-schedule.js';
 import { faultKinds } from './fault.js';
-import { SlowLinks, withSlowLinks, type Payload } from './slow-links.js';
+import { withSlowLinks } from './slow-link-plan.js';
+import { SlowLinks, type Payload } from './slow-links.js';
 
 type Message = { readonly payload?: Payload; readonly isElection?: boolean };
 

@@ -5,7 +5,7 @@ import type { DrawLarge } from '@synod/simulator/internal/slow-links';
 import type { LedgerBlock } from '../protocol.js';
 import type { Account } from '../state/accounts.js';
 import type { LoggedTransfer, Transfer } from '../transfer.js';
-import type { LedgerOperation } from './ledger-system.js';
+import type { LedgerOperation } from './operation.js';
 import type { SimulatedBank } from './simulated-bank.js';
 
 // The transfers are about as large as the bank allows, so that few of them fill a link.

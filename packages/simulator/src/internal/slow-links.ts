@@ -1,1 +1,2 @@
-export { SlowLinks, withSlowLinks, type DrawLarge, type Payload } from '../slow-links.js';
+export { withSlowLinks, type DrawLarge } from '../slow-link-plan.js';
+export { SlowLinks, type Payload } from '../slow-links.js';
