@@ -20,6 +20,7 @@ const wholeChunks = {
     'shared/open-shared',
     'server/etcd-services',
     'server/start-node',
+    'shared/owner-sockets',
   ],
   replica: ['check-options', 'node/driver', 'index'],
   rpc: ['errors/wire-errors', 'etcd', 'server-parts'],

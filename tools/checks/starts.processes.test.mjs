@@ -147,7 +147,13 @@ test('libraries and servers have no `import()` but the known ones', () => {
     'client/remote/port-backend.js',
   ];
   const ofGrpc = ['grpc-modules.js', 'client/remote/grpc-transport.js'];
-  const ofStartOrTakeover = ['server/start-node.js', 'gateway/gateway.js', 'classic-level', 'fs-native-extensions'];
+  const ofStartOrTakeover = [
+    'server/start-node.js',
+    'owner-sockets.js',
+    'gateway/gateway.js',
+    'classic-level',
+    'fs-native-extensions',
+  ];
   const late = ['save-backup.js', 'download.js', 'prom-client', '@grpc/reflection', 'gen/descriptors.js'];
   expect(imported).toEqual(new Set([...ofStart, ...ofStartOrTakeover, ...ofGrpc, ...late]));
 });

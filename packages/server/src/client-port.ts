@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import { RefusalLog, ServerTls } from '@synod/rpc/internal/server-parts';
 import type { GrpcHost, GrpcHostOptions, ServerCertificates } from '@synod/rpc/server';
 import { AuditLog } from './access/audit-log.js';
@@ -21,7 +22,10 @@ export interface ClientPortOptions
   readonly events: Pick<EventLog, 'add'>;
 }
 
-export type ClientPort = Pick<GrpcHost, 'address' | 'setServing' | 'close'> & Partial<Pick<GrpcHost, 'accept'>>;
+export type ClientPort = Pick<GrpcHost, 'address' | 'setServing' | 'close'> & {
+  /** @internal See `GrpcHost.accept`. */
+  readonly accept?: (connection: Socket) => void;
+};
 
 /**
  * Opens a second port of a server, for clients only, with the server's certificates and access rules. The ids of the

@@ -14,7 +14,6 @@ import { ownMemoryLimit } from '../common/heap-limit.js';
 import { KvNode, type KvNodeOptions } from '../node/kv-node.js';
 import { writeWarning } from '../node/write-warning.js';
 import { defaults } from '../protocol/options.js';
-import { openSockets, type OwnerSockets } from '../shared/owner-sockets.js';
 import { commandCodec, format, knownLevel } from '../store/commands.js';
 import { openEtcdPort, type EtcdPort } from './etcd-port.js';
 import { checkOwnOptions, isAlone, isInMemory, replicaOptionsOf, type NodeOptions } from './node-options.js';
@@ -25,6 +24,9 @@ export interface StartedNode {
   readonly clientAddress: string | undefined;
   readonly stop: () => Promise<void>;
 }
+
+/** Serves a node on the sockets of a shared store. `stop` stops the whole server. */
+type OpenSockets = (node: KvNode, scheme: string, stop: StartedNode['stop']) => Promise<Pick<EtcdPort, 'close'>>;
 
 /** The options that bound a node's memory. */
 function sizesOf(options: NodeOptions): Omit<KvNodeOptions, 'cluster' | 'id'> {
@@ -48,8 +50,8 @@ async function startInMemory(options: NodeOptions): Promise<StartedNode> {
   return { node, clientAddress: undefined, stop: () => replica.stop() };
 }
 
-/** Starts the replica, and serves the client port and a shared store's `sockets`. Rejects as `startReplica` does. */
-export async function startNode(options: NodeOptions, sockets?: OwnerSockets): Promise<StartedNode> {
+/** Starts the replica, and serves the client port and a shared store's sockets. Rejects as `startReplica` does. */
+export async function startNode(options: NodeOptions, openSockets?: OpenSockets): Promise<StartedNode> {
   checkOwnOptions(options);
   const { dataDirectory, discover } = options;
   if (isInMemory(options)) return startInMemory(options);
@@ -78,7 +80,7 @@ export async function startNode(options: NodeOptions, sockets?: OwnerSockets): P
     warning: () => writeWarning(node),
     oldestLinkVersion: () => oldestLinkVersionFor(node.machine.state.level ?? 1),
   };
-  return serve(node, options, sockets);
+  return serve(node, options, openSockets);
 }
 
 /**
@@ -116,7 +118,7 @@ async function withSharingAdvice(error: unknown, dataDirectory: string): Promise
   return error;
 }
 
-async function serve(node: KvNode, options: NodeOptions, sockets: OwnerSockets | undefined): Promise<StartedNode> {
+async function serve(node: KvNode, options: NodeOptions, openSockets: OpenSockets | undefined): Promise<StartedNode> {
   const { replica } = node;
   const { client, clientCertificate, tls, access } = options;
   const scheme = tls ? 'https' : 'http';
@@ -139,13 +141,7 @@ async function serve(node: KvNode, options: NodeOptions, sockets: OwnerSockets |
       node.clientUrl = `${scheme}://${options.advertiseClient ?? reachableAt(port.address, replica.id, options)}`;
       replica.log('info', 'client-port-open', `serving etcd's protocol on ${port.address}`, { address: port.address });
     }
-    if (sockets) {
-      const onUnloadable = (cause: Error): void => {
-        sockets.onUnloadable(cause);
-        stop().catch(() => {}); // the owner stops the server too, and reports a failure
-      };
-      ports.push(await openSockets(node, scheme, { ...sockets, onUnloadable }));
-    }
+    if (openSockets) ports.push(await openSockets(node, scheme, stop));
   } catch (error) {
     await stop();
     throw error;

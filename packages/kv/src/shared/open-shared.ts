@@ -39,10 +39,10 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
   };
   const start = async (): Promise<StartedNode> => {
     // Most processes never own the store, and need not load its server.
-    const { startNode } = await import('../server/start-node.js').catch((cause: Error) => {
+    const { startOwner } = await import('./owner-sockets.js').catch((cause: Error) => {
       throw missingServer(cause);
     });
-    return startNode(options, { directory, loadsGrpcFirst: hasGrpcFailed, onUnloadable });
+    return startOwner(options, { directory, loadsGrpcFirst: hasGrpcFailed, onUnloadable });
   };
   const ownership: Ownership = new Ownership({ directory, ownStore, start, warn });
   const leave = (): Promise<void> =>

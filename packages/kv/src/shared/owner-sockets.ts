@@ -10,14 +10,16 @@ import { listenOnSocket, type SharedDirectory } from '@synod/server/internal/sha
 import type { KvNode } from '../node/kv-node.js';
 import { graceMs, maxCallsOf, openEtcdPort, type EtcdPort } from '../server/etcd-port.js';
 import { EtcdServices } from '../server/etcd-services.js';
+import type { NodeOptions } from '../server/node-options.js';
+import { startNode, type StartedNode } from '../server/start-node.js';
 import { FramePort } from './frames/frame-port.js';
 import { LateLoad } from './late-load.js';
 
-export interface OwnerSockets {
+interface OwnerSockets {
   readonly directory: Pick<SharedDirectory, 'socket' | 'framesSocket'>;
   /** Whether to load gRPC before the sockets open, because that has failed before. */
   readonly loadsGrpcFirst: boolean;
-  /** gRPC cannot be loaded, so this process cannot serve all clients. */
+  /** gRPC cannot be loaded, so this process cannot serve all clients, and its server stops. */
   readonly onUnloadable: (cause: Error) => void;
 }
 
@@ -25,8 +27,19 @@ interface Closable {
   close(): Promise<void>;
 }
 
+/** Starts the server of a shared store. Rejects as `startNode` does. */
+export function startOwner(options: NodeOptions, sockets: OwnerSockets): Promise<StartedNode> {
+  return startNode(options, (node, scheme, stop) => {
+    const onUnloadable = (cause: Error): void => {
+      sockets.onUnloadable(cause);
+      stop().catch(() => {}); // `Ownership` stops the server too, and reports a failure
+    };
+    return openSockets(node, scheme, { ...sockets, onUnloadable });
+  });
+}
+
 /** Serves a node on both sockets, with one set of handlers and one bound on their memory. */
-export async function openSockets(node: KvNode, scheme: string, options: OwnerSockets): Promise<Closable> {
+async function openSockets(node: KvNode, scheme: string, options: OwnerSockets): Promise<Closable> {
   const { directory, loadsGrpcFirst, onUnloadable } = options;
   const etcd = new EtcdServices(node, scheme);
   const barrier = new FaultBarrier((...event) => node.replica.log(...event));
