@@ -8,6 +8,8 @@ import { freeAddresses } from '@synod/cluster';
 import { Newcomer } from '../test/newcomer.js';
 import { Workbench, type Synod } from '../test/workbench.js';
 
+const schemeFile = 'data/tokens/tokens.yaml';
+
 let bench: Workbench;
 beforeEach(async () => {
   bench = await Workbench.make();
@@ -98,4 +100,60 @@ test.each([
   await up('--tokens', ...flags, 'own.yaml');
   expect(bench.servers()).toHaveLength(1);
   expect(existsSync(join(bench.folder, 'data/tokens'))).toBe(false);
+});
+
+test('CreateToken appends to the scheme and spreads the writers, also after a resume on other ports', async () => {
+  const first = await up('--tokens', '--no-ledger');
+  const commented = `# mine\n${bench.read(schemeFile)}# no line end`;
+  await bench.write(schemeFile, commented);
+  expect(await first.ask('ReadToken 102')).toBe('unknown token "102": the scheme has 101. CreateToken 102 adds it');
+  expect(await first.ask('CreateToken 102')).toContain('T2 writes it');
+  expect(await first.ask('WriteToken 102 two 0 10 100')).toContain('tag 1@T2');
+  expect(bench.read(schemeFile).startsWith(commented)).toBe(true);
+  await quit(first);
+
+  const [, port] = /T1 127\.0\.0\.1:(\d+)/.exec(first.stdout)!;
+  const squatter = createServer((socket) => socket.destroy()).listen(Number(port), '127.0.0.1');
+  await once(squatter, 'listening');
+  try {
+    const second = await up('--tokens', '--no-ledger');
+    expect(await second.ask('ReadToken 102 T1')).toContain('"two"');
+    expect(await second.ask('CreateToken "a: b"')).toContain('T3 writes it');
+    expect(await second.ask('WriteToken "a: b" three 0 10 100')).toContain('tag 1@T3');
+    await quit(second);
+  } finally {
+    squatter.close();
+  }
+});
+
+test('CreateToken changes nothing while a server is away or the scheme is edited, and finishes its own entry', async () => {
+  const synod = await up('--tokens', '--no-ledger');
+  const original = bench.read(schemeFile);
+  for (const [fault, repair] of [
+    ['CrashServer T3', 'RestartServer T3'],
+    ['Disconnect T2', 'Connect T2'],
+    ['Silence T1', 'Unsilence T1'],
+  ] as const) {
+    await synod.ask(fault);
+    expect(await synod.ask('CreateToken 102')).toContain(repair);
+    await synod.ask(repair);
+  }
+  expect(await synod.ask('CreateToken ""')).toMatch(/^CreateToken: /);
+  expect(bench.read(schemeFile)).toBe(original);
+
+  const edited = original + original.replace('101', '103');
+  await bench.write(schemeFile, edited);
+  expect(await synod.ask('CreateToken 102')).toMatch(/`synod cluster apply \S+cluster\.yaml --connect 127\.\S+` first/);
+  const [address] = /127\.0\.0\.1:\d+/.exec(original)!;
+  const bare = await bench.run('cluster', 'apply', schemeFile, '--connect', address, '--timeout', '3');
+  expect(bare).toMatchObject({ stdout: '', stderr: expect.stringMatching(/named server T\d.*cluster\.yaml/) });
+  expect(await synod.ask('CreateToken 103')).toContain('T1 writes it');
+  expect(bench.read(schemeFile)).toBe(edited);
+});
+
+test("for a user's own scheme, CreateToken gives the command that applies it", async () => {
+  const [address] = await freeAddresses(1);
+  await bench.write('own.yaml', JSON.stringify([{ token: 7, writer: address, readers: [] }]));
+  const synod = await up('--no-ledger', '--registers', 'own.yaml');
+  expect(await synod.ask('CreateToken 8')).toContain(`/own.yaml --connect ${address}\``);
 });

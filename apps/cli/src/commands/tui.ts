@@ -26,6 +26,8 @@ const storeTimeoutMs = 10_000;
 
 /** What was read from the files that the command names. */
 interface Files {
+  /** The value of `--config`. */
+  readonly configFile: string | undefined;
   readonly transactions: Transactions | undefined;
   readonly notes: readonly string[];
 }
@@ -79,7 +81,10 @@ async function tui(path: string | undefined, choices: TuiChoices): Promise<void>
     const notes = [...(file ? notesOn(file) : []), ...(named.notes ?? []).map(escapeLine)];
     const screen = new Screen(process.cwd(), { toStderr: false });
     try {
-      await Promise.race([interrupted, open(cluster, { transactions: file, notes }, choices, screen, interrupted)]);
+      await Promise.race([
+        interrupted,
+        open(cluster, { transactions: file, notes, configFile: choices.config }, choices, screen, interrupted),
+      ]);
     } finally {
       screen.close();
       // Otherwise the servers that the last set cut off would stay cut off after we exit.
@@ -118,7 +123,7 @@ function sourceFor({ ledger }: RemoteCluster, path: string, text: string): Trans
 
 async function open(
   { ledger, registers, clusters }: RemoteCluster,
-  { transactions, notes }: Files,
+  { transactions, notes, configFile }: Files,
   choices: PolicyChoices,
   screen: Screen,
   interrupted: Promise<never>,
@@ -130,7 +135,7 @@ async function open(
   const interpreter = new Interpreter(
     new Operator({
       ledger: ledger && new LedgerOperator({ cluster: ledger, player, short: choices.short }),
-      registers: registers && new RegisterOperator({ cluster: registers }),
+      registers: registers && new RegisterOperator({ cluster: registers, configFile }),
     }),
   );
   await showTerminal({ interpreter, clusters, local, screen, interrupted });

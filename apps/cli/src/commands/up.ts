@@ -157,9 +157,10 @@ function operatorOf({ setup, started, choices }: Opened, observer: PlayObserver)
   const ledger = local && new LedgerOperator({ cluster: local, processes: local, player, short: choices.short });
   const canAddTokens = !choices.tokens && choices.config === undefined;
   const howToStart = `start with --registers <file>, such as examples/tokens.yaml${canAddTokens ? ', or with --tokens' : ''}`;
+  const scheme = { configFile: registers?.configFile, isGenerated: setup.hasExampleTokens };
   return new Operator({
     ledger,
-    registers: registers && new RegisterOperator({ cluster: registers, processes: registers }),
+    registers: registers && new RegisterOperator({ cluster: registers, processes: registers, ...scheme }),
     hints: {
       ledger: 'start without --no-ledger',
       registers: started.whyNoTokens ? 'the token servers have failed to start, as the output log says' : howToStart,

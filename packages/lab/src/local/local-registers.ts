@@ -30,6 +30,8 @@ export function registerProcesses(options: LocalRegistersOptions): LocalServers 
 /** Registers and tokens on real server processes on this machine. */
 export class LocalRegisters extends RegisterCluster implements LocalMachines {
   readonly config: RegisterConfig;
+  /** @internal The file that the servers read at each start. */
+  readonly configFile: string;
   /** Rejects with `SynodError` `unavailable` when a server exits unexpectedly. It is safe to ignore. */
   readonly failed: Promise<never>;
   readonly #processes: LocalServers;
@@ -49,6 +51,7 @@ export class LocalRegisters extends RegisterCluster implements LocalMachines {
     const { servers: nodes, registers, tokens } = config;
     super({ id: config.id, layout: { nodes, registers, tokens } });
     this.config = config;
+    this.configFile = options.configFile;
     this.#processes = registerProcesses(options);
     this.#processes.onEnd(({ server }) => this.board.forget(server));
     this.failed = new Promise((_, reject) => (this.#fail = reject));

@@ -24,10 +24,20 @@ export function* locateScheme(known: Layout, servers: readonly LayoutNode[]): Po
     // The member may be gone, and a new server may have been started in its place.
     const [newServer] = yield { nodes: [{ id, address: id }], request: {} };
     if (newServer) continue;
+    if (isNamed(occupant)) {
+      const problem = `${id} is the address of the named server ${occupant.id}, which a scheme by itself would remove`;
+      const advice = 'apply the cluster.yaml that names the servers and this scheme; nothing was changed';
+      throw new SynodError('invalid_argument', `${problem}: ${advice}`);
+    }
     const problem = `${id} is the address of the server ${occupant.id}, but a scheme names a server by its id`;
     throw new SynodError('invalid_argument', `${problem}: write ${occupant.id} in its place; nothing was changed`);
   }
   return servers.map((server) => members.find(({ id }) => id === server.id) ?? server);
+}
+
+/** Whether a `cluster.yaml` has given the member a name, such as T1. The id of any other member is an address. */
+function isNamed({ id }: LayoutNode): boolean {
+  return !/:\d+$/.test(id);
 }
 
 /**
@@ -36,6 +46,7 @@ export function* locateScheme(known: Layout, servers: readonly LayoutNode[]): Po
  */
 function* presentAddress(member: LayoutNode, layout: Layout, reports: readonly LayoutReport[]): Polls<string> {
   const { id } = member;
+  if (isNamed(member)) return member.address;
   const replacement = replacedIn([layout, ...reports]).find((node) => node.id === id);
   // The id is taken as the address, unless the member's latest replacement was made by the operator.
   if (!replacement || replacement.isClaim) return id;

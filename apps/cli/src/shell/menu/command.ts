@@ -12,6 +12,8 @@ export interface Argument {
   readonly all?: boolean;
   /** It can be left out. */
   readonly optional?: boolean;
+  /** It may name a token that does not exist yet, if the menu can add one. */
+  readonly mayBeNew?: boolean;
 }
 
 /** One command of the menu. All front ends share one table of these. */

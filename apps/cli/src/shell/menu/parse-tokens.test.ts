@@ -5,7 +5,7 @@ import type { KnownNames } from './known-names.js';
 import { helpLines, menuLines } from './menu-text.js';
 import { parseLine } from './parse.js';
 
-const advice = '; or add it to the scheme, and run `synod cluster apply`';
+const advice = '. To use it, add it to the scheme, and run `synod cluster apply`';
 
 describe('commands of tokens', () => {
   test.each([
@@ -43,17 +43,17 @@ describe('commands of tokens', () => {
   const ids = '101, 007, Key, key, "two words", {}';
   test.each([
     ['ReadToken', `usage: ReadToken <id> [server] (${ids}; R1, 127.0.0.1:8001)`],
-    ['ReadToken 7', `unknown token "7": ${ids}${advice}`],
-    ['ReadToken KEY', `unknown token "KEY": ${ids}${advice}`], // it could be either
+    ['ReadToken 7', `unknown token "7": the scheme has ${ids}${advice}`],
+    ['ReadToken KEY', `unknown token "KEY": the scheme has ${ids}${advice}`], // it could be either
     ['DropToken 101 102', `DropToken takes one name, not "101 102": ${ids}`],
-    ['ReadToken ""', `unknown token "": ${ids}${advice}`],
+    ['ReadToken ""', `unknown token "": the scheme has ${ids}${advice}`],
     ['WriteToken 101 abc', `usage: WriteToken <id> <name> <low> <mid> <high> (${ids})`],
     [
       'WriteToken 101 a b 1 5 25',
       `WriteToken takes at most 5 arguments, not "101 a b 1 5 25": WriteToken <id> <name> <low> <mid> <high> (${ids})`,
     ],
     ['Silence', `usage: Silence <server> [token] (R1, 127.0.0.1:8001; ${ids})`],
-    ['Silence R1 7', `unknown token "7": ${ids}${advice}`],
+    ['Silence R1 7', `unknown token "7": the scheme has ${ids}${advice}`],
     ['Silence all', 'unknown server "all": R1, 127.0.0.1:8001'],
     ['Tokens 101', 'Tokens takes no argument, not "101"'],
   ])('%s is answered with what would have been right', (line, message) => {
@@ -62,7 +62,7 @@ describe('commands of tokens', () => {
 
   test('without any token that is said', () => {
     const none: KnownNames = { ledger: undefined, registers: { ...registerNames, tokenIds: [] } };
-    expect(refusal('ReadToken 101', none)).toBe(`unknown token "101": none available${advice}`);
+    expect(refusal('ReadToken 101', none)).toBe(`unknown token "101": the scheme has no tokens${advice}`);
   });
 });
 

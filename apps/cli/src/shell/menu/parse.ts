@@ -106,15 +106,23 @@ function valueOf(argument: Argument, word: string, names: KnownNames): string {
   const found = find(word, kind, names);
   if (found === undefined) {
     const isOpen = word.startsWith('"') && !word.includes('"', 1);
+    if (argument.mayBeNew && names.registers?.addsTokens && !isOpen) return word;
     const wrong = isOpen
       ? `unclosed quote before ${quote(word.slice(1))}`
       : `unknown ${noun(kind, word, names)} ${quote(word)}`;
     const meant = isOpen ? undefined : meantBy(word, [...choicesFor(kind, names), ...(all ? ['all'] : [])]);
-    const advice = kind === 'token' && !isOpen ? `; or ${unknownTokenAdvice}` : '';
-    throw invalid(`${wrong}${suggestion(meant)}: ${choiceText(argument, names)}${advice}`);
+    const choices = kind === 'token' && !isOpen ? tokenChoices(word, names) : choiceText(argument, names);
+    throw invalid(`${wrong}${suggestion(meant)}: ${choices}`);
   }
   const isAccountAlone = kind === 'server or account' && !names.ledger?.servers.includes(found);
   return isAccountAlone ? `account:${found}` : found;
+}
+
+/** Says which tokens there are, and how to add the one that was asked for. */
+function tokenChoices(id: string, names: KnownNames): string {
+  const ids = choicesFor('token', names);
+  const advice = names.registers?.howToAdd?.(id) ?? `To use it, ${unknownTokenAdvice}`;
+  return `the scheme has ${ids.length === 0 ? 'no tokens' : list(ids)}. ${advice}`;
 }
 
 /** The noun for an error message. It names the kind of server only if the word is a server of the other kind. */

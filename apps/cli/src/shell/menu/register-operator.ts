@@ -16,6 +16,7 @@ import { RegisterPreview } from './register-preview.js';
 import { said, startedElsewhere } from './said.js';
 import type { Processes, ServerCommands } from './server-commands.js';
 import { tokenFacts } from './token-facts.js';
+import { applyCommand, TokenScheme } from './token-scheme.js';
 
 /** How long a request may take apart from its search, and how long links may take to come up or to end. */
 const timeoutMs = 10_000;
@@ -24,6 +25,10 @@ export interface RegisterOperatorOptions {
   readonly cluster: RegisterCluster;
   /** Undefined if the servers were started elsewhere. */
   readonly processes?: Processes;
+  /** The `cluster.yaml` or the scheme that describes the servers; undefined if they were found by their address. */
+  readonly configFile?: string | undefined;
+  /** Whether `--tokens` has written that file and its scheme, so that `CreateToken` may add to it. */
+  readonly isGenerated?: boolean;
 }
 
 /** Runs the token commands on running register servers. */
@@ -32,12 +37,16 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
   readonly #cluster: RegisterCluster;
   readonly #processes: Processes | undefined;
   readonly #view: RegisterView;
+  readonly #configFile: string | undefined;
+  readonly #scheme: TokenScheme | undefined;
 
-  constructor({ cluster, processes }: RegisterOperatorOptions) {
+  constructor({ cluster, processes, configFile, isGenerated }: RegisterOperatorOptions) {
     this.#cluster = cluster;
     this.#processes = processes;
     this.#view = new RegisterView(cluster);
-    this.forecast = new RegisterPreview(cluster, this.hasProcesses);
+    this.#configFile = configFile;
+    this.#scheme = isGenerated && configFile !== undefined ? new TokenScheme(cluster, configFile) : undefined;
+    this.forecast = new RegisterPreview(cluster, this.hasProcesses, this.#scheme);
   }
 
   get hasProcesses(): boolean {
@@ -61,6 +70,16 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
 
   get tokenIds(): readonly string[] {
     return this.#cluster.layout.tokens.map(({ id }) => id);
+  }
+
+  get addsTokens(): boolean {
+    return this.#scheme !== undefined;
+  }
+
+  howToAdd(id: string): string {
+    if (this.#scheme) return `CreateToken ${shownName(id)} adds it`;
+    const advice = `Add it to the scheme, and run ${applyCommand(this.#configFile, this.#cluster)}`;
+    return this.#configFile === undefined ? `${advice} with the servers' configuration file` : advice;
   }
 
   /** Lists every token with the local state of each replica. */
@@ -94,7 +113,13 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
     return { kind: 'token', ...tokenAnswer({ id, name, domain, partial }, tag) };
   }
 
+  /** Re-creates a dropped token, or adds a new one to the scheme of `--tokens`. */
   async create(id: string): Promise<Facts> {
+    if (this.#scheme?.lacks(id)) {
+      this.forecast.create(id);
+      const writer = await this.#scheme.add(id);
+      return said(`token ${shownName(id)} was added to the scheme: ${writer} writes it, and the others read it.`);
+    }
     const { tag } = await this.#atWriter(id).create();
     return { kind: 'token-created', id, tag };
   }

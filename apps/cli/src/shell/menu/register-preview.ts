@@ -7,15 +7,18 @@ import type { TokenLayout } from '@synod/transport/client';
 import { counted } from '@synod/kernel/internal/narrator';
 import { doesNotAnswer, hasCrashed, refusesFaults, startedElsewhere } from './said.js';
 import type { ServerPreview } from './server-commands.js';
+import type { TokenScheme } from './token-scheme.js';
 
 /** One-line previews of the token commands. Each throws `SynodError` if the command would be refused. */
 export class RegisterPreview implements ServerPreview {
   readonly #cluster: RegisterCluster;
   readonly #hasProcesses: boolean;
+  readonly #scheme: TokenScheme | undefined;
 
-  constructor(cluster: RegisterCluster, hasProcesses: boolean) {
+  constructor(cluster: RegisterCluster, hasProcesses: boolean, scheme?: TokenScheme) {
     this.#cluster = cluster;
     this.#hasProcesses = hasProcesses;
+    this.#scheme = scheme;
   }
 
   tokens(): string {
@@ -35,6 +38,11 @@ export class RegisterPreview implements ServerPreview {
   }
 
   create(id: string): string {
+    if (this.#scheme?.lacks(id)) {
+      this.#scheme.checkId(id);
+      for (const node of this.#cluster.layout.nodes) this.#requireTakingPart(node.id);
+      return `adds token ${shownName(id)} to the scheme, and applies it`;
+    }
     return `re-creates token ${shownName(id)}, at ${this.writerOf(id)}`;
   }
 
@@ -117,6 +125,19 @@ export class RegisterPreview implements ServerPreview {
       'unavailable',
       `only ${writer} can change token ${shownName(id)}: ${why.message}. If it is lost, ${newWriterAdvice}`,
     );
+  }
+
+  /** Throws `SynodError` `unavailable` if the server could not take part in a change of the layout. */
+  #requireTakingPart(server: NodeId): void {
+    const refusal = (why: string): SynodError =>
+      new SynodError('unavailable', `a new token needs all servers, but ${why}`);
+    if (!this.#cluster.isRunning(server)) {
+      throw refusal((this.isOwn(server) ? hasCrashed(server) : doesNotAnswer(server)).message);
+    }
+    if (!this.#cluster.isLinked(server)) throw refusal(`${server} has no links: Connect ${server} reconnects it`);
+    const silences = this.#cluster.board.get(server)?.silences ?? [];
+    if (silences.some(({ key }) => key === undefined))
+      throw refusal(`${server} is silent: Unsilence ${server} ends that`);
   }
 
   #token(id: string): TokenLayout {
