@@ -43,6 +43,8 @@ const cases: [what: string, typed: string, lastWord: string][] = [
   ['a choice of an argument', 'completion fi', 'fish'],
   ['an argument after a switch and an address', 'bench --json --connect 127.0.0.1:7001 reg', 'register'],
   ['an argument after a flag with an equals sign', 'bench --seconds=5 led', 'ledger'],
+  ['an action of kv jobs', 'kv jobs pau', 'pause'],
+  ['no action in the place of a job', 'kv jobs pause res', 'res'],
   ['a file as an argument', 'run pay', 'payments.csv'],
   ['a file whose name has a space', 'run two', 'two words.csv'],
   ['a second file', 'check two\\ words.csv pay', 'payments.csv'],

@@ -75,7 +75,7 @@ function nodeOf(command: Command, children: readonly Command[]): CommandNode {
     name: command.name(),
     description: command.description(),
     flags: new Help().visibleOptions(command).map(flagOf),
-    operands: command.registeredArguments.map(operandOf),
+    operands: [...actionsOf(command), ...command.registeredArguments.map(operandOf)],
     subcommands,
   };
 }
@@ -93,6 +93,15 @@ function flagOf(option: Option): Flag {
     description: option.description,
     value: placeholder === undefined ? undefined : valueOf(placeholder, option.argChoices),
   };
+}
+
+/**
+ * A command such as `kv jobs` takes either a name or an action as its first word. Commander cannot describe that, so the
+ * actions are read from the alternatives of its usage, as in `[name | run <job> | pause <job>]`.
+ */
+function actionsOf(command: Command): Operand[] {
+  const choices = command.usage().match(/(?<=\| )[a-z]+(?= <)/g);
+  return choices ? [{ name: 'action', value: { kind: 'choice', choices }, isVariadic: false }] : [];
 }
 
 function operandOf(argument: Argument): Operand {
