@@ -407,7 +407,7 @@ describe('filters', () => {
     const about = () => seen()[2]!.trim();
     const shown = Array.from({ length: 7 }, () => {
       press('s');
-      return /Events {2}([^,]+),/.exec(about())![1];
+      return /Events: ([^,]+),/.exec(about())![1];
     });
     expect(shown).toEqual([...five, 'all servers', 'S1']);
     press('v');
@@ -447,9 +447,9 @@ describe('export', () => {
 test('help is opened with ?, scrolled, and closed with Esc', () => {
   press('b?');
   expect(seen()[2]).toContain('Keys');
-  expect(seen()[3]).toBe('In Blocks');
+  expect(seen()[3]).toContain('In Blocks');
   press('<down><down>');
-  expect(seen()[3]).not.toBe('In Blocks');
+  expect(seen()[3]).not.toContain('In Blocks');
   press('<pagedown><pagedown><pagedown><pagedown><pagedown>');
   expect(seen().join('\n')).toContain('Symbols: ● up');
   press('<esc>');
@@ -466,7 +466,7 @@ test('Enter opens a block, Esc closes it, in Blocks; elsewhere it begins a comma
   press('b<enter>');
   expect(seen()[2]).toContain('Block 2');
   press('<esc>');
-  expect(seen()[2]).toContain('Blocks  2 blocks');
+  expect(seen()[2]).toContain('Blocks: 2 blocks');
   press('l<enter>');
   expect(session.shown().ui.mode).toBe('command line');
 });
@@ -537,9 +537,9 @@ describe('a long result', () => {
 
 test('End and Home scroll the help', () => {
   press('b?<end>');
-  expect(last(3)).toContain('Symbols: ● up');
+  expect(last(5)).toContain('Symbols: ● up');
   press('<home>');
-  expect(seen()[3]).toBe('In Blocks');
+  expect(seen()[3]).toContain('In Blocks');
 });
 
 test('several long notes are shown whole without a key, and o brings them back', async () => {
@@ -563,7 +563,7 @@ test('a notice appears in any view, and the events list all that came with it', 
   await settle();
   expect(last(2)).toBe('Paid two, and 1 more; e lists all');
   press('e');
-  expect(seen().slice(0, -2).join('\n')).toMatch(/Paid one\n.*Paid two\n.*Paid three/);
+  expect(seen().slice(0, -2).join('\n')).toMatch(/Paid one.*\n.*Paid two.*\n.*Paid three/);
 });
 
 test('Tab skips the views that the cluster cannot fill, and their keys say what is missing', () => {

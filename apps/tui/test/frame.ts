@@ -15,9 +15,11 @@ export function frame(model: Model, changes: Partial<Ui> = {}, size: Size = smal
   return text(screen(model, { ...newUi(size), ...changes }, new NotedCommands()).map(textOf));
 }
 
-/** One view as text. */
+/** One view as text. A view that is one pane comes without the sides and the bottom of its frame. */
 export function viewFrame(id: ViewId, model: Model, state: Partial<ViewState> = {}, size: Size = small): string {
-  return text(views[id].draw({ model, commands: rows }, { ...freshView, ...state }, size).map(textOf));
+  const lines = views[id].draw({ model, commands: rows }, { ...freshView, ...state }, size).map(textOf);
+  if (id === 'cluster') return text(lines);
+  return text([lines[0]!, ...lines.slice(1, -1).map((line) => line.slice(1, -1))]).trimEnd();
 }
 
 function text(lines: readonly string[]): string {

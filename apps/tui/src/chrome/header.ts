@@ -1,5 +1,5 @@
 import { join, span, type Line } from '../layout/line.js';
-import { fitBoth } from '../layout/width.js';
+import { fit, fitBoth, lineWidth } from '../layout/width.js';
 import { ledgerServers, registerNodes, registersTitle, servesLedger, topHeight, type Model } from '../model/model.js';
 import { stateOf, type ServerModel } from '../model/server-model.js';
 import { headCount } from './head-count.js';
@@ -12,9 +12,8 @@ export function header(model: Model, columns: number): Line {
   const { cluster, servers, chain, plan } = model;
   const ids = cluster.split(', ').filter((id) => !defaultIds.includes(id));
   const isSealed = servers.some(({ reach, registers }) => reach === 'answers' && registers?.layoutChange === 'sealed');
-  const left = join(
-    span(' Synod', 'strong'),
-    ids.length === 0 ? '' : span(` ${ids.join(', ')}`, 'quiet'),
+  const name = join(span(' Synod', 'strong'), ids.length === 0 ? '' : span(` ${ids.join(', ')}`, 'quiet'));
+  const state = join(
     chain.forks.length > 0 ? span('  ✗ FORK: see Blocks', 'bad') : '',
     servers.length === 0 ? span('  connecting …', 'quiet') : '',
     systemCount('bank', ledgerServers(model)),
@@ -25,7 +24,13 @@ export function header(model: Model, columns: number): Line {
     servesLedger(model) ? ` block ${topHeight(model)} ` : '',
     plan ? `  set ${plan.begun} of ${plan.sets} ` : '',
   );
-  return fitBoth(left, right, columns);
+  // The state of the servers matters most, so the name gives way to it first, and then the progress.
+  const fits = (left: Line): boolean => lineWidth(left) + lineWidth(right) <= columns;
+  if (fits(join(name, state))) return fitBoth(join(name, state), right, columns);
+  const alone = state
+    .filter(({ text }) => text !== '')
+    .map((one, i) => (i === 0 ? span(` ${one.text.trimStart()}`, one.style) : one));
+  return fits(alone) ? fitBoth(alone, right, columns) : fit(alone, columns);
 }
 
 function systemCount(name: string, servers: readonly ServerModel[]): Line {

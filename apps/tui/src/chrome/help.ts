@@ -4,7 +4,7 @@ import { clamp, showWindow } from '../layout/window.js';
 import type { Binding, Place } from '../input/action.js';
 import { offeredBindings, showKey } from '../input/keymap.js';
 import type { Ui } from '../ui/ui.js';
-import { heading, type Scene } from '../views/view.js';
+import { drawFrame, heading, insideFrame, type Scene } from '../views/view.js';
 import { views } from '../views/views.js';
 
 /** Lists the keys of this view and all commands, from the tables that define them. */
@@ -31,17 +31,20 @@ export function helpLines({ view }: Ui, scene: Scene): readonly Line[] {
       ),
     ),
     blank,
-    line('Symbols: ● up  ○ starting  ↻ catching up  ◌ disconnected  ◐ silent  ✗ down  ⊘ not available here', 'quiet'),
+    line('Symbols: ● up  ○ starting  ↻ catching up  ◌ disconnected  ◐ silent  ✗ down', 'quiet'),
+    line('         ⊘ not available here', 'quiet'),
   ];
 }
 
 /** The help in `rows` rows. */
 export function drawHelp(ui: Ui, scene: Scene, rows: number): Line[] {
   const lines = helpLines(ui, scene);
-  const page = rows - 1;
+  const page = rows - 2;
   const from = clamp(ui.helpScroll, 0, Math.max(0, lines.length - page));
   const window = { from, to: Math.min(lines.length, from + page) };
-  return [heading('Keys', 'Esc goes back', showWindow(window, lines.length), ui.size), ...lines.slice(from, window.to)];
+  const size = { ...ui.size, rows };
+  const head = heading('Keys', 'Esc goes back', showWindow(window, lines.length), insideFrame(size));
+  return drawFrame([head, ...lines.slice(from, window.to)], size);
 }
 
 const keyColumns = 18;

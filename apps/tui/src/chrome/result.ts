@@ -1,6 +1,7 @@
 import { clean } from '../layout/clean.js';
 import { blank, join, line, span, type Line } from '../layout/line.js';
-import { rule } from '../layout/width.js';
+import { flow } from '../layout/stack.js';
+import { begin, cut, lineWidth, rule, widthOf } from '../layout/width.js';
 import { clamp, showWindow } from '../layout/window.js';
 import { wrap } from '../layout/wrap.js';
 import { notesNumber } from '../model/command-runs.js';
@@ -8,6 +9,8 @@ import { latest } from '../model/latest.js';
 import type { Model } from '../model/model.js';
 import type { Ui } from '../ui/ui.js';
 import { transferLines, setHead } from '../views/cluster/set-lines.js';
+
+const leastCommandColumns = 12;
 
 const states = {
   running: { sign: '… running', style: 'accent' },
@@ -19,16 +22,47 @@ const states = {
 export function resultLines(ui: Ui, model: Model, rows: number): readonly Line[] {
   const run = model.runs.find(({ number }) => number === ui.result?.number);
   if (!run) return [blank];
-  if (run.state !== 'running') return foundLines(run.lines, ui.size.columns);
+  if (run.state !== 'running')
+    return foundLines(run.lines, ui.size.columns, Math.min(ui.result?.left ?? 0, hiddenColumns(ui, model)));
   const { set } = model;
   if (!set || set.isDone) return [line('…', 'quiet')];
   return [setHead(set), ...transferLines(set, rows - 1, ui.size.columns)];
 }
 
-/** Wraps the output as a terminal would, and keeps empty lines. */
-const foundLines = latest((lines: readonly string[], columns: number): readonly Line[] => {
-  return lines.flatMap((text) => (text === '' ? [blank] : wrap(clean(text), columns).map((part) => line(part))));
+/** The columns that the widest table of the open result has beyond the screen. */
+export function hiddenColumns({ result, size }: Ui, { runs }: Model): number {
+  const run = runs.find(({ number }) => number === result?.number);
+  return run ? Math.max(0, widestRow(run.lines) - size.columns) : 0;
+}
+
+const widestRow = latest((lines: readonly string[]): number => {
+  return lines.filter(isTableRow).reduce((widest, row) => Math.max(widest, widthOf(clean(row))), 0);
 });
+
+/** The commands indent their tables, and put at least two spaces between the cells. */
+function isTableRow(text: string): boolean {
+  return text.startsWith('  ') && text.trim().includes('  ');
+}
+
+/** A row of a table is scrolled by `left` columns, and never wrapped. Other lines are wrapped. */
+const foundLines = latest((lines: readonly string[], columns: number, left: number): readonly Line[] => {
+  return lines.map(clean).flatMap((text) => {
+    if (isTableRow(text)) return [line(left > 0 ? text.slice(begin(text, left).length) : shortened(text, columns))];
+    return widthOf(text) <= columns ? [line(text)] : wrapFields(text, columns);
+  });
+});
+
+/** A row that is too wide loses the ends of its hashes first. Scrolling shows them whole. */
+function shortened(row: string, columns: number): string {
+  return widthOf(row) <= columns ? row : row.replaceAll(/(?<=\(hash \d{4})\d+/g, '…');
+}
+
+/** Breaks a line between its fields, which two spaces separate, and within a field only if that is too long. */
+function wrapFields(text: string, columns: number): Line[] {
+  const fields = text.split(/(?<=\S) {2}(?=\S)/);
+  const parts = fields.flatMap((field) => wrap(field, columns)).map((part) => line(part));
+  return flow(parts, columns, '  ');
+}
 
 /** The result under its title, in exactly `rows` rows. */
 export function drawResult(ui: Ui, model: Model, rows: number): Line[] {
@@ -39,8 +73,10 @@ export function drawResult(ui: Ui, model: Model, rows: number): Line[] {
   const window = { from, to: Math.min(lines.length, from + page) };
   const { sign, style } = states[run?.state ?? 'running'];
   const state = run?.number === notesNumber ? blank : join('  ', span(sign, style));
-  const title = join(span('── ', 'quiet'), span(run?.line ?? '', 'strong'), state, ' ');
   const where = showWindow(window, lines.length);
   const note = ` ${where === '' ? '' : `${where}, ↑↓ scroll, `}Esc closes ──`;
+  // A long command is cut, so that its outcome stays in sight.
+  const room = Math.max(leastCommandColumns, ui.size.columns - lineWidth(state) - widthOf(note) - 5);
+  const title = join(span('── ', 'quiet'), span(cut(clean(run?.line ?? ''), room), 'strong'), state, ' ');
   return [rule(title, note, ui.size.columns), ...lines.slice(window.from, window.to)];
 }

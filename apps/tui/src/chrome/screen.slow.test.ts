@@ -40,9 +40,9 @@ describe('the whole screen', () => {
     const [top] = frame(after(failover(), ...cutOff), {}, large).split('\n');
     expect(top).toMatch(/◌ 4 of 5 running, cut off {3}/);
   });
-  test('of a narrow terminal keeps the two halves of the header apart', () => {
+  test('of a narrow terminal keeps the state of the servers in the header', () => {
     const [top] = frame(failover(), {}, { columns: 40, rows: 23 }).split('\n');
-    expect(top).toMatch(/… \S/);
+    expect(top).toMatch(/^ bank ● 4 of 5 up +block 2/);
   });
   test('of a terminal that is too small says so', () => {
     expect(frame(freshBank(), {}, { columns: 39, rows: 19 })).toContain('Too small: 39×20');

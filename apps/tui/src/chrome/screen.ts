@@ -5,7 +5,7 @@ import type { Commands } from '../commands.js';
 import type { Want } from '../feed.js';
 import { registersTitle, type Model } from '../model/model.js';
 import type { Ui } from '../ui/ui.js';
-import { nextLines } from '../views/cluster/next-step.js';
+import { nextLines, nextRows } from '../views/cluster/next-step.js';
 import type { Scene, ViewId } from '../views/view.js';
 import { views, viewsOf } from '../views/views.js';
 import { isTooSmall, isViewCovered, least, middleRows, resultRows } from './areas.js';
@@ -30,7 +30,7 @@ export function screen(model: Model, ui: Ui, commands: Commands): Line[] {
   const lines = [
     header(model, columns),
     tabs(model, ui.view, columns),
-    ...exactly(middle(model, ui, commands), middleRows(ui), columns),
+    ...withLongError(exactly(middle(model, ui, commands), middleRows(ui), columns), ui, commands),
     commandLine(ui),
     footer(ui, model, commands),
   ];
@@ -58,24 +58,30 @@ function middle(model: Model, ui: Ui, commands: Commands): Line[] {
 /** Draws what stands below the view: the completions or a result, and the Next line. `size` is what the view keeps. */
 function divide(model: Model, ui: Ui, commands: Commands): { scene: Scene; size: Size; below: Line[] } {
   const { columns } = ui.size;
-  let panel = ui.mode === 'command line' ? aboveCommandLine(ui, commands) : [];
+  const isTyping = ui.mode === 'command line' && longError(ui, commands).length === 0;
+  let panel = isTyping ? palette(ui, commands.rows, panelRows(ui)) : [];
   let command = panel.length > 0 ? ui.editor.text : undefined;
   if (panel.length === 0 && resultRows(ui, model) > 0) {
     const rows = resultRows(ui, model);
     panel = exactly(drawResult(ui, model, rows), rows, columns);
     command = model.runs.find(({ number }) => number === ui.result?.number)?.line ?? '';
   }
-  const scene = { model, commands: commands.rows, command };
+  const scene = { model, commands: commands.rows, command, coveredRows: panel.length };
   const room = middleRows(ui) - panel.length;
-  const next = ui.view === 'cluster' ? nextLines(scene, { columns, rows: Math.floor(room / 2) }) : [];
+  const rows = Math.min(nextRows({ columns, rows: middleRows(ui) }), Math.floor(room / 2));
+  const next = ui.view === 'cluster' ? nextLines(scene, { columns, rows }) : [];
   return { scene, size: { columns, rows: room - next.length }, below: [...panel, ...next] };
 }
 
-/** The error of a refused line if it is too long for the footer, and otherwise the completions. */
-function aboveCommandLine(ui: Ui, commands: Commands): Line[] {
-  const rows = Math.floor(middleRows(ui) * (2 / 3));
-  const error = longError(ui, commands);
-  return error.length > 0 ? error.slice(0, rows) : palette(ui, commands.rows, rows);
+/** The most rows that the completions or a long error may take. */
+function panelRows(ui: Ui): number {
+  return Math.floor(middleRows(ui) * (2 / 3));
+}
+
+/** An error that is too long for the footer covers the lowest rows, and moves nothing. */
+function withLongError(lines: readonly Line[], ui: Ui, commands: Commands): Line[] {
+  const error = ui.mode === 'command line' ? longError(ui, commands).slice(0, panelRows(ui)) : [];
+  return [...lines.slice(0, lines.length - error.length), ...error];
 }
 
 /** Cuts or fills lines to exactly this size. */
@@ -83,16 +89,16 @@ export function exactly(lines: readonly Line[], rows: number, columns: number): 
   return Array.from({ length: rows }, (_, i) => fit(lines[i] ?? blank, columns));
 }
 
-/** The tabs with their letters. The current one is in brackets. */
+/** The tabs with their letters. The current one is in brackets. In a narrow terminal, the last ones lose their names. */
 function tabs(model: Model, current: ViewId, columns: number): Line {
-  const long = draw(model, current, 'title');
-  return fit(lineWidth(long) <= columns ? long : draw(model, current, 'short'), columns);
-}
-
-function draw(model: Model, current: ViewId, name: 'title' | 'short'): Line {
-  return viewsOf(model).flatMap((id) => {
-    const title = id === 'registers' ? registersTitle(model) : views[id][name];
-    const label = join(span(letterOf(id), 'accent'), ` ${title}`);
-    return id === current ? inverse(join('[', label, ']')) : join(' ', label, ' ');
-  });
+  const ids = viewsOf(model);
+  const draw = (name: 'title' | 'short', named: number): Line =>
+    ids.flatMap((id, i) => {
+      const title = id === 'registers' ? registersTitle(model) : views[id][name];
+      const label = join(span(letterOf(id), 'accent'), id === current || i < named ? ` ${title}` : '');
+      return id === current ? inverse(join('[', label, ']')) : join(' ', label, ' ');
+    });
+  let drawn = draw('title', ids.length);
+  for (let named = ids.length; named >= 0 && lineWidth(drawn) > columns; named--) drawn = draw('short', named);
+  return drawn;
 }

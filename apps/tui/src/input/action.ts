@@ -8,6 +8,7 @@ export type Place =
   | 'everywhere'
   | 'result'
   | 'long result'
+  | 'wide result'
   | 'help'
   | 'command line'
   | 'filter'
@@ -22,6 +23,7 @@ export type Action =
   | { readonly type: 'turn-view'; readonly by: 1 | -1 }
   /** `page`: as many rows as are seen. */
   | { readonly type: 'move'; readonly motion: Motion | 'page-up' | 'page-down' }
+  | { readonly type: 'pan'; readonly by: 1 | -1 }
   | { readonly type: 'sideways'; readonly by: 1 | -1 }
   | { readonly type: 'open' | 'back' | 'follow' | 'filter' | 'server' | 'level' | 'background' | 'export' }
   | { readonly type: 'zoom'; readonly by: 1 | -1 }

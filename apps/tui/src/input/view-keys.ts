@@ -185,6 +185,14 @@ export const viewKeys: readonly Binding[] = [
     hint: 'bottom',
     description: 'go to the last line',
   },
+  {
+    keys: ['right'],
+    places: ['wide result'],
+    action: { type: 'pan', by: 1 },
+    hint: 'more',
+    description: 'scroll right',
+  },
+  { keys: ['left'], places: ['wide result'], action: { type: 'pan', by: -1 }, description: 'scroll left' },
   { keys: ['esc'], places: ['result', 'help'], action: { type: 'close' }, hint: 'close', description: 'close' },
   { keys: ['?', 'q'], places: ['help'], action: { type: 'close' }, description: 'close' },
 ];

@@ -16,10 +16,10 @@ export interface Pane {
 /** A full frame, or only a rule above the pane, which saves a row. */
 export type Border = 'frame' | 'rule';
 
-/** The room that each border takes. */
+/** The room that each border takes. Both leave the same columns, so that a pane loses none when it gains its frame. */
 export const borderSizes: Readonly<Record<Border, Size>> = {
   frame: { columns: 3, rows: 2 },
-  rule: { columns: 0, rows: 1 },
+  rule: { columns: 3, rows: 1 },
 };
 
 /** The room for the lines of a pane of this size. */

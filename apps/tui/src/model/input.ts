@@ -4,7 +4,7 @@ import type { LedgerBlock, LocalLog, Movement, ServerReport } from '@synod/ledge
 import type { RegisterLayout, RegisterReport, TokenRead } from '@synod/client';
 import type { NodeCell } from './node-cell.js';
 import type { BalancePage, Reach } from './server-model.js';
-import type { TransferRow } from './sets.js';
+import type { Plan, TransferRow } from './sets.js';
 
 /** News from a feed, with its time. Nothing else changes a model. */
 export interface Input {
@@ -56,7 +56,7 @@ export type News =
   | { readonly type: 'event'; readonly event: ServerEvent; readonly missed: number }
   | { readonly type: 'messages'; readonly messages: readonly TracedMessage[]; readonly missed: number }
   /** The transaction file: how far it is played. */
-  | { readonly type: 'plan'; readonly source: string; readonly sets: number; readonly begun: number }
+  | ({ readonly type: 'plan' } & Plan)
   | { readonly type: 'set-began'; readonly set: string; readonly live: readonly NodeId[]; readonly total: number }
   | { readonly type: 'decided'; readonly row: TransferRow }
   /** A transfer of an earlier set left its queue. */

@@ -76,8 +76,10 @@ function apply(model: Model, timeMs: number, news: News): Model {
         trace: addMessages(model.trace, news.messages, news.missed),
         rounds: news.messages.reduce(addToRounds, model.rounds),
       };
-    case 'plan':
-      return { ...model, plan: { source: news.source, sets: news.sets, begun: news.begun } };
+    case 'plan': {
+      const { source, sets, begun, hasEarlierPayments } = news;
+      return { ...model, plan: { source, sets, begun, hasEarlierPayments } };
+    }
     case 'set-began':
       return { ...model, set: beginSet(news.set, news.live, news.total) };
     case 'decided':

@@ -20,6 +20,8 @@ export interface Plan {
   /** Sets that were begun. */
   readonly begun: number;
   readonly source: string;
+  /** @internal Whether the bank held payments before the file was opened. */
+  readonly hasEarlierPayments?: boolean | undefined;
 }
 
 /** A set that is being played, is done or was stopped. */

@@ -2,7 +2,7 @@ import type { Action } from '../input/action.js';
 import { editorOf, emptyEditor } from '../input/line-editor.js';
 import { bodyRows, isViewCovered, resultRows } from '../chrome/areas.js';
 import { helpLines } from '../chrome/help.js';
-import { resultLines } from '../chrome/result.js';
+import { hiddenColumns, resultLines } from '../chrome/result.js';
 import { ledgerServers, type Model } from '../model/model.js';
 import { registerRow } from '../model/register-rows.js';
 import { selectionOf } from '../views/cluster/selection.js';
@@ -40,12 +40,14 @@ export function act(ui: Ui, action: Action, scene: Scene): Acted {
       return { ui: showView(ui, model, viewIds[index % viewIds.length]!) };
     }
     case 'move': {
-      const moved = views[ui.view].move(model, state, steps(action.motion, viewSize.rows - 3), viewSize);
+      const moved = views[ui.view].move(model, state, steps(action.motion, viewSize.rows - 4), viewSize);
       // A result may hide the pane of the other system, so it is closed when the selection goes there.
       const changesPane =
         ui.view === 'cluster' && selectionOf(model, moved).system !== selectionOf(model, state).system;
       return { ui: withView(changesPane ? { ...ui, result: undefined } : ui, moved) };
     }
+    case 'pan':
+      return { ui: pan(ui, model, action.by) };
     case 'sideways':
       return { ui: withView(ui, sideways(ui, model, action.by)) };
     case 'open':
@@ -140,9 +142,16 @@ function nextServer({ view, views: states }: Ui, model: Model): string | undefin
   return choices[(choices.indexOf(current) + 1) % Math.max(1, choices.length)];
 }
 
+/** Scrolls the tables of a result sideways, by half of the screen. */
+function pan(ui: Ui, model: Model, by: 1 | -1): Ui {
+  if (!ui.result) return ui;
+  const left = moveCursor(ui.result.left ?? 0, hiddenColumns(ui, model) + 1, by * Math.floor(ui.size.columns / 2));
+  return { ...ui, result: { ...ui.result, left } };
+}
+
 function scroll(ui: Ui, motion: Motion | 'page-up' | 'page-down', { model, commands }: Scene): Ui {
   if (ui.mode === 'help') {
-    const page = bodyRows(ui, model) - 1;
+    const page = bodyRows(ui, model) - 2;
     const most = Math.max(1, helpLines(ui, { model, commands }).length - page + 1);
     return { ...ui, helpScroll: moveCursor(ui.helpScroll, most, steps(motion, page)) };
   }

@@ -19,7 +19,14 @@ export interface Ui {
   readonly typed: string;
   readonly history: InputHistory;
   /** The command whose result is shown. */
-  readonly result: { readonly number: number; readonly scroll: number } | undefined;
+  readonly result:
+    | {
+        readonly number: number;
+        readonly scroll: number;
+        /** @internal The columns of its tables that are scrolled away. */
+        readonly left?: number;
+      }
+    | undefined;
   readonly helpScroll: number;
   /** A message from the UI itself, such as the path of an exported file; empty if there is none. */
   readonly note: string;

@@ -64,12 +64,12 @@ export const blocksView: View = {
 
 const columns: readonly Column[] = [
   { title: ' height' },
-  { title: 'ballot' },
-  { title: 'proposer', priority: 1 },
-  { title: 'hash', min: 8 },
+  { title: 'ballot', priority: 1 },
+  { title: 'proposer', priority: 3 },
+  { title: 'hash', min: 8, priority: 2 },
   { title: 'transfers', align: 'right' },
-  { title: 'held by', min: 7 },
-  { title: 'contributed by', grows: true, min: 24 },
+  { title: 'held by', min: 11 },
+  { title: 'contributed by', grows: true, min: 'contributed by'.length },
 ];
 
 /** The cursor is a height. Without one, the newest block is selected. */

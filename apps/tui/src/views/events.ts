@@ -1,8 +1,8 @@
-import type { ServerEvent } from '@synod/kernel';
+import type { NodeId, ServerEvent } from '@synod/kernel';
 import { line, type Line, type Size } from '../layout/line.js';
 import { count } from '../layout/text.js';
 import type { Sequence } from '../model/sequence.js';
-import { eventLine, isRoutineCall, levels } from './event-line.js';
+import { eventLine, isRoutineCall, levels, reportersIn } from './event-line.js';
 import { heading, matches, showFilter, type Motion, type View, type ViewState } from './view.js';
 
 /** What happened on all servers, merged by time, the newest last. */
@@ -21,7 +21,8 @@ export const eventsView: View = {
     const head = heading('Events', about, note, size);
     if (shown.length === 0)
       return [head, line(events.length === 0 ? '  No events yet.' : '  No matching events.', 'quiet')];
-    return [head, ...shown.map((index) => eventLine(events.at(index)!, size.columns))];
+    const rows = shown.map((index) => events.at(index)!);
+    return [head, ...rows.map((event) => eventLine(event, serversOf(event, events, state), size.columns))];
   },
 
   move(model, state, motion, size) {
@@ -35,17 +36,24 @@ export const eventsView: View = {
 function backwards(events: Sequence<ServerEvent>, state: ViewState, last: number, most: number): number[] {
   const found: number[] = [];
   for (let i = Math.min(last, events.length - 1); i >= 0 && found.length < most; i--) {
-    if (isShown(events.at(i)!, state)) found.push(i);
+    if (isShown(events.at(i)!, events, state)) found.push(i);
   }
   return found;
 }
 
-function isShown(event: ServerEvent, state: ViewState): boolean {
-  const { server, level, kind, message } = event;
+/** The servers in the row of a report. There are none if an earlier report's row includes it, or if it is filtered out. */
+function serversOf(event: ServerEvent, events: Sequence<ServerEvent>, { server }: ViewState): readonly NodeId[] {
+  if (server === undefined) return reportersIn(events).get(event) ?? [];
+  return event.server === server ? [server] : [];
+}
+
+function isShown(event: ServerEvent, events: Sequence<ServerEvent>, state: ViewState): boolean {
+  const servers = serversOf(event, events, state);
+  const { level, kind, message } = event;
   if (state.level !== 'debug' && isRoutineCall(event)) return false;
-  if (state.server !== undefined && server !== state.server) return false;
+  if (servers.length === 0) return false;
   if (levels.indexOf(level) < levels.indexOf(state.level)) return false;
-  return matches(state.filter, server, kind, message);
+  return matches(state.filter, ...servers, kind, message);
 }
 
 /** The cursor is a stable position, which survives the dropping of older events. */
@@ -69,7 +77,7 @@ function moved(events: Sequence<ServerEvent>, state: ViewState, motion: Motion, 
   let rest = motion;
   let reached: number | undefined;
   for (let i = last + 1; i < events.length; i++) {
-    if (!isShown(events.at(i)!, state)) continue;
+    if (!isShown(events.at(i)!, events, state)) continue;
     if (rest-- === 0) return named(reached);
     reached = i;
   }

@@ -43,7 +43,7 @@ export const ledgerView: View = {
     return [
       head,
       ...lines.map((one, i) => (i === cursor - window.from + 1 ? inverse(one) : one)),
-      line('[ ] on its home server, minus local log   ▼ less, ▲ more than committed', 'quiet'),
+      line(' [ ] on its home server, minus local log   ▼ less, ▲ more than committed', 'quiet'),
     ];
   },
 
@@ -70,7 +70,7 @@ function columnsFor(servers: readonly ServerModel[]): Column[] {
     { title: 'committed', align: 'right' },
     { title: 'pending', align: 'right' },
     ...servers.map((server, i): Column => {
-      return { title: textOf(showServer(server)), align: 'right', min: 5, priority: i + 1 };
+      return { title: textOf(showServer(server)), align: 'right', min: 6, priority: i + 1 };
     }),
   ];
 }

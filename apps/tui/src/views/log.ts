@@ -41,7 +41,8 @@ export const logView: View = {
       `${pending} pending${showFilter(state)}`;
     const head = heading('Log', about, showWindow(window, rows.length), size);
     if (rows.length === 0) {
-      const isEmpty = state.filter === '' && model.servers.some(({ log }) => log);
+      const areAllKnown = ledgerServers(model).every(({ log, reach }) => log && reach === 'answers');
+      const isEmpty = state.filter === '' && state.server === undefined && areAllKnown;
       return [head, line(isEmpty ? '  Empty: every transfer is in a block.' : '  Nothing to show.', 'quiet')];
     }
     const shown = rows.slice(window.from, window.to);

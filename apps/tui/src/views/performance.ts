@@ -45,6 +45,7 @@ export const performanceView: View = {
 };
 
 const leastStatsRows = 24;
+const leastRowsBesideHistogram = 5;
 
 const serverColumns: readonly Column[] = [
   { title: '  server' },
@@ -85,9 +86,11 @@ function drawStats(report: PerformanceReport, state: ViewState, size: Size, abou
         `   event loop delay ${ms(loopDelayMs)} ms`,
     ),
   ];
-  const isWide = size.columns >= 140;
+  const isWide = size.columns >= 135;
   const histogramColumns = isWide ? Math.floor(size.columns / 3) : size.columns;
-  const buckets = drawHistogram(report, histogramColumns);
+  const allBuckets = drawHistogram(report, histogramColumns);
+  // In a low terminal, the histogram gives way to the table of methods.
+  const buckets = isWide || size.rows - allBuckets.length >= leastRowsBesideHistogram ? allBuckets : [];
   const room = size.rows - 1 - summary.length - (isWide ? 0 : buckets.length);
   const window = windowAround(clamp(state.cursor ?? 0, 0, methods.length), methods.length, Math.max(1, room - 1));
   const width = isWide ? size.columns - histogramColumns - 2 : size.columns;

@@ -17,7 +17,7 @@ test('at 80 columns, every replica that is named by its address is shown whole',
   );
   for (const replica of replicas)
     expect(viewFrame('registers', model)).toContain(
-      `${replica}  ${replica === writer ? 'writer' : 'reader'}  ○ starting  ✓ 1@${writer}`,
+      `${replica}  ${replica === writer ? 'writer' : 'reader'}  ○ starting      ✓ 1@${writer}`,
     );
 });
 

@@ -1,6 +1,6 @@
 import type { Hashed } from '@synod/client';
 import { clean } from '../layout/clean.js';
-import { blank, inverse, join, line, span, type Line } from '../layout/line.js';
+import { blank, inverse, join, line, span, type Line, type Size } from '../layout/line.js';
 import { table, wrappingTable, type Column } from '../layout/table.js';
 import { count } from '../layout/text.js';
 import { rule } from '../layout/width.js';
@@ -16,7 +16,7 @@ import { wrap } from '../layout/wrap.js';
 import { latest } from '../model/latest.js';
 import { registersTitle, serverOf, type Model } from '../model/model.js';
 import { showDomain, showValue } from './register-value.js';
-import { showState } from './server-sign.js';
+import { showState, stateWidth } from './server-sign.js';
 import { heading, matches, moveCursor, pointer, showFilter, type View, type ViewState } from './view.js';
 
 /** Every token and register: what it holds, since when, and which replicas agree. */
@@ -30,7 +30,7 @@ export const registersView: View = {
     const names = namesOf(model, state);
     const cursor = clamp(state.cursor ?? 0, 0, Math.max(0, names.length - 1));
     const selected = names[cursor];
-    const detail = selected ? drawDetail(registerRow(selected, model.servers, model.layout), model, size.columns) : [];
+    const detail = selected ? drawDetail(registerRow(selected, model.servers, model.layout), model, size) : [];
     const window = windowAround(cursor, names.length, Math.max(1, size.rows - 2 - detail.length));
     const tokens = names.filter(({ token }) => token !== undefined).length;
     const about = `${count(tokens, 'token')}, ${count(names.length - tokens, 'register')}${showFilter(state)}`;
@@ -84,7 +84,7 @@ function showAgreement(replicas: readonly ReplicaCell[], agreeing: number): Line
 }
 
 /** The selected token or register: its parts, and then a row for each of its servers. */
-function drawDetail(row: RegisterRow, model: Model, width: number): Line[] {
+function drawDetail(row: RegisterRow, model: Model, { columns: width, rows }: Size): Line[] {
   const { key, token, writer, replicas } = row;
   const title = join(span('─ ', 'quiet'), span(token === undefined ? key : `token ${token}`, 'strong'), ' ');
   const labelWidth = ' partial  '.length;
@@ -99,13 +99,16 @@ function drawDetail(row: RegisterRow, model: Model, width: number): Line[] {
     showState(serverOf(model, replica.server)!),
     join(showCopy(replica), showSilence(replica)),
   ]);
-  return [blank, rule(title, '', width), ...parts, ...table(replicaColumns, cells, width)];
+  const copies = table(replicaColumns, cells, width);
+  // In a low terminal, the parts give way to the copies, and to the heading, header and row of the list.
+  const room = Math.max(0, rows - copies.length - 5);
+  return [blank, rule(title, '', width), ...parts.slice(0, room), ...copies];
 }
 
 const replicaColumns: readonly Column[] = [
   { title: ' server' },
   { title: 'role' },
-  { title: 'state' },
+  { title: 'state', min: stateWidth },
   { title: 'copy', grows: true },
 ];
 

@@ -11,6 +11,15 @@ export const stateSigns: Readonly<Record<ServerState, { readonly sign: string; r
   down: { sign: '✗', style: 'bad' },
 };
 
+/** The columns that the longest state takes with its sign. */
+export const stateWidth = '◌ disconnected'.length;
+
+/** The state in at most eight columns. */
+export function shortState(state: ServerState): string {
+  if (state === 'disconnected') return 'cut off';
+  return state === 'catching up' ? 'syncing' : state;
+}
+
 /** `● up` */
 export function showState(server: ServerModel): Line {
   const state = stateOf(server);

@@ -1,8 +1,9 @@
 import type { EventLevel, NodeId } from '@synod/kernel';
 import type { CommandRow } from '../commands.js';
 import { clamp } from '../layout/window.js';
-import { fitBoth } from '../layout/width.js';
-import { join, line, span, type Line, type Size } from '../layout/line.js';
+import { cut, fit, lineWidth, rule, widthOf } from '../layout/width.js';
+import { blank, join, line, span, type Line, type Size } from '../layout/line.js';
+import { drawPane } from '../layout/pane.js';
 import { commandNamed } from '../input/completion.js';
 import { registerNodes, type Model } from '../model/model.js';
 import type { RegisterName } from '../model/register-rows.js';
@@ -61,6 +62,8 @@ export interface Scene {
   readonly commands: readonly CommandRow[];
   /** The command line whose result or completions are shown below the view; undefined if nothing is. */
   readonly command?: string | undefined;
+  /** The rows that they take from the view. */
+  readonly coveredRows?: number;
 }
 
 export type System = 'bank' | 'tokens';
@@ -98,10 +101,23 @@ export interface View {
   want(model: Model, state: ViewState, size: Size, scene?: Scene): Want | undefined;
 }
 
-/** The first line of a view: what it shows, and at its end how much of that is on the screen. */
+/** The first line of a view, which becomes the top of its frame: what it shows, and how much of that is on the screen. */
 export function heading(title: string, about: string | Line, note: string, { columns }: Size): Line {
-  const left = join(span(title, 'strong'), '  ', typeof about === 'string' ? line(about, 'quiet') : about);
-  return fitBoth(left, note === '' ? [] : line(`  ${note}`, 'quiet'), columns);
+  const label = join(span('─ ', 'quiet'), span(title, 'strong'), ': ', about);
+  const ending = note === '' ? '' : ` ${cut(note, columns - widthOf(title) - 10)} ─`;
+  const room = columns - widthOf(ending) - 1;
+  return rule(join(lineWidth(label) > room ? fit(label, room) : label, ' '), ending, columns + 1);
+}
+
+/** The room inside a view's frame. Its first row is the heading. */
+export function insideFrame({ columns, rows }: Size): Size {
+  return { columns: columns - 3, rows: Math.max(1, rows - 1) };
+}
+
+/** Draws a frame around lines that begin with a `heading`, in exactly this size. */
+export function drawFrame([head = blank, ...lines]: readonly Line[], size: Size): Line[] {
+  const drawn = drawPane({ title: '', lines }, 'frame', size);
+  return drawn.with(0, join(span('╭', 'quiet'), head, span('╮', 'quiet'))).slice(0, size.rows);
 }
 
 /** `  filter "s1"`, or nothing. */

@@ -102,7 +102,7 @@ describe('Blocks', () => {
   test('a block that was never fetched is asked for, and shown as missing', () => {
     const model = after(freshBank(), report('S1', { status: { height: 10_000 } }));
     expect(show('blocks', model)).toMatchSnapshot();
-    expect(views.blocks.want(model, freshView, body)).toEqual({ type: 'blocks', from: 9_984, to: 10_000 });
+    expect(views.blocks.want(model, freshView, body)).toEqual({ type: 'blocks', from: 9_985, to: 10_000 });
     expect(views.blocks.want(model, { ...freshView, cursor: 5, isOpen: true }, body)).toEqual({
       type: 'blocks',
       from: 5,
@@ -121,8 +121,8 @@ describe('Log', () => {
   test('of one server', () => expect(show('log', failover(), { server: 'S2' })).not.toContain('1-5'));
   test('filtered', () => expect(show('log', failover(), { filter: '2-2' })).toMatchSnapshot());
   test('empty', () => {
-    const log = { server: 'S1', height: 1, entries: [], pending: [] };
-    expect(show('log', after(freshBank(), { type: 'log', log }))).toContain('every transfer is in a block');
+    const logs = five.map((server) => ({ type: 'log', log: { server, height: 1, entries: [], pending: [] } }) as const);
+    expect(show('log', after(freshBank(), ...logs))).toContain('every transfer is in a block');
   });
 });
 
@@ -153,7 +153,7 @@ describe('Events', () => {
   test('wide', () => expect(viewFrame('events', model, {}, { columns: 120, rows: 6 })).toMatchSnapshot());
   test('of a level and above', () => {
     const lines = show('events', model, { level: 'warn' }).trim().split('\n');
-    expect(lines.slice(1).map((text) => text.slice(13))).toEqual([
+    expect(lines.slice(1).map((text) => text.slice(14))).toEqual([
       'S2   !  warn  link to S1 is down',
       'S2   !! error disk full: stopping',
       'S3   !  warn  link to S2 is down',
@@ -188,8 +188,8 @@ describe('moving', () => {
     expect(before.at(-1)).toContain('event 89');
     const later = after(busy, event(101, 'S2', 500, 'k', 'later'));
     expect(viewFrame('events', later, { cursor }, body).split('\n').slice(1)).toEqual(before);
-    expect(move('events', busy, undefined, 'first')).toBe(body.rows - 2);
-    expect(move('events', busy, move('events', busy, undefined, 'first'), -5)).toBe(body.rows - 2);
+    expect(move('events', busy, undefined, 'first')).toBe(body.rows - 3);
+    expect(move('events', busy, move('events', busy, undefined, 'first'), -5)).toBe(body.rows - 3);
     expect(move('events', busy, cursor, 10)).toBeUndefined();
   });
 

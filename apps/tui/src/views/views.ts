@@ -7,18 +7,28 @@ import { logView } from './log.js';
 import { performanceView } from './performance.js';
 import { registersView } from './registers.js';
 import { timelineView } from './timeline/timeline.js';
-import { viewIds, type View, type ViewId } from './view.js';
+import { drawFrame, insideFrame, viewIds, type View, type ViewId } from './view.js';
+
+/** Puts a view that is one pane into a frame. */
+function framed(view: View): View {
+  return {
+    ...view,
+    draw: (scene, state, size) => drawFrame(view.draw(scene, state, insideFrame(size)), size),
+    move: (model, state, motion, size) => view.move(model, state, motion, insideFrame(size)),
+    want: (model, state, size, scene) => view.want(model, state, insideFrame(size), scene),
+  };
+}
 
 /** All views, by id, in the order of their tabs. */
 export const views: Readonly<Record<ViewId, View>> = {
   cluster: clusterView,
-  ledger: ledgerView,
-  blocks: blocksView,
-  log: logView,
-  registers: registersView,
-  performance: performanceView,
-  events: eventsView,
-  timeline: timelineView,
+  ledger: framed(ledgerView),
+  blocks: framed(blocksView),
+  log: framed(logView),
+  registers: framed(registersView),
+  performance: framed(performanceView),
+  events: framed(eventsView),
+  timeline: framed(timelineView),
 };
 
 /** The views that this cluster can fill. */

@@ -4,17 +4,23 @@ import { bar } from '../../layout/sparkline.js';
 import { flow } from '../../layout/stack.js';
 import { table, type Column } from '../../layout/table.js';
 import { showWindow, windowAround } from '../../layout/window.js';
+import { fit, lineWidth, padEnd, widthOf } from '../../layout/width.js';
 import { wrap } from '../../layout/wrap.js';
 import { ledgerServers, type Model } from '../../model/model.js';
 import { fundsOf, type ServerModel } from '../../model/server-model.js';
-import { showServer, showState } from '../server-sign.js';
+import { showServer, showState, stateWidth } from '../server-sign.js';
 import { pointer } from '../view.js';
 import { lastRound } from './last-round.js';
 import { selectionRemark, type Selection } from './selection.js';
 
-const barWidth = 8;
+const barWidth = 5;
 /** A table that could show fewer servers gives way to a plain list of the balances. */
 const leastTableRows = 5;
+
+/** The rows in which the pane shows everything: the table's header, the servers, and the sum. */
+export function bankRows(model: Model): number {
+  return ledgerServers(model).length + 2;
+}
 
 /** The bank's servers with their money, and below them the sum of all money. */
 export function bankPane(model: Model, selection: Selection, size: Size): Pane {
@@ -24,41 +30,50 @@ export function bankPane(model: Model, selection: Selection, size: Size): Pane {
     about: 'consensus only when money is short',
     remark: selectionRemark(selection, 'bank'),
   };
-  const money = wrap(whereTheMoneyIs(servers), size.columns - 1).map((text) => line(` ${text}`));
-  const tableRows = size.rows - 1 - money.length;
+  const sum = whereTheMoneyIs(servers);
+  // The sum wraps only into rows that are free, so that its length moves nothing else.
+  const withSum = (lines: readonly Line[]): Line[] => {
+    const parts = wrap(sum, size.columns - 1);
+    const shown = lines.length + parts.length <= size.rows ? parts : [sum];
+    return [...lines, ...shown.map((text) => line(` ${text}`))];
+  };
+  const tableRows = size.rows - 2;
   if (tableRows < Math.min(leastTableRows, servers.length)) {
     const balances = servers.map((one) =>
-      join(pointer(one === selection.server), showServer(one), ' ', spendableOf(one)),
+      fit(join(pointer(one === selection.server), showServer(one), ' ', spendableOf(one)), balanceWidth(one)),
     );
-    const lines = flow(balances, size.columns);
-    return { ...pane, lines: lines.length + money.length <= size.rows ? [...lines, ...money] : lines };
+    return { ...pane, lines: withSum(flow(balances, size.columns, '  ')) };
   }
 
   const window = windowAround(selection.cursor, servers.length, tableRows);
   const shown = servers.slice(window.from, window.to);
   const most = Math.max(...servers.map((server) => Number(fundsOf(server).spendable)));
+  const idWidth = Math.max(...servers.map(({ id }) => widthOf(id)));
   const cells = shown.map((server) => [
-    line(`${pointer(server === selection.server)}${server.id}`),
-    showState(server),
+    join(`${pointer(server === selection.server)}${padEnd(server.id, idWidth)} `, showState(server)),
     spendableOf(server),
     ...figuresOf(server, model, most),
   ]);
-  const rows = table(columnsFor(servers), cells, size.columns);
+  const rows = table(columnsFor(idWidth), cells, size.columns);
   const lines = rows.map((row, i) => (i > 0 && shown[i - 1] === selection.server ? inverse(row) : row));
-  return { ...pane, position: showWindow(window, servers.length), lines: [...lines, ...money] };
+  return { ...pane, position: showWindow(window, servers.length), lines: withSum(lines) };
 }
 
-function columnsFor(servers: readonly ServerModel[]): Column[] {
-  const hasPending = servers.some(({ ledger }) => (ledger?.status.pending ?? 0) > 0);
+/** Leaves room for the sign of a state and for three digits, so that the next balance keeps its place. */
+function balanceWidth(server: ServerModel): number {
+  return widthOf(` ${server.id} ✗ `) + Math.max(3, lineWidth(spendableOf(server)));
+}
+
+/** Each column has room for its longest usual content, so that none comes, goes or moves. */
+function columnsFor(idWidth: number): Column[] {
   return [
-    { title: ' server' },
-    { title: 'state' },
+    { title: ' server', min: idWidth + 2 + stateWidth },
     { title: 'spendable', align: 'right' },
     { title: '', min: barWidth, priority: 3 },
     { title: 'log', align: 'right', priority: 1 },
-    { title: 'pending', align: 'right', priority: hasPending ? 1 : 4 },
+    { title: 'pending', align: 'right', priority: 1 },
     { title: 'blocks', align: 'right', priority: 1 },
-    { title: 'last round', min: '(1, S1) committed'.length, priority: 2 },
+    { title: 'last round', min: '(1, S1) committed'.length, grows: true, priority: 2 },
   ];
 }
 

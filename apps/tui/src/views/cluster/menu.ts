@@ -1,5 +1,5 @@
 import type { CommandRow } from '../../commands.js';
-import { join, span, type Line } from '../../layout/line.js';
+import { join, span, type Line, type Size } from '../../layout/line.js';
 import type { Pane } from '../../layout/pane.js';
 import { beside } from '../../layout/stack.js';
 import { lineWidth } from '../../layout/width.js';
@@ -16,23 +16,33 @@ const otherNames = [
   'Unsilence',
 ];
 const mostItems = 10;
-/** With their arguments, the commands may take this many rows. Otherwise only their names are listed. */
-const rowsWithArguments = 3;
+/** The rows that the menu gets if there is room, so that it can show the commands' arguments too. */
+export const rowsWithArguments = 3;
 
-/** The main commands that this cluster can carry out, in aligned columns. */
-export function menuPane(commands: readonly CommandRow[], columns: number): Pane {
+function listedOf(commands: readonly CommandRow[]): CommandRow[] {
   const usable = commands.filter(({ unavailable }) => unavailable === undefined);
   const numbered = usable.filter(({ number }) => number !== undefined);
   const others = otherNames.flatMap((name) => usable.filter((command) => command.name === name));
-  const listed = [...numbered, ...others].slice(0, mostItems);
+  return [...numbered, ...others].slice(0, mostItems);
+}
+
+/** The rows that the names of the commands need. */
+export function menuRowsFor(commands: readonly CommandRow[], columns: number): number {
+  const names = listedOf(commands).map(({ number, name }) => itemOf(number, name));
+  return inColumns(names, { columns, rows: 2 }).length;
+}
+
+/** The main commands that this cluster can carry out, in aligned columns, and with their arguments if those fit. */
+export function menuPane(commands: readonly CommandRow[], size: Size): Pane {
+  const listed = listedOf(commands);
   const usages = listed.map(({ number, usage }) => itemOf(number, usage));
   const names = listed.map(({ number, name }) => itemOf(number, name));
-  const withArguments = inColumns(usages, columns);
-  const [account] = usable.find(({ name }) => name === 'PrintBalance')?.choices(0) ?? [];
+  const withArguments = inColumns(usages, size);
+  const [account] = listed.find(({ name }) => name === 'PrintBalance')?.choices(0) ?? [];
   const hint = account === undefined ? '' : `; BalanceMap account:${account} shows one client on every server`;
   return {
     title: 'Menu',
-    lines: withArguments.length <= rowsWithArguments ? withArguments : inColumns(names, columns),
+    lines: withArguments.length <= size.rows ? withArguments : inColumns(names, size),
     remark: `? lists all${hint}`,
   };
 }
@@ -41,14 +51,14 @@ function itemOf(number: number | undefined, text: string): Line {
   return join(' ', span(`${number ?? ' '}`, 'accent'), ` ${text}`);
 }
 
-/** Fills columns from top to bottom, in as few rows as the width allows. */
-function inColumns(items: readonly Line[], width: number): Line[] {
-  for (let rows = 1; rows < items.length; rows++) {
+/** Fills columns from top to bottom, in `size.rows` rows, or in as many more as the width requires. */
+function inColumns(items: readonly Line[], size: Size): Line[] {
+  for (let rows = Math.max(1, size.rows); rows < items.length; rows++) {
     let lines = items.slice(0, rows);
     for (let next = rows; next < items.length; next += rows) {
       lines = beside(lines, items.slice(next, next + rows), Math.max(...lines.map(lineWidth)) + 1);
     }
-    if (lines.every((row) => lineWidth(row) <= width)) return lines;
+    if (lines.every((row) => lineWidth(row) <= size.columns)) return lines;
   }
   return [...items];
 }

@@ -1,8 +1,9 @@
 import { quorumSize } from '@synod/kernel';
 import { canRun, type CommandRow } from '../../commands.js';
 import { quoted } from '../../input/completion.js';
-import { join, line, span, type Line, type Size } from '../../layout/line.js';
-import { wrapLine } from '../../layout/wrap.js';
+import { clean } from '../../layout/clean.js';
+import { blank, join, line, span, type Line, type Size } from '../../layout/line.js';
+import { wrap, wrapLine } from '../../layout/wrap.js';
 import { latest } from '../../model/latest.js';
 import {
   ledgerServers,
@@ -18,15 +19,22 @@ import { systemOfCommand, type Scene } from '../view.js';
 import { key, type Step } from './step.js';
 import { tokenStep } from './token-step.js';
 
-/** The Next line, with its explanation above it. A sentence that does not fit is left out, and never cut. */
+/** The rows that the Next line and its explanation always have, in a middle of this size. */
+export function nextRows({ columns, rows }: Size): number {
+  return columns < 80 || rows >= 20 ? 3 : 2;
+}
+
+/** The Next line, with its explanation above it, in exactly `rows` rows. An explanation that is too long is cut. */
 export function nextLines(scene: Scene, { columns, rows }: Size): Line[] {
   const label = span(' Next  ', 'strong');
   const indent = ' '.repeat(label.text.length);
   const { why = '', action } = nextStep(scene);
   const actionLines = wrapLine(action, columns - indent.length).map((part, i) => join(i === 0 ? label : indent, part));
-  const whyLines = wrapLine(line(why), columns - 1).map((part) => join(' ', part));
-  if (whyLines.length + actionLines.length <= rows) return [...whyLines, ...actionLines];
-  return actionLines.length <= rows ? actionLines : [];
+  if (actionLines.length > rows) return Array<Line>(rows).fill(blank);
+  const room = rows - actionLines.length;
+  const parts = wrap(clean(why), columns - 1);
+  const whyLines = parts.slice(0, room).map((part, i) => line(` ${i === room - 1 ? parts.slice(i).join(' ') : part}`));
+  return [...Array<Line>(room - whyLines.length).fill(blank), ...whyLines, ...actionLines];
 }
 
 /** The most useful next step. It stays with the system that the last command was about. */
@@ -88,7 +96,11 @@ function stepThroughSets(scene: Scene, tour: Step | undefined, isAtTokens: boole
     plan.begun < plan.sets
       ? join(key('5 Enter'), ` plays set ${plan.begun + 1} of ${plan.sets}`)
       : 'all sets have been played';
-  if (!set) return { why, action: join(play, plan.sets > 0 ? ' from the file of transfers' : '') };
+  // A run gives its transfers new ids, so the bank cannot tell that it has executed them before.
+  const warning = 'The bank has earlier payments: if set 1 is among them, it would be paid again.';
+  const mayRepeat = plan.hasEarlierPayments === true && plan.sets > 0;
+  if (!set)
+    return { why: mayRepeat ? warning : why, action: join(play, plan.sets > 0 ? ' from the file of transfers' : '') };
   return { why, action: tour ? join(tour.action, '; ', play) : join(play, otherViews(model)) };
 }
 
@@ -101,14 +113,14 @@ function explainBank(model: Model): string | undefined {
   const { set } = model;
   if (!set) return 'Each server pays from its own accounts, and asks the others only if it must.';
   if (lacksMajority(ledgerServers(model)))
-    return 'The file lists too few live servers for this set, so no round can succeed.';
+    return `The file lists too few live servers for set ${set.name}, so no round can succeed.`;
   const short = lastShortage(set);
-  return short && `${short} was short of money, so a round of Paxos collected the payments.`;
+  return short && `In set ${set.name}, ${short} was short of money, so a round of Paxos collected payments.`;
 }
 
-/** The last transfer of a set that needed consensus. */
+/** The account that paid the last transfer of a set that needed consensus. */
 const lastShortage = latest(({ fates }: SetModel): string | undefined => {
-  return [...fates].findLast(({ fate }) => fate === 'consensus')?.transfer;
+  return [...fates].findLast(({ fate }) => fate === 'consensus')?.transfer.split(' → ')[0];
 });
 
 function isDown(server: ServerModel): boolean {

@@ -1,3 +1,4 @@
+import { compareNatural } from '@synod/kernel';
 import { join, span, type Line, type Span, type Style } from '../../layout/line.js';
 import { bar } from '../../layout/sparkline.js';
 import { count } from '../../layout/text.js';
@@ -31,14 +32,15 @@ export function setHead(set: SetModel): Line {
 }
 
 /**
- * The newest transfers, oldest first, followed by those from the queues of earlier sets. Once the set is done,
+ * The newest transfers, in the order of the file, followed by those from the queues of earlier sets. Once the set is done,
  * transfers that were not executed take precedence.
  */
 export function transferLines(set: SetModel, rows: number, columns: number): Line[] {
   const late = set.late.map((row) => transferLine({ ...row, reason: 'pending since an earlier set' }, columns));
   const room = Math.max(0, rows - late.length);
   const shown = set.isDone ? mostRelevant(set.fates, room) : set.fates.slice(set.fates.length - room);
-  return [...shown.map((row) => transferLine(row, columns)), ...late].slice(-rows);
+  const inFileOrder = shown.toSorted((a, b) => compareNatural(a.id, b.id));
+  return [...inFileOrder.map((row) => transferLine(row, columns)), ...late].slice(-rows);
 }
 
 /** Picks the transfers that have a reason, then the newest others. Returns them in their original order. */

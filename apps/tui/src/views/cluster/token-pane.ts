@@ -8,19 +8,22 @@ import { fit, lineWidth, widthOf } from '../../layout/width.js';
 import { showWindow, windowAround, type Window } from '../../layout/window.js';
 import { registerNodes, registersTitle, type Model } from '../../model/model.js';
 import { registerRow, type RegisterRow } from '../../model/register-rows.js';
-import type { ServerModel } from '../../model/server-model.js';
+import { stateOf, type ServerModel } from '../../model/server-model.js';
 import { showValue } from '../register-value.js';
-import { showSilences, showState } from '../server-sign.js';
+import { shortState, showSilences, showState, stateSigns, stateWidth } from '../server-sign.js';
 import { pointer } from '../view.js';
 import { selectionRemark, tokensOf, type Selection } from './selection.js';
 
-const copyWidth = ' tag 1, writer'.length;
+const copyWidth = ' tag 10, writer'.length;
 const tokenColumns: readonly Column[] = [
   { title: ' token', max: 24 },
   { title: 'value', grows: true, min: 8 },
 ];
 /** What the id and the value of a token need beside the servers. */
-const tokenWidth = 19;
+const tokenWidth = 16;
+
+/** With this many spare columns for each server and for the value, the states are spelled in full. */
+const roomyMargin = 8;
 
 interface Arrangement {
   readonly form: 'columns' | 'list';
@@ -30,22 +33,44 @@ interface Arrangement {
   readonly copyLines: number;
 }
 
+/** Whether each server can have a column of its own. */
+function hasColumns(model: Model, columns: number): boolean {
+  const width = registerNodes(model).reduce((sum, node) => sum + 2 + columnWidth(node), tokenWidth);
+  return tokensOf(model.layout).length > 0 && width <= columns;
+}
+
+/** A server's column has room for any state, so that it keeps its place. */
+function columnWidth({ id }: ServerModel): number {
+  return Math.max(copyWidth, widthOf(` ${id} ○ starting`));
+}
+
+function copyLinesOf(model: Model, columns: number): number {
+  const mostCopies = (model.layout?.tokens ?? []).reduce((most, { replicas }) => Math.max(most, replicas.length), 0);
+  return flowCopies(Array<Line>(mostCopies).fill(blank), registerNodes(model), columns).length;
+}
+
+/** The rows in which a pane of this width shows all servers and tokens. */
+export function tokenRows(model: Model, columns: number): number {
+  const tokens = tokensOf(model.layout).length;
+  if (hasColumns(model, columns)) return 1 + tokens;
+  const serverRows = 1 + registerNodes(model).length;
+  return tokens === 0 ? serverRows : serverRows + 1 + tokens * (1 + copyLinesOf(model, columns));
+}
+
 /** Decides what is visible. That must not depend on the tokens' values, because only the visible ones are fetched. */
 function arrange(model: Model, selection: Selection, { columns, rows }: Size): Arrangement {
   const nodes = registerNodes(model);
   const tokens = tokensOf(model.layout);
   const tokenCursor = selection.cursor - (selection.length - tokens.length);
-  const width = nodes.reduce((sum, { id }) => sum + 2 + Math.max(copyWidth, widthOf(` ${id} ◐ silent`)), tokenWidth);
-  if (tokens.length > 0 && width <= columns) {
+  if (hasColumns(model, columns)) {
     const servers = { from: 0, to: nodes.length };
     return { form: 'columns', servers, tokens: windowAround(tokenCursor, tokens.length, rows - 1), copyLines: 0 };
   }
 
-  const mostCopies = (model.layout?.tokens ?? []).reduce((most, { replicas }) => Math.max(most, replicas.length), 0);
-  const copyLines = flowCopies(Array<Line>(mostCopies).fill(blank), nodes, columns).length;
+  const copyLines = copyLinesOf(model, columns);
   const rowsPerToken = 1 + copyLines;
-  const tokenRows = tokens.length === 0 ? 0 : Math.min(1 + tokens.length * rowsPerToken, Math.ceil(rows / 2));
-  const serverRows = Math.min(nodes.length, Math.max(1, rows - 1 - tokenRows));
+  const listRows = tokens.length === 0 ? 0 : Math.min(1 + tokens.length * rowsPerToken, Math.ceil(rows / 2));
+  const serverRows = Math.min(nodes.length, Math.max(1, rows - 1 - listRows));
   return {
     form: 'list',
     servers: windowAround(tokenCursor + nodes.length, nodes.length, serverRows),
@@ -75,7 +100,8 @@ export function tokenPane(model: Model, selection: Selection, size: Size): Pane 
     showValue(row),
     ...columnNodes.map(({ id }) => join(' ', showCopy(row, id))),
   ]);
-  const columns = [...tokenColumns, ...columnNodes.map((node) => serverColumn(node, selection))];
+  const isRoomy = hasColumns(model, size.columns - roomyMargin * (nodes.length + 1));
+  const columns = [...tokenColumns, ...columnNodes.map((node) => serverColumn(node, selection, isRoomy))];
   const room = { columns: size.columns, rows: size.rows - lines.length - rows.length * copyLines };
   const { header, blocks } = wrappingTable(columns, cells, room);
   if (rows.length > 0) lines.push(header);
@@ -97,13 +123,17 @@ export function tokenPane(model: Model, selection: Selection, size: Size): Pane 
   };
 }
 
-function serverColumn(node: ServerModel, { server }: Selection): Column {
-  const heading = join(`${pointer(node === server)}${node.id} `, showState(node));
-  return { title: node === server ? inverse(heading) : heading };
+function serverColumn(node: ServerModel, { server }: Selection, isRoomy: boolean): Column {
+  const state = stateOf(node);
+  const { sign, style } = stateSigns[state];
+  const name = `${pointer(node === server)}${node.id} `;
+  const heading = join(name, isRoomy ? showState(node) : span(`${sign} ${shortState(state)}`, style));
+  const min = isRoomy ? widthOf(name) + stateWidth : columnWidth(node);
+  return { title: node === server ? inverse(heading) : heading, min };
 }
 
 function serverList(nodes: readonly ServerModel[], { server }: Selection, width: number): Line[] {
-  const columns: Column[] = [{ title: ' server' }, { title: 'state', min: 8 }, { title: '', grows: true }];
+  const columns: Column[] = [{ title: ' server' }, { title: 'state', min: stateWidth }, { title: '', grows: true }];
   const cells = nodes.map((node) => [
     line(`${pointer(node === server)}${node.id}`),
     showState(node),
@@ -117,7 +147,7 @@ function flowCopies(copies: readonly Line[], nodes: readonly ServerModel[], colu
   const indent = '    ';
   const width = Math.max(0, ...nodes.map(({ id }) => widthOf(id))) + copyWidth;
   const padded = copies.map((copy) => fit(copy, Math.max(width, lineWidth(copy))));
-  return flow(padded, columns - indent.length).map((row) => join(indent, row));
+  return flow(padded, columns - indent.length, ' ').map((row) => join(indent, row));
 }
 
 /** The version of one server's copy: `tag 2, writer`, or `tag 1, behind` if another copy is newer. */

@@ -15,26 +15,28 @@ export function tokenStep({ model, commands }: Scene): Step | undefined {
   if (!row) return undefined;
   const { replicas, newest, writer } = row;
   const token = quoted(row.token!);
+  const name = `token ${row.token}`;
+  const version = `Token ${row.token} has tag ${newest?.tag[0]} on ${row.agreeing} of ${replicas.length} servers`;
   const [faulty, ...otherFaulty] = replicas.filter(({ state, silent }) => state !== 'up' || silent !== undefined);
   const isDropped = newest !== undefined && newest.value === undefined;
   if (otherFaulty.length > 0 || isDropped) return undefined;
 
   if (model.tour === 'finished') {
     if (!faulty?.silent) return undefined;
-    const why = `The read did not need ${faulty.server}, because the others are a majority.`;
+    const why = `A read of ${name} does not need ${faulty.server}: the others are a majority.`;
     return step(why, `Unsilence ${quoted(faulty.server)}`, 'to end the silence');
   }
   if (faulty?.silent && newest) {
     const reader = replicas.find((replica) => replica !== faulty)!.server;
-    const why = `${faulty.server} runs but sends nothing, so the others cannot tell it from a slow one.`;
+    const why = `${faulty.server} runs but sends nothing, so to the others it only seems slow.`;
     return step(why, `ReadToken ${token} ${quoted(reader)}`, 'to see that a read still answers');
   }
   if (faulty?.state === 'down' && faulty.server !== writer && faulty.standing !== 'unknown') {
     if (faulty.standing === 'behind') {
-      const why = `A majority has stored tag ${newest!.tag[0]}, but ${faulty.server} has missed that write.`;
+      const why = `${version}; ${faulty.server} has missed that write.`;
       return step(why, `RestartServer ${quoted(faulty.server)}`, 'to bring it back with its old copy');
     }
-    const why = `${faulty.server} is down, but the others are still a majority.`;
+    const why = `${faulty.server} is down, but the others are still a majority for ${name}.`;
     return step(why, `WriteToken ${token} xyz 0 10 100`, 'to write without it');
   }
   if (faulty || replicas.some(({ standing }) => standing === 'unknown')) return undefined;
@@ -47,7 +49,7 @@ export function tokenStep({ model, commands }: Scene): Step | undefined {
   // Copies are fetched one by one, so just after a write some may only seem to be behind.
   const isJustWritten = /^WriteToken/i.test(model.runs.at(-1)?.line ?? '');
   if (behind && !isJustWritten) {
-    const why = `${behind.server} is behind: it has missed a write, and fetches nothing by itself.`;
+    const why = `${behind.server} has missed a write of ${name}, and fetches nothing by itself.`;
     return step(why, `ReadToken ${token} ${quoted(behind.server)}`, 'to repair its copy');
   }
   const reader = quoted(replicas.findLast(({ server }) => server !== writer)!.server);
@@ -55,7 +57,7 @@ export function tokenStep({ model, commands }: Scene): Step | undefined {
     const why = 'A read asks a majority, and writes the newer copy back if the tags differ.';
     return step(why, `Silence ${reader}`, 'to make a server stop answering');
   }
-  const why = `A majority has stored the value. Its tag, ${newest.tag[0]}, is its version.`;
+  const why = `${version}. A tag is the version of a value.`;
   return step(why, `CrashServer ${reader}`, 'to lose a token server');
 }
 

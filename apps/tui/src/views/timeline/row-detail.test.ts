@@ -5,6 +5,7 @@ import { small, viewFrame } from '../../../test/frame.js';
 import type { Model } from '../../model/model.js';
 import { freshView, type ViewState } from '../view.js';
 import { timelineJson } from './timeline-json.js';
+import { views } from '../views.js';
 import { timelineView } from './timeline.js';
 
 const size = { ...small, rows: small.rows - 4 };
@@ -64,7 +65,7 @@ describe('an opened row', () => {
 
   test('scrolls to its last line on a low screen', () => {
     const low = { ...size, rows: 4 };
-    expect(show(round, timelineView.move(round, opened(round), 'last', low), low)).toMatch(/S3 refused\.$/);
+    expect(show(round, views.timeline.move(round, opened(round), 'last', low), low)).toMatch(/S3 refused\.$/);
   });
 
   test('can be each of several arrows that have the same time', () => {

@@ -1,7 +1,7 @@
 import type { NodeId, TracedMessage } from '@synod/kernel';
 import { inverse, join, line, span, type Line, type Size } from '../../layout/line.js';
 import { clock } from '../../layout/text.js';
-import { fit, padEnd, widthOf } from '../../layout/width.js';
+import { cut, fit, padEnd, widthOf } from '../../layout/width.js';
 import { clamp, showWindow, windowUpTo } from '../../layout/window.js';
 import { outcomeOf, pairMessages, topicOf, type Arrow, type ArrowOutcome } from '../../model/arrows.js';
 import { latest } from '../../model/latest.js';
@@ -9,7 +9,7 @@ import type { Model } from '../../model/model.js';
 import type { Sequence } from '../../model/sequence.js';
 import type { ServerState } from '../../model/server-model.js';
 import type { StateChange } from '../../model/trace.js';
-import { stateSigns } from '../server-sign.js';
+import { shortState, stateSigns } from '../server-sign.js';
 import { heading, matches, moveCursor, pointer, showFilter, type View, type ViewState } from '../view.js';
 import { arrowEnds, LaneRow, laneTitles, lanesFor, type Lanes } from './lanes.js';
 import { legendOf, messageType } from './message-types.js';
@@ -30,7 +30,7 @@ export const timelineView: View = {
     const selected = selectedIndex(rows, state);
     const window = windowUpTo(selected, rows.length, height);
     const zoom = zoomOf(state);
-    const about = `${zoom}${state.background ? ', with background' : ''}${showFilter(state)}   + - zoom  x exports`;
+    const about = `${zoom}${state.background ? ', with background' : ''}${showFilter(state)}; + - zoom, x exports`;
     const missed = model.trace.missed > 0 ? `! ${model.trace.missed} messages missing   ` : '';
     const note = `${missed}${state.cursor === undefined ? '► following' : '‖ paused; f follows'}`;
     const head = heading('Timeline', about, note, size);
@@ -47,7 +47,7 @@ export const timelineView: View = {
       head,
       join(fit(line(subject?.subject ?? '', 'strong'), timeColumns + labelColumns), laneTitles(lanes)),
       ...lines.map((one, i) => (window.from + i === selected ? asSelected(one) : one)),
-      line(legend(drawn, model.nowMs * 1000), 'quiet'),
+      line(` ${legend(drawn, model.nowMs * 1000)}`, 'quiet'),
     ];
   },
 
@@ -148,16 +148,14 @@ function drawRows(rows: readonly TimelineRow[], begin: number, lanes: Lanes, mod
       case 'state': {
         const { sign, style } = stateSigns[row.state];
         lane.mark(row.server, sign, style);
-        return join(at(row.timeUs), label(nameOf(row), style), lane.line);
+        const name = `${row.server} ${shortState(row.state)}`;
+        // A name that is too long for its column takes the place of the lanes.
+        if (widthOf(name) >= labelColumns)
+          return join(at(row.timeUs), span(`${sign} ${row.server} ${row.state}`, style));
+        return join(at(row.timeUs), label(name, style), lane.line);
       }
     }
   });
-}
-
-/** `S1 down`, or the state alone if that is too long: its lane has the sign. */
-function nameOf({ server, state }: StateChange): string {
-  const name = `${server} ${state}`;
-  return widthOf(name) < labelColumns ? name : state;
 }
 
 function at(timeUs: number): Line {
@@ -169,7 +167,7 @@ function time(us: number): Line {
 }
 
 function label(text: string, style: Line[number]['style']): Line {
-  return [span(padEnd(text, labelColumns), style)];
+  return [span(padEnd(cut(text, labelColumns), labelColumns), style)];
 }
 
 /** Looks up a server's state at a past time. */
