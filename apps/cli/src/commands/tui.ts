@@ -12,7 +12,7 @@ import { findClusters, onlyCluster } from '../cluster/remote-cluster/find-cluste
 import { RemoteKvServers } from '../cluster/remote-cluster/remote-kv-servers.js';
 import { Screen } from '../shell/screen.js';
 import { untilSignal } from '../signals.js';
-import { LocalFeed } from '../shell/terminal/local-feed.js';
+import { hasPayments, LocalFeed } from '../shell/terminal/local-feed.js';
 import { attachKv, showSharedKv } from '../shell/terminal/show-kv.js';
 import { showReplicas } from '../shell/terminal/show-replicas.js';
 import { showTerminal } from '../shell/terminal/show-terminal.js';
@@ -129,8 +129,9 @@ async function open(
   interrupted: Promise<never>,
 ): Promise<void> {
   screen.log(...notes);
-  const plan = transactions && { source: transactions.source, sets: transactions.file.sets.length };
-  const local = new LocalFeed({ plan, processes: [], notes });
+  const hasEarlierPayments = ledger && hasPayments(ledger);
+  const plan = transactions && { source: transactions.source, sets: transactions.file.sets.length, hasEarlierPayments };
+  const local = new LocalFeed({ plan, layout: registers?.layout, processes: [], notes });
   const player = ledger && transactions && new Player(ledger, transactions.file, { ...choices, observer: local });
   const interpreter = new Interpreter(
     new Operator({

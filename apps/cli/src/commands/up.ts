@@ -17,7 +17,7 @@ import type { PlayObserver } from '../shell/play/played-transfer.js';
 import { narrator } from '../shell/play/narrator.js';
 import { Player } from '../shell/play/player.js';
 import { Screen } from '../shell/screen.js';
-import { LocalFeed } from '../shell/terminal/local-feed.js';
+import { hasPayments, LocalFeed } from '../shell/terminal/local-feed.js';
 import { showTerminal } from '../shell/terminal/show-terminal.js';
 import { isUnattended, letRun } from '../shell/unattended.js';
 import { wholeNumberFrom } from './arguments.js';
@@ -118,9 +118,10 @@ async function openTerminal(opened: Opened, { interrupted }: Place): Promise<voi
   const { setup, started, screen } = opened;
   const { ledger, registers } = started;
   const transactions = setup.ledger?.transactions;
-  const plan = transactions && { source: transactions.source, sets: transactions.file.sets.length };
+  const hasEarlierPayments = ledger && hasPayments(ledger);
+  const plan = transactions && { source: transactions.source, sets: transactions.file.sets.length, hasEarlierPayments };
   const processes = [ledger, registers].filter((one) => one !== undefined);
-  const local = new LocalFeed({ plan, processes, notes: setupNotes(setup, started) });
+  const local = new LocalFeed({ plan, layout: registers?.layout, processes, notes: setupNotes(setup, started) });
   const operator = operatorOf(opened, local);
   await watchQueues(opened, operator, (lines) => {
     screen.log(lines.join('\n'));
@@ -157,10 +158,11 @@ function operatorOf({ setup, started, choices }: Opened, observer: PlayObserver)
   const ledger = local && new LedgerOperator({ cluster: local, processes: local, player, short: choices.short });
   const canAddTokens = !choices.tokens && choices.config === undefined;
   const howToStart = `start with --registers <file>, such as examples/tokens.yaml${canAddTokens ? ', or with --tokens' : ''}`;
+  const hasPanes = observer instanceof LocalFeed;
   const scheme = { configFile: registers?.configFile, isGenerated: setup.hasExampleTokens };
   return new Operator({
     ledger,
-    registers: registers && new RegisterOperator({ cluster: registers, processes: registers, ...scheme }),
+    registers: registers && new RegisterOperator({ cluster: registers, processes: registers, ...scheme, hasPanes }),
     hints: {
       ledger: 'start without --no-ledger',
       registers: started.whyNoTokens ? 'the token servers have failed to start, as the output log says' : howToStart,

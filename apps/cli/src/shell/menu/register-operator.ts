@@ -29,6 +29,8 @@ export interface RegisterOperatorOptions {
   readonly configFile?: string | undefined;
   /** Whether `--tokens` has written that file and its scheme, so that `CreateToken` may add to it. */
   readonly isGenerated?: boolean;
+  /** Whether results stand below the panes of the terminal UI, one of which is also called Tokens. */
+  readonly hasPanes?: boolean;
 }
 
 /** Runs the token commands on running register servers. */
@@ -37,13 +39,15 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
   readonly #cluster: RegisterCluster;
   readonly #processes: Processes | undefined;
   readonly #view: RegisterView;
+  readonly #hasPanes: boolean;
   readonly #configFile: string | undefined;
   readonly #scheme: TokenScheme | undefined;
 
-  constructor({ cluster, processes, configFile, isGenerated }: RegisterOperatorOptions) {
+  constructor({ cluster, processes, configFile, isGenerated, hasPanes = false }: RegisterOperatorOptions) {
     this.#cluster = cluster;
     this.#processes = processes;
     this.#view = new RegisterView(cluster);
+    this.#hasPanes = hasPanes;
     this.#configFile = configFile;
     this.#scheme = isGenerated && configFile !== undefined ? new TokenScheme(cluster, configFile) : undefined;
     this.forecast = new RegisterPreview(cluster, this.hasProcesses, this.#scheme);
@@ -153,7 +157,10 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
     if (!this.#processes || !this.forecast.isOwn(server)) throw startedElsewhere(server, 'kill');
     this.forecast.requireRunning(server);
     await this.#processes.crash(server);
-    return said(`${server} was killed (SIGKILL). Tokens still shows its data; RestartServer ${server} restarts it.`);
+    const command = this.#hasPanes ? 'The command Tokens' : 'Tokens';
+    return said(
+      `${server} was killed (SIGKILL). ${command} still shows its data; RestartServer ${server} restarts it.`,
+    );
   }
 
   async restart(server: NodeId): Promise<Facts> {

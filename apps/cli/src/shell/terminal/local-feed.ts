@@ -1,5 +1,6 @@
 import type { Feed, Input, News } from '@synod/tui';
-import type { Ending } from '@synod/lab';
+import type { Ending, LedgerCluster } from '@synod/lab';
+import type { RegisterLayout } from '@synod/transport/client';
 import {
   transferRow,
   type BegunSet,
@@ -15,11 +16,19 @@ interface Endings {
 
 export interface LocalFeedOptions {
   /** The transaction file, if there is one: its path, and how many sets it has. */
-  readonly plan: { readonly source: string; readonly sets: number } | undefined;
+  readonly plan: { readonly source: string; readonly sets: number; readonly hasEarlierPayments?: boolean } | undefined;
+  /** The layout of the registers, so that the first frame knows which servers belong to them. */
+  readonly layout?: RegisterLayout | undefined;
   /** The processes that were started here. */
   readonly processes: readonly Endings[];
   /** What the readers of the files have assumed or ignored. */
   readonly notes?: readonly string[];
+}
+
+/** Whether any server of the bank holds a block, or a transfer that is in none yet. */
+export function hasPayments({ servers, board }: LedgerCluster): boolean {
+  const statuses = servers.flatMap((server) => board.get(server)?.status ?? []);
+  return statuses.some(({ height, logLength, pending }) => height > 0 || logLength > 0 || pending > 0);
 }
 
 /** Feeds the terminal UI what only this process knows: the file's progress, its transfers, and why a process exited. */
@@ -45,7 +54,9 @@ export class LocalFeed implements Feed, PlayObserver {
 
   start(deliver: (inputs: readonly Input[]) => void): () => void {
     this.#deliver = deliver;
-    // Not batched, so that the notes are drawn before any key is read.
+    // Not batched, so that the layout and the notes are known before any frame is drawn or key is read.
+    const { layout } = this.#options;
+    if (layout) deliver([{ timeMs: Date.now(), news: { type: 'layout', layout } }]);
     if (this.#notes.length > 0) deliver([{ timeMs: Date.now(), news: { type: 'notes', lines: this.#notes } }]);
     this.#sendPlan(0);
     const stops = this.#options.processes.map((one) =>

@@ -38,7 +38,7 @@ export async function showTerminal(shown: ShownTerminal): Promise<void> {
   notifyLauncher({ hasScreen: true });
   try {
     await runTui({
-      feed: withLearning(mergeFeeds(...feeds, local), interpreter),
+      feed: withLearning(mergeFeeds(local, ...feeds), interpreter),
       commands: new TerminalCommands(interpreter, screen),
       historyFile: historyPath(process.env, homedir()),
       signal: leave.signal,
