@@ -84,7 +84,7 @@ describe('servers that were started here', () => {
     pty.press('j');
     await whole(pty, '>S2');
     process.kill(bench.server('S2'), 'SIGKILL');
-    await whole(pty, '2 of 3 up', 'S2      ✗ down', ': signal SIGKILL', 'RestartServer S2 restarts it');
+    await whole(pty, '2 of 3 up', 'S2 ✗ down', ': signal SIGKILL', 'RestartServer S2 restarts it');
     pty.press(':RestartServer S2\r');
     await whole(pty, '3 of 3 up', 'S2 restarted from its data');
   });
@@ -92,7 +92,7 @@ describe('servers that were started here', () => {
   test('a server that stands still is silent, and answers again when it goes on', async () => {
     const pid = bench.server('S3');
     process.kill(pid, 'SIGSTOP');
-    await whole(pty, '2 of 3 up', 'S3      ◐ silent');
+    await whole(pty, '2 of 3 up', 'S3 ◐ silent');
     process.kill(pid, 'SIGCONT');
     await whole(pty, '3 of 3 up');
   });
@@ -197,9 +197,9 @@ describe('servers that run elsewhere', () => {
     await whole(
       pty,
       '0 of 3 up',
-      'S1      ✗ down',
-      'S2      ✗ down',
-      'S3      ✗ down',
+      'S1 ✗ down',
+      'S2 ✗ down',
+      'S3 ✗ down',
       'No server is responding.',
       'Next  restart S1 where it was started',
     );

@@ -59,4 +59,4 @@ test('a resume on a bank that has been paid warns before set 1, and never counts
     return screen.some((line) => line.includes('set 1 is among them, it would be paid again'));
   });
   expect([...headers].filter((header) => header.includes('of 8'))).toEqual([]);
-}, 60_000);
+});

@@ -52,7 +52,7 @@ test('who has read nothing but the screen plays a set, sees why a transfer waits
   await person.closes();
 
   // Why a transfer waits.
-  await person.sees('block 1', 'set 1 of 2', 'S1 → S3: 75 was short of money', 'g shows pending transfers');
+  await person.sees('block 1', 'set 1 of 2', 'In set 1, S1 was short of money', 'g shows pending transfers');
   person.press('g', 'g shows pending transfers');
   await person.sees('[g Log]', '1 transfer in local logs, 1 pending', /S2 +… pending +S2 → S4: 150 +1-1/);
   person.press('c', 'c Cluster');
@@ -66,7 +66,7 @@ test('who has read nothing but the screen plays a set, sees why a transfer waits
   person.press(` ${leader}`, 'CrashServer <server>');
   await person.sees(`✓ Enter kills the process of ${leader} (SIGKILL)`);
   person.press('\r', 'Enter kills');
-  await person.sees(`${leader}      ✗ down`, '4 of 5 up', ': killed (SIGKILL)', `${leader} was killed (SIGKILL).`);
+  await person.sees(`${leader} ✗ down`, '4 of 5 up', ': killed (SIGKILL)', `${leader} was killed (SIGKILL).`);
   expect(bench.servers()).toHaveLength(4);
   await person.closes();
 

@@ -1,5 +1,5 @@
 import { join, span, type Line } from '../layout/line.js';
-import { fit, fitBoth, lineWidth } from '../layout/width.js';
+import { fitBoth, lineWidth } from '../layout/width.js';
 import { ledgerServers, registerNodes, registersTitle, servesLedger, topHeight, type Model } from '../model/model.js';
 import { stateOf, type ServerModel } from '../model/server-model.js';
 import { headCount } from './head-count.js';
@@ -24,13 +24,10 @@ export function header(model: Model, columns: number): Line {
     servesLedger(model) ? ` block ${topHeight(model)} ` : '',
     plan ? `  set ${plan.begun} of ${plan.sets} ` : '',
   );
-  // The state of the servers matters most, so the name gives way to it first, and then the progress.
-  const fits = (left: Line): boolean => lineWidth(left) + lineWidth(right) <= columns;
-  if (fits(join(name, state))) return fitBoth(join(name, state), right, columns);
-  const alone = state
-    .filter(({ text }) => text !== '')
-    .map((one, i) => (i === 0 ? span(` ${one.text.trimStart()}`, one.style) : one));
-  return fits(alone) ? fitBoth(alone, right, columns) : fit(alone, columns);
+  // The state of the servers matters most, so the progress gives way to it first, and then the name.
+  const left = join(name, state);
+  if (lineWidth(left) + lineWidth(right) < columns) return fitBoth(left, right, columns);
+  return lineWidth(left) <= columns ? left : state;
 }
 
 function systemCount(name: string, servers: readonly ServerModel[]): Line {

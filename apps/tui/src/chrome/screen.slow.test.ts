@@ -42,7 +42,7 @@ describe('the whole screen', () => {
   });
   test('of a narrow terminal keeps the state of the servers in the header', () => {
     const [top] = frame(failover(), {}, { columns: 40, rows: 23 }).split('\n');
-    expect(top).toMatch(/^ bank ● 4 of 5 up +block 2/);
+    expect(top).toBe(' Synod   bank ● 4 of 5 up');
   });
   test('of a terminal that is too small says so', () => {
     expect(frame(freshBank(), {}, { columns: 39, rows: 19 })).toContain('Too small: 39×20');
