@@ -2,7 +2,7 @@ import type { EventLevel, NodeId } from '@synod/kernel';
 import type { CommandRow } from '../commands.js';
 import { clamp } from '../layout/window.js';
 import { cut, fit, lineWidth, rule, widthOf } from '../layout/width.js';
-import { blank, join, line, span, type Line, type Size } from '../layout/line.js';
+import { blank, join, span, type Line, type Size } from '../layout/line.js';
 import { drawPane } from '../layout/pane.js';
 import { commandNamed } from '../input/completion.js';
 import { registerNodes, type Model } from '../model/model.js';

@@ -12,7 +12,7 @@ export interface Argument {
   readonly all?: boolean;
   /** It can be left out. */
   readonly optional?: boolean;
-  /** It may name a token that does not exist yet, if the menu can add one. */
+  /** @internal It may name a token that does not exist yet, if the menu can add one. */
   readonly mayBeNew?: boolean;
 }
 

@@ -29,9 +29,9 @@ export interface RegisterNames {
   /** A server is also known by its address. */
   readonly nodes: readonly { readonly id: NodeId; readonly address: string }[];
   readonly tokenIds: readonly string[];
-  /** Whether `CreateToken` takes the id of a token that is not in the scheme yet. */
+  /** @internal Whether `CreateToken` takes the id of a token that is not in the scheme yet. */
   readonly addsTokens?: boolean;
-  /** A sentence that says how a token gets into the scheme. */
+  /** @internal A sentence that says how a token gets into the scheme. */
   howToAdd?(id: string): string;
 }
 

@@ -25,11 +25,11 @@ export interface RegisterOperatorOptions {
   readonly cluster: RegisterCluster;
   /** Undefined if the servers were started elsewhere. */
   readonly processes?: Processes;
-  /** The `cluster.yaml` or the scheme that describes the servers; undefined if they were found by their address. */
+  /** @internal The file that describes the servers; undefined if they were found by their address. */
   readonly configFile?: string | undefined;
-  /** Whether `--tokens` has written that file and its scheme, so that `CreateToken` may add to it. */
+  /** @internal Whether `--tokens` has written that file and its scheme, so that `CreateToken` may add to it. */
   readonly isGenerated?: boolean;
-  /** Whether results stand below the panes of the terminal UI, one of which is also called Tokens. */
+  /** @internal Whether results stand below the panes of the terminal UI, one of which is also called Tokens. */
   readonly hasPanes?: boolean;
 }
 
@@ -76,10 +76,12 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
     return this.#cluster.layout.tokens.map(({ id }) => id);
   }
 
+  /** @internal */
   get addsTokens(): boolean {
     return this.#scheme !== undefined;
   }
 
+  /** @internal */
   howToAdd(id: string): string {
     if (this.#scheme) return `CreateToken ${shownName(id)} adds it`;
     const advice = `Add it to the scheme, and run ${applyCommand(this.#configFile, this.#cluster)}`;

@@ -21,7 +21,7 @@ const firstTokenLines = 7;
 /** The lines that the systems get before the menu and the frames get any. Longer lists scroll. */
 const firstLines = 16;
 
-export interface Arrangement {
+interface Arrangement {
   readonly border: Border;
   readonly places: readonly { readonly system: System; readonly size: Size }[];
   readonly menuBorder: Border;
