@@ -113,7 +113,10 @@ const definition = system.machine();
 const node = await NodeLoop.open({ self, definition, storage, transport: links, clock: systemClock, onFatal: fail });
 const host = await GrpcHost.listen({ address: self, services: [links.service] });
 
+let isStopping = false;
+
 async function stop() {
+  isStopping = true;
   await node.stop();
   links.close();
   await host.close();
@@ -123,5 +126,10 @@ async function stop() {
 
 process.once('SIGTERM', stop).once('SIGINT', stop);
 console.error(`${self} waits for its peers`);
-await untilReady(node, links);
-console.log(await system.use(node));
+try {
+  await untilReady(node, links);
+  console.log(await system.use(node));
+} catch (error) {
+  // A node that is stopping refuses every command.
+  if (!isStopping) fail(error);
+}

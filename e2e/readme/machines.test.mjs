@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { repository } from '../../tools/build/shipped.mjs';
 import { onFreePorts } from '../../tools/docs/example-on-free-ports.mjs';
 
@@ -30,10 +30,25 @@ function startAll(system) {
   return Promise.all(lines);
 }
 
+beforeEach(async () => {
+  // The folder lies in the repository, so that the example finds the package `synod`.
+  mkdirSync(join(repository, '.nx'), { recursive: true });
+  folder = mkdtempSync(join(repository, '.nx', 'machines-'));
+  const source = readFileSync(join(repository, 'examples', 'machines.mjs'), 'utf8');
+  writeFileSync(join(folder, 'machines.mjs'), await onFreePorts(source));
+});
+
 afterEach(async () => {
   await stopAll();
   rmSync(folder, { recursive: true });
 });
+
+test('a process that still waits for its peers stops cleanly', async () => {
+  const child = spawn(process.execPath, ['machines.mjs', 'tokens', '1'], { cwd: folder });
+  children.push(child);
+  await once(child.stderr, 'data');
+  expect(await stopAll()).toEqual([[0, null]]);
+}, 60_000);
 
 test.each([
   ['register', /^this is start 1$/, /^this is start 2$/],
@@ -43,11 +58,6 @@ test.each([
 ])(
   'three processes of %s keep their data through a restart',
   async (system, first, second) => {
-    // The folder lies in the repository, so that the example finds the package `synod`.
-    mkdirSync(join(repository, '.nx'), { recursive: true });
-    folder = mkdtempSync(join(repository, '.nx', 'machines-'));
-    const source = readFileSync(join(repository, 'examples', 'machines.mjs'), 'utf8');
-    writeFileSync(join(folder, 'machines.mjs'), await onFreePorts(source));
     expect(await startAll(system)).toEqual(Array(3).fill(expect.stringMatching(first)));
     expect(await stopAll()).toEqual(Array(3).fill([0, null]));
     const lines = await startAll(system);
