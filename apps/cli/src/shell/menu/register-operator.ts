@@ -43,7 +43,8 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
   readonly #configFile: string | undefined;
   readonly #scheme: TokenScheme | undefined;
 
-  constructor({ cluster, processes, configFile, isGenerated, hasPanes = false }: RegisterOperatorOptions) {
+  constructor(options: RegisterOperatorOptions) {
+    const { cluster, processes, configFile, isGenerated, hasPanes = false } = options;
     this.#cluster = cluster;
     this.#processes = processes;
     this.#view = new RegisterView(cluster);
