@@ -57,7 +57,7 @@ test('the replica loads no application, simulator, test support, CLI parser or Y
   const loaded = loadedBy('@synod/replica');
   // One ES module and one CommonJS module show that the list has both kinds.
   expect(loaded).toContain('packages/paxos/dist/index.js');
-  expect(loaded).toContain('node_modules/@grpc/grpc-js/build/src/index.js');
+  expect(loaded).toContain('node_modules/pino/pino.js');
   const unwanted =
     /(^|\/)(ledger|register|tokens?|transport|simulat(or|ion)|testing|commander|yaml|csv-parse|tinypool)\//;
   expect(loaded.filter((file) => unwanted.test(file))).toEqual([]);
@@ -65,7 +65,7 @@ test('the replica loads no application, simulator, test support, CLI parser or Y
 
 test('the key-value client loads no server until it is embedded', () => {
   const loaded = loadedBy('@synod/kv');
-  expect(loaded).toContain('packages/kv/dist/client/remote/remote-backend.js');
+  expect(loaded).toContain('packages/kv/dist/client/kv-client.js');
   expect(loaded.filter((file) => /^packages\/(paxos|replica|server|storage)\//.test(file))).toEqual([]);
 });
 

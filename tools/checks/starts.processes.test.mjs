@@ -41,7 +41,10 @@ async function linesOfNode(...args) {
 async function loadsOfScript() {
   const script = `
     import { loadedFiles } from '${reporter}';
+    import { backgroundClock } from '@synod/kernel/internal/system-clock';
     import { defineJob, openKv, runOnce, scheduleJob } from '@synod/kv';
+    // On a slow machine, the script could last until the timer that loads gRPC.
+    backgroundClock.at = () => () => {};
     const kv = await openKv({ dataDirectory: ${JSON.stringify(directory)}, shared: true });
     console.log(JSON.stringify(loadedFiles()));
     await kv.put('key', 'value');
