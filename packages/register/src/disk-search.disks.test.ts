@@ -123,7 +123,6 @@ const searchesOfShapes: [string, Search & { readonly firstFile: string }][] = [
       firstFile: 'CD/ABC',
       disks: { C: ['reused'], D: ['reused'] },
       losesFirstDisk: ['C', 'D'],
-      cuts: 1,
       ceilings: twoLost,
     },
   ],
