@@ -937,7 +937,7 @@ const directed = [
     rule: 'only one layout is chosen for each number',
     file: 'src/layout/vote.ts',
     find: 'own.mayHaveForgotten || theirs.mayHaveForgotten',
-    replace: "own.mayHaveForgotten || theirs.promised === ''",
+    replace: 'own.mayHaveForgotten',
     killedBy: { file: layouts, test: 'every change is refused once' },
   },
   {
