@@ -7,6 +7,7 @@ import { SynodError } from '@synod/kernel';
 import { FaultBarrier } from '@synod/rpc/internal/host/fault-barrier';
 import { connectionsAtMost, defaultLimits } from '@synod/rpc/internal/server-parts';
 import { listenOnSocket, type SharedDirectory } from '@synod/server/internal/shared-directory';
+import { after, realClock } from '../common/clock.js';
 import type { KvNode } from '../node/kv-node.js';
 import { graceMs, maxCallsOf, openEtcdPort, type EtcdPort } from '../server/etcd-port.js';
 import { EtcdServices } from '../server/etcd-services.js';
@@ -22,6 +23,9 @@ interface OwnerSockets {
   /** gRPC cannot be loaded, so this process cannot serve all clients, and its server stops. */
   readonly onUnloadable: (cause: Error) => void;
 }
+
+/** How long the clients of the gRPC socket get to read that their connections are closing. */
+const goodbyeMs = 200;
 
 interface Closable {
   close(): Promise<void>;
@@ -77,13 +81,24 @@ async function openSockets(node: KvNode, scheme: string, options: OwnerSockets):
       async close() {
         await socket.close();
         await closeRest();
-        for (const connection of grpcConnections) connection.destroy();
+        await closeWithin(grpcConnections, goodbyeMs);
       },
     };
   } catch (error) {
     await closeRest();
     throw error;
   }
+}
+
+/**
+ * The gRPC host has closed its sessions, but their last frames may still be on their way. A client that missed them could
+ * not tell which of its calls were never read.
+ */
+async function closeWithin(connections: ReadonlySet<Socket>, ms: number): Promise<void> {
+  const open = [...connections];
+  const cancelTimer = after(realClock, ms, () => open.forEach((connection) => connection.destroy()));
+  await Promise.all(open.map((connection) => new Promise((resolve) => connection.once('close', resolve))));
+  cancelTimer();
 }
 
 /** Processes connect and send nothing to find out whether the store is served, and that must not load gRPC. */
