@@ -108,6 +108,7 @@ describe.each(/** @type {const} */ (['Synod', 'etcd']))('locks, watches and writ
     timeoutMs,
   );
 
+  // The test is skipped where the store is not installed or apt-get cannot fetch nginx.
   (hasStore && nginxPackages ? test : test.skip)(
     'through nginx, for longer than its timeouts of a minute (needs apt-get)',
     async () => {
@@ -131,6 +132,7 @@ describe.each(/** @type {const} */ (['Synod', 'etcd']))('locks, watches and writ
 describe.each(/** @type {const} */ (['Synod', 'etcd']))('each write takes effect once on %s', (store) => {
   const hasStore = store === 'Synod' || hasEtcd;
 
+  // The test is skipped where the store is not installed or apt-get cannot fetch nginx.
   (hasStore && nginxPackages ? test : test.skip)(
     'if 3,200 concurrent puts pass nginx, which ends a connection after 1,000 requests (needs apt-get)',
     async () => {
@@ -144,6 +146,7 @@ describe.each(/** @type {const} */ (['Synod', 'etcd']))('each write takes effect
     timeoutMs,
   );
 
+  // The test is skipped where the store is not installed or apt-get cannot fetch HAProxy.
   (hasStore && haproxyPackages ? test : test.skip).each(/** @type {const} */ (['http', 'tcp']))(
     'if a server behind HAProxy in mode %s is killed under increments (needs apt-get)',
     async (mode) => {

@@ -76,7 +76,7 @@ describe('a message that a blank disk has prepared', () => {
     expect(node.log).toContain('answer first');
   });
 
-  test('is prepared anew if it answers a peer, so that the peer does not wait', async () => {
+  test('is prepared again if it answers a peer, so that the peer does not wait', async () => {
     const node = await blank();
     node.react = (input, effects) => {
       if (input.kind === 'deliver') effects.to('S2', node.hasHistory ? 'answer of a member' : 'answer of a blank disk');

@@ -1,4 +1,4 @@
-// What `synod kv jobs` finds in a store. `--check` and `--metrics` both take their verdict from its list of problems.
+// This file reads a store's jobs for `synod kv jobs`. `--check` and `--metrics` both take their verdict from its list of problems.
 import type { JobRun, Kv } from '@synod/kv';
 import { isJob, jobNames, keysOfJob, lastOutcomeOf, onceRunsOf, runsOf } from '@synod/kv/internal/job-history';
 import { pauseOf, scheduleOf, type ScheduleStatus } from '@synod/kv/internal/job-history';
@@ -17,7 +17,7 @@ export interface SurveyChoices extends StoreChoices {
   readonly maxWaiting?: number;
 }
 
-/** What the store has of one series. */
+/** A finding holds the store's records of one series of runs. */
 export interface Finding {
   readonly series: Series;
   /** The newest runs, up to `limit`. */
@@ -108,7 +108,7 @@ async function seriesOfJob(kv: Kv, job: string): Promise<Series> {
 
 /** The last outcome stands in for its run once `keep` has passed. */
 async function runsWithLastOutcome(kv: Kv, job: string, limit: number): Promise<JobRun[]> {
-  // It is read first, so that a run which ends meanwhile is among the others.
+  // The last outcome is read before the runs, so that a run which ends in between is among them.
   const last = await lastOutcomeOf(kv, job);
   const runs = await runsOf(kv, job, limit);
   const isMissing = last !== undefined && runs.length < limit && !runs.some(({ id }) => id === last.id);

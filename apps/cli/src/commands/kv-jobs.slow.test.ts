@@ -376,12 +376,13 @@ describe('--metrics', () => {
 
   test('gives the verdict of --check for any store, name and flags', async () => {
     const fail = () => Promise.reject(new Error('bad row'));
-    const [a, b] = ['a', 'b'].map((name) => defineJob(kv, name, failsOnce, { attempts: 1 }));
+    const a = defineJob(kv, 'a', failsOnce, { attempts: 1 });
+    const b = defineJob(kv, 'b', failsOnce, { attempts: 1 });
     const schedule = (lastTick: number) => ({ pattern: '0 6 * * *', timeZone: 'UTC', lastTick });
     const steps = {
-      'a is done': () => a!.run('good'),
-      'a fails': () => a!.run('bad').catch(() => {}),
-      'b is done for an old day': () => b!.run('2020-01-01T00:00:00Z'),
+      'a is done': () => a.run('good'),
+      'a fails': () => a.run('bad').catch(() => {}),
+      'b is done for an old day': () => b.run('2020-01-01T00:00:00Z'),
       'b has a schedule': () => kv.put('run-once/schedule/b', schedule(Date.now())),
       'c is overdue': () => kv.put('run-once/schedule/c', schedule(0)),
       'c is paused': () => kv.put('run-once/paused/c', { since: 1 }),

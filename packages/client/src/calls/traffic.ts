@@ -34,7 +34,7 @@ export interface CommandRouting<Command, Outcome> {
   readonly readByQuorum:
     | ((call: OperationContext<Command, Outcome>, command: Command, number: number) => Running)
     | undefined;
-  /** Whether a working server answers every read quickly, so that a read at a silent server can be started anew. */
+  /** Whether a working server answers every read quickly, so that a read at a silent server can be started again. */
   readonly isBrief: boolean;
   /** For reads that are not brief: finds out whether a server is still working on one. */
   readonly watchSearch?: (link: ServerLink, command: Command, onSearching: () => void) => SearchWatch;

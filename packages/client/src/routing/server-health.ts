@@ -21,7 +21,7 @@ const readFromMajority: ReadonlySet<string> = new Set(['exists', 'dropped', 'nev
 /** What one client has seen of how a server answers. Times are those of `performance.now()`. */
 export class ServerHealth {
   #answeredAt = -Infinity;
-  /** Of all requests that the server has answered, when the latest was sent. */
+  /** The time at which the client sent the latest request that the server has answered. */
   #reached = -Infinity;
   /** When the server is next due for a probe, or 0 if it has not failed since its last answer. */
   #probeAt = 0;

@@ -48,7 +48,8 @@ test('a worker with a backlog takes four round trips for each run, because it do
   await store.advance(5_000);
   faults.delay(10);
   await store.advanceUntil(Promise.all(Array.from({ length: 30 }, (_, id) => job.run(`${id}`))));
-  const [first, last] = [starts[9]!, starts[29]!];
+  const first = starts[9]!;
+  const last = starts[29]!;
   const perRun = { roundTrips: (last.time - first.time) / 20 / 20, requests: (last.requests - first.requests) / 20 };
   expect(perRun).toEqual({ roundTrips: 4, requests: 5 });
 });

@@ -22,7 +22,8 @@ test.each(['7', 'order 12', '2027-01-01', '2027-01-01T06:00:00', '2027-13-01T06:
 
 test('making up an older time without milliseconds leaves a newer failure as the last outcome', async () => {
   const { store, observer, worker } = await startWorkers();
-  const [older, newer] = ['1969-01-01T06:00:00Z', '1969-01-02T06:00:00Z'] as const;
+  const older = '1969-01-01T06:00:00Z';
+  const newer = '1969-01-02T06:00:00Z';
   const task = ({ id }: { id: string }) => (id === newer ? Promise.reject(new Error('bad row')) : undefined);
   const job = defineJob(worker().kv, 'invoices', task, { attempts: 1 });
   await store.advanceUntil(settled(job.run(newer)));

@@ -7,7 +7,7 @@ import { loadScheme } from '@synod/tokens';
 import type { ApplyOrder } from '@synod/transport/internal/apply-layout';
 import { FakeRegisters } from '../../../test/fake-registers.js';
 
-/** What the next change of the layout fails with. Dry runs always succeed. */
+/** The next change of the layout fails with this error. Dry runs always succeed. */
 let failure: SynodError | undefined;
 let missing: string[];
 async function applyLayout({ confirm }: ApplyOrder) {

@@ -8,7 +8,7 @@ import { bankRows } from './bank-pane.js';
 import { menuRowsFor, rowsWithArguments } from './menu.js';
 import { tokenRows } from './token-pane.js';
 
-/** From this width on, each of two panes side by side has room for all its columns. */
+/** A terminal at least this wide has room for all columns of two panes side by side. */
 const wideColumns = 180;
 /** The set and the events need this many rows to be of use. */
 export const leastActivityRows = 6;

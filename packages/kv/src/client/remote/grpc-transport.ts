@@ -32,7 +32,8 @@ export class GrpcTransport implements Transport {
   }
 
   unary<M extends Method>(method: M, request: Request<M>, options: UnaryOptions): Promise<Response<M>> {
-    const [readOnly, metadata] = [isRead(method, request), isLocal(method, request) ? undefined : needsLeader];
+    const readOnly = isRead(method, request);
+    const metadata = isLocal(method, request) ? undefined : needsLeader;
     return this.#signed(metadata, options, (signed) =>
       this.#connection.unary(wireOf(method), request, { ...options, readOnly, ...signed }),
     ).catch((error: unknown) => {

@@ -1,4 +1,4 @@
-// What the client needs of a connection, and the errors that every kind of connection reports. It loads no gRPC.
+// This file defines the interface and the errors that all connections of the client share. It loads no gRPC.
 import type { Metadata, ServiceError, StatusObject } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { restate } from '@synod/kernel/internal/error-fields';

@@ -15,7 +15,7 @@ export interface ServedMethod {
   readonly handle: (call: FrameCall, respond: (error: Status | null, response?: unknown) => void) => void;
 }
 
-/** What a call needs of its connection. */
+/** A call uses its connection through this interface. */
 export interface CallConnection {
   send(frame: Frame, onWritten?: () => void): void;
   /** The call has sent its status, or was cancelled. */

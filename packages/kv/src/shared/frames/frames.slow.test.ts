@@ -153,7 +153,8 @@ test.each([
 
 test('a closing port answers its running calls, and says that it has not read later ones', async () => {
   const { port, calls, answers, client } = await serve();
-  const [busy, idle] = [await client(), await client()];
+  const busy = await client();
+  const idle = await client();
   const running = busy.unary('put', put, options);
   await until(() => calls.length === 1);
   const closed = port.close(60_000);

@@ -12,7 +12,7 @@ import {
   type Frame,
 } from './frames.js';
 
-/** What a connection needs of its port. */
+/** A connection uses its port through this interface. */
 export interface ConnectionPort {
   /** By their paths. */
   readonly methods: ReadonlyMap<string, ServedMethod>;
