@@ -1,6 +1,9 @@
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { Newcomer } from '../test/newcomer.js';
 import { Workbench } from '../test/workbench.js';
+
+// `Newcomer` gives up on each screen by itself, and shows what came instead. This limit must not come before that.
+jest.setTimeout(600_000);
 
 let bench: Workbench;
 beforeEach(async () => {
@@ -16,37 +19,36 @@ function placesIn(screen: string): string[] {
   });
 }
 
-test.each([
-  { columns: 80, rows: 24 },
-  { columns: 140, rows: 40 },
-])(
-  'the Next line leads through both systems at $columns×$rows, and no pane or column moves',
-  async (size) => {
-    const person = new Newcomer(bench.openOn(size, 'up', '--tokens'));
-    const places = placesIn(await person.sees('5 of 5 up', '3 of 3 up', 'never written', '5 Enter', 'q quit'));
-    expect(places.join()).toMatch(/╭─ Bank.*pending.*╭─ Tokens.*T3.*╭─ Menu.*Next/);
-    person.press('5\r', '5 Enter');
-    for (const [seen, command] of [
-      ['a round of Paxos', 'WriteToken 101 abc 0 10 100'],
-      [/tag 1, writer +tag 1 +tag 1 /, 'CrashServer T3'],
-      ['T3 ✗ down', 'WriteToken 101 xyz 0 10 100'],
-      ['has missed that write', 'RestartServer T3'],
-      ['tag 1, behind', 'ReadToken 101 T3'],
-      [/tag 2, writer +tag 2 +tag 2 /, 'Silence T3'],
-      ['T3 ◐ silent', 'ReadToken 101 T1'],
-      ['does not need T3', 'Unsilence T3'],
-      ['tokens ● 3 of 3 up', '5 Enter plays set 2'],
-    ] as const) {
-      await person.sees(seen, command, '✓ done');
-      await person.closes();
-      expect(placesIn(await person.sees(seen, command, 'q quit'))).toEqual(places);
-      if (!command.startsWith('5')) person.press(`${command}\r`, command);
-    }
-  },
-  60_000,
-);
+async function followTour(size: { columns: number; rows: number }): Promise<void> {
+  const person = new Newcomer(bench.openOn(size, 'up', '--tokens'));
+  const places = placesIn(await person.sees('5 of 5 up', '3 of 3 up', 'never written', '5 Enter', 'q quit'));
+  expect(places.join()).toMatch(/╭─ Bank.*pending.*╭─ Tokens.*T3.*╭─ Menu.*Next/);
+  person.press('5\r', '5 Enter');
+  for (const [seen, command] of [
+    ['a round of Paxos', 'WriteToken 101 abc 0 10 100'],
+    [/tag 1, writer +tag 1 +tag 1 /, 'CrashServer T3'],
+    ['T3 ✗ down', 'WriteToken 101 xyz 0 10 100'],
+    ['has missed that write', 'RestartServer T3'],
+    ['tag 1, behind', 'ReadToken 101 T3'],
+    [/tag 2, writer +tag 2 +tag 2 /, 'Silence T3'],
+    ['T3 ◐ silent', 'ReadToken 101 T1'],
+    ['does not need T3', 'Unsilence T3'],
+    ['tokens ● 3 of 3 up', '5 Enter plays set 2'],
+  ] as const) {
+    await person.sees(seen, command, '✓ done');
+    await person.closes();
+    expect(placesIn(await person.sees(seen, command, 'q quit'))).toEqual(places);
+    if (!command.startsWith('5')) person.press(`${command}\r`, command);
+  }
+}
 
-test('a resume on a bank that has been paid warns before set 1, and never counts token servers as the bank', async () => {
+test('the Next line leads through both systems at 80×24, and no pane or column moves', () =>
+  followTour({ columns: 80, rows: 24 }));
+
+test('the Next line leads through both systems at 140×40, and no pane or column moves (large)', () =>
+  followTour({ columns: 140, rows: 40 }));
+
+test('a resume on a bank that has been paid warns before set 1, and never counts token servers as the bank (large)', async () => {
   const first = bench.start('up', '--data', 'data');
   await first.shows('CrashServer <server>');
   await first.ask('5');
