@@ -78,7 +78,7 @@ describe.each(sizes)('at $columns×$rows', (size) => {
   });
 });
 
-test('one more row or column never takes a pane, a frame or a column away', () => {
+test('one more row or column never takes a pane, a frame or a column away (large)', () => {
   const parts = [
     'Bank',
     'Tokens:',

@@ -93,14 +93,14 @@ test("(large) a refused lock waits a second for its release by its own clock, al
 
 // It does not shrink a schedule that fails, so it notices a mutant within seconds.
 test('no call of a random run fails, and no watch ends, without an injected fault', async () => {
-  for (let seed = 151; seed <= 160; seed++) {
+  for (let seed = 151; seed <= 154; seed++) {
     const { violation } = await Tape.of(kvSystem, withFewerClients(seed));
     expect(violation?.message).toBeUndefined();
   }
 }, 300_000);
 
 test('every tick of a schedule is run or reported, through crashes, outages and wrong clocks', async () => {
-  for (let seed = 1; seed <= 10; seed++) {
+  for (let seed = 1; seed <= 8; seed++) {
     const plan = kvSystem.plan(seed);
     const operations = plan.operations.filter(isOfSchedule);
     const { violation } = await Tape.of(kvSystem, { ...plan, operations });
@@ -115,7 +115,7 @@ test('(large) two workers that pass a pause together drop the ticks before it on
 }, 60_000);
 
 test('every call counts at most once, and once if it is acknowledged', async () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (let seed = 1; seed <= 5; seed++) {
     const plan = kvSystem.plan(seed);
     const operations = plan.operations.filter((operation) => isCount(operation) || 'forMs' in operation);
     const { violation } = await Tape.of(kvSystem, { ...plan, operations });

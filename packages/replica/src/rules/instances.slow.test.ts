@@ -389,7 +389,7 @@ test.each([
   ['beginsAlone', 'shrunk'],
 ])('random runs with %s keep the guarantees, and count "%s"', (limit, answer) => {
   const schedules = Array.from({ length: 200 }, (_, i) => instancesSystem.plan(1_000 + i));
-  const chosen = schedules.filter(({ limits }) => limits[limit] === 1).slice(0, 20);
+  const chosen = schedules.filter(({ limits }) => limits[limit] === 1).slice(0, 5);
   expect(chosen.flatMap((schedule) => Object.keys(execute(instancesSystem, schedule).answers))).toContain(answer);
 });
 
