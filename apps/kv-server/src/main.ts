@@ -3,7 +3,6 @@ import { SynodError } from '@synod/kernel';
 import { openKv, type EmbeddedOptions, type KvInstanceOptions } from '@synod/kv';
 import { certificatesOf, runOptions, runServer } from '@synod/server';
 import { readCertificates } from '@synod/server/internal/certificate-files';
-import { ledgerFlags, tuneV8 } from '@synod/server/internal/tune-v8';
 import { parseArguments, program, type Arguments } from './arguments.js';
 
 /** Runs `synod-kv-server` until the server ends. Resolves to the exit code; a failure is one line on stderr. */
@@ -11,8 +10,6 @@ export function main(argv: readonly string[]): Promise<number> {
   return runServer(program, async () => {
     const flags = parseArguments(argv);
     if (!flags) return undefined;
-    // Large values would otherwise make V8 mark the whole small heap again and again, as a ledger's transfers do.
-    tuneV8(ledgerFlags);
     const { client, advertiseClient, clientCertificate, quotaBytes, keepRevisions, onDivergence } = flags;
     const kv = await openKv({
       ...(await (flags.config === undefined ? fromFlags(flags) : fromFile(flags))),
