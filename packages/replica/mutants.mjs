@@ -1931,6 +1931,14 @@ export const mutants = [
     killedBy: versions('is not undone by a late command'),
   },
   {
+    name: 'a snapshot before the admission of a new disk',
+    rule: 'a snapshot contains no more than it claims',
+    file: 'src/snapshots/snapshot-taker.ts',
+    find: 'return Math.max(this.#acceptedAtStart, admittedAt);',
+    replace: 'return Math.min(this.#acceptedAtStart, admittedAt);',
+    killedBy: divergence('a state that it has brought to an empty disk'),
+  },
+  {
     name: 'a snapshot of the new version before the switch',
     rule: 'a deploy can be rolled back until the switch',
     file: 'src/snapshots/snapshot-taker.ts',

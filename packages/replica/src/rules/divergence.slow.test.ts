@@ -343,6 +343,23 @@ describe('a healthy server is not taken for diverged', () => {
     expect(c.verdicts).toEqual({ ...allWell, S4: 'none' });
   });
 
+  test('nor takes a snapshot while it catches up with a state that it has brought to an empty disk', () => {
+    const c = new Counters(4, () => ({ snapshotEvery: 100 }), { founders: ['S1', 'S2', 'S3'] });
+    // The commands are so large that the new server fetches them in several pages.
+    for (let i = 0; i < 6; i++) c.submit('S1', '1'.padEnd(1_000_000));
+    const snapshotsAt: number[] = [];
+    c.start('S4', (counter, usual) => ({
+      ...skipUpTo(6, 6)(counter, usual),
+      snapshotEvery: 1,
+      snapshot() {
+        snapshotsAt.push(c.s.status('S4').index);
+        return usual.snapshot!();
+      },
+    }));
+    c.s.run(settleMs);
+    expect(snapshotsAt).toEqual([6]);
+  });
+
   test('if an id is repeated, whose first command threw', () => {
     const c = new Counters(3);
     c.submit('S1', '-1', { id: 'once' });

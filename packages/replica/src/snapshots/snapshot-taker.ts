@@ -63,12 +63,8 @@ export class SnapshotTaker {
   readonly #versions: Versions;
   readonly #comparer: Library['comparer'];
   readonly #owner: Owner;
-  /**
-   * No automatic snapshot is taken below this height, that of the block which was accepted but not committed at the
-   * start. A block is applied before its commit is written, so a state that the application keeps on disk may already
-   * include it. A snapshot of a lower height would then contain more than it claims.
-   */
-  readonly #mayIncludeUpTo: number;
+  /** The height of the block that was accepted but not committed at the start, or 0. */
+  readonly #acceptedAtStart: number;
   readonly #slowAlarm: Alarm;
   #writer: SnapshotWriter | undefined;
   #requests: Request[] = [];
@@ -84,7 +80,7 @@ export class SnapshotTaker {
     this.#owner = owner;
     this.turns = new SnapshotTurns(ports, library, () => owner.onChange());
     this.#slowAlarm = new Alarm(ports.clock, () => this.#reportSlow());
-    this.#mayIncludeUpTo = ports.context.log.accepted?.block.height ?? 0;
+    this.#acceptedAtStart = ports.context.log.accepted?.block.height ?? 0;
   }
 
   /**
@@ -181,6 +177,18 @@ export class SnapshotTaker {
     if (!this.#versions.isWaiting) return this.#machine.snapshot;
     const { inForce } = this.#versions.history;
     return this.#machine.earlierVersions?.find(({ version }) => tagOf(version) === inForce)?.snapshot;
+  }
+
+  /**
+   * The height up to which a state that the application keeps on disk may include blocks that this log has not reached.
+   * No automatic snapshot is taken below it, because it could contain more than it claims.
+   *
+   * - A block is applied before its commit is written, so the state may include the block that was accepted at the start.
+   * - A new disk may have been given the state of an older one, which includes blocks before the new disk's admission.
+   */
+  get #mayIncludeUpTo(): number {
+    const admittedAt = this.#ports.context.identity.since ?? Infinity;
+    return Math.max(this.#acceptedAtStart, admittedAt);
   }
 
   get #storedHeight(): number {
