@@ -127,9 +127,10 @@ export class ByteWriter {
     if (this.#length + more > this.#bytes.length) this.#grow(more);
   }
 
-  /** A few short fields usually follow a large value. Without room for them, the value would be copied once more. */
+  /** Short fields or records usually follow a large value. Without room for them, the value would be copied once more. */
   #grow(more: number): void {
-    const grown = Buffer.allocUnsafe(Math.max(this.#bytes.length * 2, this.#length + more + usual));
+    const room = usual + Math.floor(more / 64);
+    const grown = Buffer.allocUnsafe(Math.max(this.#bytes.length * 2, this.#length + more + room));
     grown.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = grown;
   }
