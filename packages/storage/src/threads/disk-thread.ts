@@ -1,10 +1,12 @@
 // One worker thread that does blocking disk IO, as the event loop sees it.
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 import { realTime } from '@synod/kernel/internal/real-time';
-import { threadSource, type CloseNotice, type Reply, type Request } from './thread-source.js';
+import { threadSource, type CloseNotice, type PostedReply, type Reply, type Request } from './thread-source.js';
 
 /** The value of the shared duration while the thread works on a request. */
 const unfinished = -1;
+/** The largest buffer that a thread keeps for its next write, in bytes. */
+const mostKeptBytes = 4 << 20;
 
 type State =
   /** The thread has not posted `ready` yet. */
@@ -25,6 +27,8 @@ export class DiskThread {
   readonly #lastTookMs = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   #state: State = { kind: 'starting' };
   #error: Error | undefined;
+  /** The buffer that the last write has brought back. A new one for each write would cost a page fault for every 4 kB. */
+  #memory: ArrayBuffer | undefined;
 
   /** Throws if the runtime refuses a thread. A start that fails later calls `onExit` in the state `starting`. */
   constructor({ onIdle, onExit }: DiskThreadListeners) {
@@ -40,11 +44,14 @@ export class DiskThread {
     };
     // Bundlers look for `new Worker(...)`, and would take its first argument for a file to bundle.
     this.#worker = Reflect.construct(Worker, [threadSource, options]);
-    this.#worker.on('message', (message: Reply | 'ready') => {
+    this.#worker.on('message', (message: PostedReply | 'ready') => {
       const before = this.#state;
       this.#state = { kind: 'idle' };
       this.#worker.unref();
-      if (before.kind === 'busy') before.onReply(message as Reply);
+      if (before.kind === 'busy' && message !== 'ready') {
+        if (message.memory && message.memory.byteLength <= mostKeptBytes) this.#memory = message.memory;
+        before.onReply(message);
+      }
       onIdle();
     });
     this.#worker.on('error', (error: Error) => (this.#error = error));
@@ -72,8 +79,17 @@ export class DiskThread {
     this.#worker.ref();
     if (request.kind !== 'write') return this.#worker.postMessage(request, []);
     // The bytes may be a view of a much larger buffer, all of which `postMessage` would copy.
-    const bytes = new Uint8Array(request.bytes);
-    this.#worker.postMessage({ ...request, bytes }, [bytes.buffer]);
+    const { length } = request.bytes;
+    const memory = this.#takeMemory(length);
+    const bytes = new Uint8Array(memory, 0, length);
+    bytes.set(request.bytes);
+    this.#worker.postMessage({ ...request, bytes }, [memory]);
+  }
+
+  #takeMemory(length: number): ArrayBuffer {
+    const kept = this.#memory;
+    this.#memory = undefined;
+    return kept && kept.byteLength >= length ? kept : new ArrayBuffer(length);
   }
 
   notify(notice: CloseNotice): void {

@@ -9,7 +9,7 @@ import { content, put, TemporaryStore } from '../../test/temporary-store.js';
 import { Stopwatch } from '../disk-time.js';
 import { SyncedFile } from '../journal/synced-file.js';
 import { diskThreads } from './disk-threads.js';
-import type { OpenedFile } from './thread-source.js';
+import type { OpenedFile, PostedReply } from './thread-source.js';
 
 let directory: string;
 let store: TemporaryStore;
@@ -69,6 +69,24 @@ test('ten files share at most four threads, which start while the pool is full a
   expect([1, 2, 3, 4]).toContain(threads().length);
   for (const file of files) file.close();
   await until(() => threads().every(({ threadId }) => threadId === -1));
+});
+
+test('a thread uses the memory of a write again, and a shorter write stores nothing of the longer one', async () => {
+  const path = join(directory, 'file');
+  const file = new SyncedFile(path, { create: true, quickMs: 0 });
+  const lengths: number[] = [];
+  jest.spyOn(Worker.prototype, 'ref').mockImplementationOnce(function (this: Worker) {
+    this.on('message', ({ memory }: PostedReply) => {
+      if (memory) lengths.push(memory.byteLength);
+    });
+  });
+  await file.write(Buffer.from('longer'), 0);
+  await file.write(Buffer.from('ab'), 6);
+  expect(readFileSync(path, 'utf8')).toBe('longerab');
+  await file.write(Buffer.from('the longest'), 8);
+  file.close();
+  expect(readFileSync(path, 'utf8')).toBe('longerabthe longest');
+  expect(lengths).toEqual([6, 6, 11]);
 });
 
 test('a thread that dies during a write stops the store', async () => {

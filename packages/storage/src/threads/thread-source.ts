@@ -40,6 +40,9 @@ export type Reply =
   | { readonly kind: 'failed'; readonly message: string; readonly code: string | undefined; readonly tookMs: number }
   | { readonly kind: 'declined' };
 
+/** The reply to a write also gives the buffer of its bytes back. */
+export type PostedReply = Reply & { readonly memory?: ArrayBuffer };
+
 /**
  * The thread posts `ready` once, and then one `Reply` for each `Request`. Before each reply it stores the request's
  * duration, in whole milliseconds, in the shared array `workerData`, which a busy event loop can read before it gets to
@@ -124,7 +127,8 @@ parentPort.on('message', (message) => {
   const reply = replyTo(message);
   const tookMs = performance.now() - start;
   Atomics.store(lastTookMs, 0, Math.round(tookMs));
-  parentPort.postMessage({ ...reply, tookMs });
+  const memory = message.bytes?.buffer;
+  parentPort.postMessage({ ...reply, tookMs, memory }, memory ? [memory] : []);
 });
 parentPort.postMessage('ready');
 `;
