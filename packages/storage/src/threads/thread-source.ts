@@ -52,14 +52,15 @@ export type PostedReply = Reply & { readonly memory?: ArrayBuffer };
  * text of a function, because compilers insert calls of their own helpers into functions.
  *
  * The threads of Node share their descriptors, so a write needs no new one, and works at the limit of open files. Where
- * they do not, as in Deno, the thread opens the file once, and keeps it open until its `CloseNotice`.
+ * they do not, as in Deno, the thread opens the file itself. It finds that out at a file's first write, and keeps the
+ * result until the file's `CloseNotice`.
  */
 export const threadSource = `
 const fs = require('node:fs');
 const { performance } = require('node:perf_hooks');
 const { parentPort, workerData: lastTookMs } = require('node:worker_threads');
 
-const ownDescriptors = new Map();
+const usable = new Map();
 
 function leadsTo(descriptor, file) {
   try {
@@ -70,26 +71,24 @@ function leadsTo(descriptor, file) {
   }
 }
 
-function descriptorOf(file) {
-  if (ownDescriptors.has(file.descriptor)) return ownDescriptors.get(file.descriptor);
-  if (leadsTo(file.descriptor, file)) return file.descriptor;
+function reach(file) {
+  if (leadsTo(file.descriptor, file)) return { descriptor: file.descriptor, isOwn: false };
   let own;
   try {
     own = fs.openSync(file.path, 'r+');
   } catch {
     return undefined;
   }
-  if (!leadsTo(own, file)) {
-    fs.closeSync(own);
-    return undefined;
-  }
-  ownDescriptors.set(file.descriptor, own);
-  return own;
+  if (leadsTo(own, file)) return { descriptor: own, isOwn: true };
+  fs.closeSync(own);
+  return undefined;
 }
 
 function write({ file, bytes, at }) {
-  const descriptor = descriptorOf(file);
-  if (descriptor === undefined) return { kind: 'declined' };
+  const reached = usable.get(file.descriptor) ?? reach(file);
+  if (reached === undefined) return { kind: 'declined' };
+  usable.set(file.descriptor, reached);
+  const { descriptor } = reached;
   for (let done = 0; done < bytes.length; ) {
     done += fs.writeSync(descriptor, bytes, done, bytes.length - done, at + done);
   }
@@ -108,9 +107,9 @@ function find(path) {
 }
 
 function close({ descriptor }) {
-  if (!ownDescriptors.has(descriptor)) return;
-  fs.closeSync(ownDescriptors.get(descriptor));
-  ownDescriptors.delete(descriptor);
+  const reached = usable.get(descriptor);
+  usable.delete(descriptor);
+  if (reached?.isOwn) fs.closeSync(reached.descriptor);
 }
 
 function replyTo(request) {
