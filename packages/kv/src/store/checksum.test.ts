@@ -21,6 +21,18 @@ test('the checksum of a large value is the released one, and is the same after t
   expect([direct, replaced].map((store) => Revisions.checksumOf(store))).toEqual([-788702592, -788702592]);
 });
 
+test.each([
+  [16_383, 968123491],
+  [16_384, -1249914511],
+  [16_385, -2069891583],
+  [100_000, 828726579],
+])('the checksum of a binary value of %i bytes is that of release 0.9.0', (length, checksum) => {
+  const bytes = Array.from({ length }, (_, i) => (i * i + (i >> 8)) % 256);
+  const store = new Revisions();
+  store.append({ ...change(0, 3), value: Buffer.from(bytes).toString('latin1') });
+  expect(Revisions.checksumOf(store)).toBe(checksum);
+});
+
 test('a deferred checksum equals one that was kept, and is kept from then on', () => {
   const kept = new Revisions();
   const deferred = new Revisions();
