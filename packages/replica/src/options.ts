@@ -162,6 +162,9 @@ export interface ReplicaOptions<Command, Result>
    *
    * `apply` waits until bytes or a synchronous iterable have been read. It continues while an asynchronous iterable is
    * read, so that one must capture the state before its first `await` or `yield`.
+   *
+   * A snapshot must include no command that `apply` has yet to receive. So declare a saved state with `after`, above all
+   * one that is copied from another server. If `apply` skips commands instead, call `sync` before `takeSnapshot`.
    */
   readonly snapshot?: () => Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   /**

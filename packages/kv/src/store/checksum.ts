@@ -13,7 +13,8 @@ const remembered = new WeakMap<Change, number>();
 /** A long binary value is encoded in pieces of this length, which fit into the processor's cache. */
 const pieceLength = 16_384;
 /** Node lacks `transcode` if it was built without ICU. Other runtimes have it only in part. */
-const canTranscode = 'transcode' in buffer && !('bun' in process.versions) && !('deno' in process.versions);
+const canTranscode =
+  typeof buffer.transcode === 'function' && !('bun' in process.versions) && !('deno' in process.versions);
 
 /**
  * Returns a 32-bit checksum of a key, its value and its metadata. Servers of different releases compare sums of these,
