@@ -8,6 +8,7 @@ import { withFullPool } from '../../test/full-pool.js';
 import { content, put, TemporaryStore } from '../../test/temporary-store.js';
 import { Stopwatch } from '../disk-time.js';
 import { SyncedFile } from '../journal/synced-file.js';
+import { DiskThread } from './disk-thread.js';
 import { diskThreads } from './disk-threads.js';
 import type { OpenedFile, PostedReply } from './thread-source.js';
 
@@ -72,20 +73,18 @@ test('ten files share at most four threads, which start while the pool is full a
 });
 
 test('a thread uses the memory of a write again, and a shorter write stores nothing of the longer one', async () => {
-  const path = join(directory, 'file');
-  const file = new SyncedFile(path, { create: true, quickMs: 0 });
-  const lengths: number[] = [];
-  jest.spyOn(Worker.prototype, 'ref').mockImplementationOnce(function (this: Worker) {
-    this.on('message', ({ memory }: PostedReply) => {
-      if (memory) lengths.push(memory.byteLength);
-    });
-  });
-  await file.write(Buffer.from('longer'), 0);
-  await file.write(Buffer.from('ab'), 6);
-  expect(readFileSync(path, 'utf8')).toBe('longerab');
-  await file.write(Buffer.from('the longest'), 8);
-  file.close();
-  expect(readFileSync(path, 'utf8')).toBe('longerabthe longest');
+  const file = openFile(join(directory, 'file'));
+  const thread = new DiskThread({ onIdle: () => {}, onExit: () => {} });
+  await until(() => thread.state === 'idle');
+  const write = (text: string, at: number) =>
+    new Promise<PostedReply>((resolve) => thread.send({ kind: 'write', file, bytes: Buffer.from(text), at }, resolve));
+  const lengths = [];
+  lengths.push((await write('longer', 0)).memory?.byteLength);
+  lengths.push((await write('ab', 6)).memory?.byteLength);
+  expect(readFileSync(file.path, 'utf8')).toBe('longerab');
+  lengths.push((await write('the longest', 8)).memory?.byteLength);
+  thread.end();
+  expect(readFileSync(file.path, 'utf8')).toBe('longerabthe longest');
   expect(lengths).toEqual([6, 6, 11]);
 });
 
