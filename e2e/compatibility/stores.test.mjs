@@ -53,10 +53,12 @@ test.each(fixtures.filter((name) => name.includes('-replaced')))(
 
 /**
  * Whether `.ci/run` opens a fixture. It opens those of the first and the last release, and the oldest of each system.
+ * Those of a clean stop are left out, because a kill leaves the same files and an unfinished journal.
  *
  * @param {string} name
  */
 function isOpenedForEveryChange(name) {
+  if (name.includes('-stopped')) return false;
   if ([releases[0], releases.at(-1)].includes(dirname(name))) return true;
   return name === releasedOldestFirst.find((other) => systemOf(other) === systemOf(name));
 }

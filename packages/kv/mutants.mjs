@@ -54,7 +54,7 @@ export const mutants = [
     file: 'src/client/locks/running-attempts.ts',
     find: 'number <= lastNumber',
     replace: 'number <= lastNumber + 1',
-    killedBy: { file: 'src/jobs/closing.test.ts', test: 'from before a blind job' },
+    killedBy: { file: 'src/jobs/closing.slow.test.ts', test: 'from before a blind job' },
   },
   {
     name: 'a refused run that no attempt learns of',
@@ -62,7 +62,7 @@ export const mutants = [
     file: 'src/jobs/queue/run-call.ts',
     find: 'this.#store.context.attempts.callFailed(error);',
     replace: '',
-    killedBy: { file: 'src/jobs/closing.test.ts', test: 'run of another job is refused' },
+    killedBy: { file: 'src/jobs/closing.slow.test.ts', test: 'run of another job is refused' },
   },
   {
     name: 'an ended watch that no attempt learns of',
@@ -70,7 +70,7 @@ export const mutants = [
     file: 'src/client/watches.ts',
     find: 'callFailed(closing.reason);',
     replace: 'void callFailed;',
-    killedBy: { file: 'src/jobs/closing.test.ts', test: 'watch the close has cut short' },
+    killedBy: { file: 'src/jobs/closing.slow.test.ts', test: 'watch the close has cut short' },
   },
   {
     name: 'a refused election that no attempt learns of',
@@ -78,7 +78,7 @@ export const mutants = [
     file: 'src/client/locks/lock.ts',
     find: '    callFailed(error);\n    throw error;',
     replace: '    throw error;',
-    killedBy: { file: 'src/jobs/closing.test.ts', test: 'call of elect is refused' },
+    killedBy: { file: 'src/jobs/closing.slow.test.ts', test: 'call of elect is refused' },
   },
   {
     name: 'an empty operation that reaches the log',
@@ -1876,7 +1876,7 @@ export const mutants = [
     file: 'src/jobs/outcome.ts',
     find: '  if (facts.wasCallRefused) return false;\n',
     replace: '',
-    killedBy: { file: 'src/jobs/closing.test.ts', test: 'is refused is interrupted' },
+    killedBy: { file: 'src/jobs/closing.slow.test.ts', test: 'is refused is interrupted' },
   },
   {
     name: 'locks that end with the call of close',
@@ -1884,7 +1884,7 @@ export const mutants = [
     file: 'src/client/locks/running-attempts.ts',
     find: 'if (!isAwaited) this',
     replace: 'if (!isAwaited || this.#running.size > 0) this',
-    killedBy: { file: 'src/jobs/closing.test.ts', test: 'a job can call lock' },
+    killedBy: { file: 'src/jobs/closing.slow.test.ts', test: 'a job can call lock' },
   },
   {
     name: 'a start on top of an attempt that the watch has not shown',

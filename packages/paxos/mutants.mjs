@@ -10,7 +10,7 @@ const consensus = 'src/consensus.test.ts';
 const localLog = 'src/log/local-log.test.ts';
 const paper = 'src/paxos-made-simple.test.ts';
 const scenarios = 'src/scenarios.test.ts';
-const slowLinks = 'src/slow-links.test.ts';
+const slowLinks = 'src/slow-links.slow.test.ts';
 
 export const mutants = [
   {

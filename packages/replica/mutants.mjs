@@ -18,7 +18,7 @@ const rejoining = (test) => ({ file: 'src/rules/rejoining.slow.test.ts', test })
 const divergence = (test) => ({ file: 'src/rules/divergence.slow.test.ts', test });
 const comparison = (test) => ({ file: 'src/comparison/comparison.test.ts', test });
 const invariants = (test) => ({ file: 'src/rules/invariants.test.ts', test });
-const slowLinks = (test) => ({ file: 'test/slow-links.test.ts', test });
+const slowLinks = (test) => ({ file: 'test/slow-links.slow.test.ts', test });
 const versions = (test) => ({ file: 'src/rules/versions.slow.test.ts', test });
 const erring = { file: 'test/lifecycle-simulation.slow.test.ts', test: 'no history loses a word' };
 const options = (test) => ({ file: 'test/options.slow.test.ts', test });

@@ -6,7 +6,7 @@ const damage = 'src/damage.slow.test.ts';
 const failingDisk = 'src/failing-disk.slow.test.ts';
 const fileDamage = 'src/file-damage.slow.test.ts';
 const diskThreads = 'src/threads/disk-threads.slow.test.ts';
-const formats = 'src/files/formats.test.ts';
+const formats = 'src/files/formats.slow.test.ts';
 
 export const mutants = [
   {

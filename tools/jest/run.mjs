@@ -24,7 +24,9 @@ const roots = folder === '' ? testRoots.map((root) => `--roots=${join(repository
 // The roots come first, because Jest would take a pattern that follows them for one more.
 const options = [...roots, ...jestArguments(process.cwd())];
 // These tests spend much of their time waiting for servers.
-if (['compatibility', 'slow', 'e2e', 'processes'].includes(suite)) options.push('--maxWorkers=3');
+if (['slow', 'processes'].includes(suite)) options.push('--maxWorkers=3');
+// These run beside `slow`, which takes longer than all of them together.
+if (['compatibility', 'e2e'].includes(suite)) options.push('--maxWorkers=2');
 if (named !== undefined || args.length === 0) options.push(...optionsOfSuite());
 
 const { status } = spawnSync(process.execPath, [...nodeFlags, jest, ...options, ...args], {

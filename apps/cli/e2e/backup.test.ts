@@ -339,7 +339,7 @@ test("a founder's new address is recorded, unless its disk is of another history
 });
 
 test.each(['ledger', 'registers'] as const)(
-  '%s: restored servers ignore `replacement`, even without data and after a restart',
+  '%s: restored servers ignore `replacement`, even without data and after a restart (large)',
   async (system) => {
     await configure({ registers: [{ key: '*', writer: 'any', readers: ids }] });
     const cluster = await loadCluster(at('cluster.yaml'));

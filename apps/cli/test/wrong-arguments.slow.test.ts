@@ -84,7 +84,7 @@ test('the odd values that release 0.6.0 takes still work', async () => {
 
 describe.each([
   { size: 'a sample', valuesPerField: 1 },
-  { size: 'many values', valuesPerField: 4 },
+  { size: 'many values (large)', valuesPerField: 4 },
 ])('a wrong argument fails only its own call, with $size', ({ valuesPerField }) => {
   test.each([
     ['bank', 'new', 1],

@@ -1,4 +1,4 @@
-// The cases of the search over disks that every change must pass. disk-search.disks.test.ts has the longer ones.
+// The cases of the search over disks that take seconds. disk-search.disks.test.ts has the longer ones.
 // `A1` is the second disk of the node A. test/disk-search/files.ts explains the names of files and changes.
 import { describe, expect, test } from '@jest/globals';
 import { DiskSearch, type Bound } from '@synod/simulator/internal/testing/disk-search';
@@ -17,7 +17,7 @@ test('no sequence of starts of two nodes with further empty disks loses a write,
 
 const searchesOfShapes: [string, Omit<Bound, 'founders'> & Starts & { readonly firstFile: string }][] = [
   [
-    'a replacement whose node loses its keys and gets them again',
+    'a replacement whose node loses its keys and gets them again (large)',
     {
       firstFile: 'ABC',
       disks: { A: ['replacement'], D: ['empty'] },
@@ -27,7 +27,7 @@ const searchesOfShapes: [string, Omit<Bound, 'founders'> & Starts & { readonly f
     },
   ],
   [
-    'a power cut after a vote of servers without keys',
+    'a power cut after a vote of servers without keys (large)',
     {
       firstFile: 'A,BC',
       disks: { C: ['empty'] },
@@ -37,7 +37,7 @@ const searchesOfShapes: [string, Omit<Bound, 'founders'> & Starts & { readonly f
     },
   ],
   [
-    'two groups, of which one gains a node and loses a disk',
+    'two groups, of which one gains a node and loses a disk (large)',
     {
       firstFile: 'AB/C',
       disks: { A: ['empty'], D: ['empty'] },

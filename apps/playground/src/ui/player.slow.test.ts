@@ -334,7 +334,7 @@ describe('an address', () => {
     ['too many actions', holding({ actions: Array(1_001).fill({ at: 1_600, action: heal }) }), 'at most 1,000 actions'],
     ['too many events', holding({ end: 1e300 }), 'at most 200,000 events'],
     ['what unpacks to 100 MB', packed(' '.repeat(1e8)), 'larger than the limit of 4 MiB'],
-  ])('with %s is refused, and the present run stays', async (_, address, refusal) => {
+  ])('with %s is refused, and the present run stays (large)', async (_, address, refusal) => {
     expect(await opened(address)).toMatchObject({
       notice: { kind: 'error', text: expect.stringContaining(refusal) },
       lesson: { number: 9 },

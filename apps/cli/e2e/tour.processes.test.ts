@@ -45,10 +45,10 @@ async function followTour(size: { columns: number; rows: number }): Promise<void
 test('the Next line leads through both systems at 80×24, and no pane or column moves', () =>
   followTour({ columns: 80, rows: 24 }));
 
-test('the Next line leads through both systems at 140×40, and no pane or column moves (large)', () =>
+test('the Next line leads through both systems at 140×40, and no pane or column moves', () =>
   followTour({ columns: 140, rows: 40 }));
 
-test('a resume on a bank that has been paid warns before set 1, and never counts token servers as the bank (large)', async () => {
+test('a resume on a bank that has been paid warns before set 1, and never counts token servers as the bank', async () => {
   const first = bench.start('up', '--data', 'data');
   await first.shows('CrashServer <server>');
   await first.ask('5');
