@@ -40,3 +40,15 @@ test('whole schedules on five nodes read nothing stale', () => {
     expect(answers['read']).toBeGreaterThan(0);
   }
 });
+
+test('a removed node that waits on an empty disk becomes ready when a later layout adds it again', () => {
+  const operations = [
+    { at: 1958.8335242183873, type: 'replace', node: 'S1', by: 'S2', former: 'gone' },
+    { at: 3622.856935730886, type: 'apply', node: 'S3', variant: 157_140_680, forMs: 8_000 },
+    { at: 22_612.90929816698, type: 'write', key: 'part', node: 'S3' },
+    // The operator wipes S1, and the command that is to add it is killed before it has proposed a layout.
+    { at: 23_140.690612750233, type: 'apply', node: 'S1', variant: 626_479_235, forMs: 426.9081591161701 },
+  ] as const;
+  const { answers } = execute(registerSystem, { ...registerSystem.plan(774_503_830), faults: [], operations });
+  expect(answers['readded']).toBeGreaterThan(0);
+});

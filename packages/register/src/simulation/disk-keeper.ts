@@ -148,6 +148,12 @@ export class DiskKeeper {
     return recordIn(this.#cluster.simulation.durable(place), key);
   }
 
+  /** Whether the node's current disk waits to be accepted. */
+  isWaiting(node: NodeId): boolean {
+    const stored = this.#record(this.#cluster.placeOf(node), registerKeys.node);
+    return stored?.kind === 'node' && stored.standing === 'waiting';
+  }
+
   /** What the node's current disk holds about layouts. */
   layoutsOf(node: NodeId): StoredLayouts | undefined {
     const stored = this.#record(this.#cluster.placeOf(node), registerKeys.node);

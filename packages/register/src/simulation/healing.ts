@@ -83,7 +83,7 @@ export class Healing {
    */
   heal(): NodeId[] {
     const isReady = (): boolean =>
-      !this.#cluster.isReplacing && !this.#cluster.nodes.some((node) => this.#cluster.isRecovering(node));
+      !this.#cluster.isReplacing && !this.#admissible.some((node) => this.#cluster.isRecovering(node));
     for (;;) {
       const giveUpAt = this.#cluster.simulation.now + 8_000 + this.#cluster.slownessMs;
       const isStuck = (): boolean => this.#cluster.simulation.now > giveUpAt && this.#withoutDisk.length > 1;
@@ -105,6 +105,15 @@ export class Healing {
   }
 
   /**
+   * The nodes that can become ready under the latest layout. That leaves out a removed node whose empty disk waits to be
+   * accepted: it has no links, so it cannot learn of its removal. It must become ready once `#applyLast` has added it.
+   */
+  get #admissible(): NodeId[] {
+    const isRemoved = (node: NodeId): boolean => this.#layouts?.latest.nodes.every(({ id }) => id !== node) ?? false;
+    return this.#cluster.nodes.filter((node) => !(isRemoved(node) && this.#disks.isWaiting(node)));
+  }
+
+  /**
    * The nodes that have yet to fill a disk, because a fault or the operator took theirs, or because their disk was
    * unknown when the latest layout was proposed.
    */
@@ -112,7 +121,7 @@ export class Healing {
     const missing = this.#layouts?.latest.nodes.filter(({ disk }) => disk === undefined) ?? [];
     const hasChanged = this.#layouts !== undefined && numberOf(this.#layouts.latest) > 0;
     const wasMissing = (node: NodeId): boolean => hasChanged && missing.some(({ id }) => id === node);
-    return this.#cluster.nodes.filter(
+    return this.#admissible.filter(
       (node) => this.#disks.isStruck(node) || (wasMissing(node) && this.#cluster.isRecovering(node)),
     );
   }
