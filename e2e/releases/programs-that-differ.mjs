@@ -90,7 +90,22 @@ function awaitsMismatch(file) {
 /** This test injects its faults into a class that no entry point exports, and finds that by its path in the build. */
 const findsJoinedNode = {
   file: 'apps/kv-server/e2e/fatal.test.ts',
-  edits: [['kv/dist/node/kv-node.js', 'kv/dist/chunks/etcd-services.js']],
+  edits: [['kv/dist/node/kv-node.js', 'kv/dist/chunks/start-node.js']],
+};
+
+/**
+ * The same test, in the releases whose build already joined that class into another file.
+ *
+ * @param {string} file
+ */
+function findsRejoinedNode(file) {
+  return { file, edits: [['kv/dist/chunks/etcd-services.js', 'kv/dist/chunks/start-node.js']] };
+}
+
+/** An internal entry point no longer repeats this export, so the release's test must take it from the public one. */
+const usesPublicErrors = {
+  file: 'packages/rpc/src/etcd-connection.ts',
+  edits: [["export { fromServiceError } from './errors/wire-errors.js';", '']],
 };
 
 /**
@@ -104,6 +119,9 @@ export const repairs = {
   '5a8709b2': [awaitsMismatch('packages/lab/src/record/workload.test.ts'), findsJoinedNode],
   '08a39da3': [findsJoinedNode],
   '732965d9': [findsJoinedNode],
+  '87e3de1f': [findsRejoinedNode('apps/kv-server/e2e/fatal.test.ts'), usesPublicErrors],
+  c9be9e24: [findsRejoinedNode('apps/kv-server/e2e/fatal.test.ts'), usesPublicErrors],
+  ebca1b4b: [findsRejoinedNode('apps/kv-server/e2e/fatal.processes.test.ts'), usesPublicErrors],
 };
 
 /**

@@ -29,7 +29,7 @@ test('an error in serving a request ends only that request, but a broken invaria
   await writeFile(
     faults,
     `import { invariant } from ${built('kernel/dist/index.js')};
-     import { KvNode } from ${built('kv/dist/chunks/etcd-services.js')};
+     import { KvNode } from ${built('kv/dist/chunks/start-node.js')};
      const { call } = KvNode.prototype;
      KvNode.prototype.call = function (method, request, options) {
        if (String(request.key) === 'bug') throw new TypeError('a bug');
