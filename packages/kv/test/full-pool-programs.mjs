@@ -22,17 +22,21 @@ async function withFullPool(task) {
   }
 }
 
+/** In seconds. It leaves time for a renewal through three slow disks on a busy machine. */
+const ttl = 5;
+
 /** Writes and reads under a lock, for longer than the lock lasts without a renewal. */
 async function work(kv, lock) {
   const task = async ({ signal }) => {
-    for (let round = 0; round < 10; round++) {
+    const endsAt = performance.now() + (ttl + 1) * 1_000;
+    for (let round = 0; performance.now() < endsAt; round++) {
       await sleep(250);
       await kv.put(lock, String(round));
       assert.equal((await kv.get(lock)).value, String(round));
     }
     signal.throwIfAborted();
   };
-  await kv.lock(lock, task, { ttl: 2 });
+  await kv.lock(lock, task, { ttl });
 }
 
 async function workWithFullPool(stores) {
