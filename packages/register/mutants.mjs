@@ -64,7 +64,7 @@ const directed = [
     file: 'src/coordinator/reader.ts',
     find: 'if (highest && !round.isUnanimous) this.impose',
     replace: 'if (highest && !highest) this.impose',
-    // About one schedule in a hundred finds it with five nodes, and fewer with three. The test's range has such a seed.
+    // About one schedule in a hundred finds it with five nodes, and fewer with three. The seed 230 is one.
     killedBy: { file: simulation, test: 'whole schedules on five nodes' },
   },
   {

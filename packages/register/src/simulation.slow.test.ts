@@ -32,10 +32,10 @@ test('a chain of sets that starts in stages gets one cluster id', () => {
 
 // Shrinking a stale read takes longer than a mutant may run, so this test leaves the schedule as it is.
 test('whole schedules on five nodes read nothing stale', () => {
-  for (let seed = 225; seed <= 234; seed++) {
+  for (const seed of [102, 103, 107, 108, 230]) {
     const schedule = registerSystem.plan(seed, { nodes: 5 });
     // Most other shapes have no replica set of five.
-    if (shapeOf(seed, schedule.nodes) !== 'whole') continue;
+    expect(shapeOf(seed, schedule.nodes)).toBe('whole');
     const { answers } = execute(registerSystem, schedule);
     expect(answers['read']).toBeGreaterThan(0);
   }
