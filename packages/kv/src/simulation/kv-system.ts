@@ -283,7 +283,10 @@ class Run implements RunningSystem<Operation> {
     // Wait until no member lags, because a learner may have joined just before the faults ended.
     const hasCaughtUp = (id: NodeId): boolean => this.#servers.get(id)!.node.replica?.status().lag === 0;
     await this.#until('every member catches up', () => intact.every(hasCaughtUp));
-    await sleep(this.#clock, Math.max(0, workload.disturbances.calmAt - this.simulation.now));
+    const untilCalmMs = (): number => Math.max(0, workload.disturbances.calmAt - this.simulation.now);
+    await sleep(this.#clock, untilCalmMs());
+    // A large value that has crossed one slow link may have filled the next one meanwhile.
+    await this.#until('no link is congested', () => untilCalmMs() < 1);
     workload.isHealed = true;
     const callers = [this.#remote[turn % remoteClients]!, embedded()!];
     // Let both clients find a working server first. An idle one may still point at a removed server, and the other's

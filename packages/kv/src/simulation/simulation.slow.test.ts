@@ -122,3 +122,11 @@ test('every call counts at most once, and once if it is acknowledged', async () 
     expect(violation?.message).toBeUndefined();
   }
 }, 300_000);
+
+test('the calls after healing wait for a large value that crosses several slow links in turn (large)', async () => {
+  const operations = [
+    { at: 49_479.21855186502, client: 0, type: 'put-large', key: 'large/1', id: 'v1', bytes: 900_000 },
+  ];
+  const { violation } = await Tape.of(kvSystem, { ...kvSystem.plan(774_503_351), faults: [], operations });
+  expect(violation?.message).toBeUndefined();
+});
