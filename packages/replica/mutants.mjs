@@ -87,6 +87,14 @@ export const mutants = [
     file: multi('catch-up'),
     find: 'return this.#allowForSlowLink(download);',
     replace: 'return index < 0 ? this.#allowForSlowLink(download) : undefined;',
+    killedBy: slowLinks('of chunks whose parts are not reported'),
+  },
+  {
+    name: 'a chunk that is asked for again while its parts arrive',
+    rule: 'a large payload is not sent again while it is in transit',
+    file: multi('catch-up'),
+    find: 'download && download.attempts > 0',
+    replace: 'download && download.attempts < 0',
     killedBy: slowLinks('a snapshot of many chunks'),
   },
   {

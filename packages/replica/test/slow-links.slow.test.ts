@@ -127,24 +127,40 @@ test('a server that catches up fetches each large block once', () => {
   expect(cluster.copiesIn('blocks')).toBe(5);
 });
 
-test('at 1 Mbit/s, a snapshot of many chunks crosses the link less than twice', () => {
-  const state = Buffer.alloc(6 * largeBytes);
-  const machine = () => ({
-    apply: () => 0,
-    snapshot: () => state,
-    restore: (_: unknown, done: () => void) => done(),
-    snapshotEvery: 2,
+describe('at 1 Mbit/s, a snapshot', () => {
+  /** Lets a server catch up from a snapshot, and returns how many times that has crossed a link. */
+  function crossingsOf(bytes: number, chunkBytes: number): number {
+    const state = Buffer.alloc(bytes);
+    const machine = () => ({
+      apply: () => 0,
+      snapshot: () => state,
+      restore: (_: unknown, done: () => void) => done(),
+      snapshotEvery: 2,
+      chunkBytes,
+    });
+    const cluster = new SlowCluster(1, 3, { machine, tuning: { keptBlocks: 0 } });
+    const s = cluster.scenario;
+    const [leader, , late] = s.roles;
+    s.simulation.crash(late);
+    for (let block = 0; block < 2; block++) cluster.submit([leader], 1, 'small');
+    s.run(3_000);
+    s.simulation.restart(late);
+    s.until(() => s.status(late).height === s.status(leader).height, 120_000);
+    return (cluster.copiesIn('chunk') * largeBytes) / bytes;
+  }
+
+  test.each([
+    ['of many chunks', 6 * largeBytes, 512 << 10],
+    ['of chunks whose parts are not reported', 6 * largeBytes, 250_000],
+  ])('%s crosses the link less than one and a half times', (_, bytes, chunkBytes) => {
+    const crossings = crossingsOf(bytes, chunkBytes);
+    expect(crossings).toBeGreaterThanOrEqual(1);
+    expect(crossings).toBeLessThan(1.5);
   });
-  const cluster = new SlowCluster(1, 3, { machine, tuning: { keptBlocks: 0 } });
-  const s = cluster.scenario;
-  const [leader, , late] = s.roles;
-  s.simulation.crash(late);
-  for (let block = 0; block < 2; block++) cluster.submit([leader], 1, 'small');
-  s.run(3_000);
-  s.simulation.restart(late);
-  s.until(() => s.status(late).height === s.status(leader).height, 120_000);
-  expect(cluster.copiesIn('chunk')).toBeGreaterThanOrEqual(6);
-  expect(cluster.copiesIn('chunk')).toBeLessThan(12);
+
+  test('of two large chunks and a small one is not given up behind its own copies', () => {
+    expect(crossingsOf(1_050_000, 512 << 10)).toBeLessThan(3);
+  });
 });
 
 describe.each([3, 5])('a leader of %i whose messages vanish, while it hears the others,', (servers) => {

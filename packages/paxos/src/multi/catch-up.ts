@@ -7,8 +7,8 @@ import type { Draft } from './snapshots.js';
 
 /** The most times that a chunk is asked for before the download is given up. */
 const pullAttempts = 8;
-/** The limit of `Download.slowdown`, which allows for half a Mbit/s. */
-const mostSlowdown = 16;
+/** On a link that has proved slow, a chunk may take this many times `transferMs`, which allows for half a Mbit/s. */
+const slowdown = 16;
 /**
  * A page, which is the answer to one `fetch`, is not cut off for its size before it holds this many blocks. It holds
  * fewer if the log ends first. The leader commits one block in each round trip, and a server that is behind fetches one
@@ -28,9 +28,10 @@ interface Download {
   readonly from: NodeId;
   readonly manifest: Manifest;
   readonly draft: Draft;
+  /** How often the present chunk has been asked for again. */
   attempts: number;
-  /** How many times longer than `transferMs` a chunk may take. */
-  slowdown: number;
+  /** Whether a chunk was asked for again although it was only slow. */
+  isLinkSlow: boolean;
 }
 
 /**
@@ -90,7 +91,9 @@ export class CatchUp {
     // after even that time, the request was probably lost, so let it time out.
     const overtakenAt = request.at + timeoutMs + transferMs(tuning.blockBytes);
     if ((peers.get(peer)?.heardAt ?? -Infinity) > overtakenAt) return;
-    request.waitsFrom = Math.max(request.waitsFrom, now);
+    const download = this.#download;
+    if (download && download.attempts > 0) this.#allowForSlowLink(download);
+    else request.waitsFrom = Math.max(request.waitsFrom, now);
   }
 
   /**
@@ -183,7 +186,7 @@ export class CatchUp {
     if (this.#request?.to !== from || manifest.id <= (this.#download?.manifest.id ?? 0)) return;
     this.#end();
     if (manifest.head.height <= this.#context.log.head.height) return;
-    this.#download = { from, manifest, draft: this.#context.snapshots.begin(), attempts: 0, slowdown: 1 };
+    this.#download = { from, manifest, draft: this.#context.snapshots.begin(), attempts: 0, isLinkSlow: false };
     this.#pull(this.#download);
   }
 
@@ -199,11 +202,12 @@ export class CatchUp {
   }
 
   /**
-   * A second copy of a chunk has arrived, so the first was slow and not lost. Without longer waits, each copy would delay
-   * the next chunk, and so cause further copies.
+   * A chunk that was asked for again is arriving, or has arrived twice, so it was slow and not lost. Without longer
+   * waits, each copy would delay the next chunk and so cause further copies, until the download is given up.
    */
   #allowForSlowLink(download: Download): void {
-    download.slowdown = Math.min(2 * download.slowdown, mostSlowdown);
+    download.isLinkSlow = true;
+    download.attempts = 0;
     if (this.#request) this.#request.waitsFrom = this.#context.now + chunkMs(download);
   }
 
@@ -231,6 +235,7 @@ export class CatchUp {
 }
 
 /** How long a chunk may take to cross the link. */
-function chunkMs({ manifest, slowdown }: Download): number {
-  return slowdown * transferMs(manifest.bytes / manifest.chunks);
+function chunkMs({ manifest, isLinkSlow }: Download): number {
+  const usualMs = transferMs(manifest.bytes / manifest.chunks);
+  return isLinkSlow ? slowdown * usualMs : usualMs;
 }
