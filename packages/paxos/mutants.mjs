@@ -62,6 +62,14 @@ export const mutants = [
     killedBy: { file: slowLinks, test: 'from a peer that owes its promise' },
   },
   {
+    name: 'a slow round that is overtaken at every try',
+    rule: 'a round that was overtaken for its size gets more time',
+    file: 'src/consensus.ts',
+    find: 'this.#proposer.allowFor(overtakenMs);',
+    replace: 'this.#proposer.allowFor(0);',
+    killedBy: { file: slowLinks, test: 'gets the time of that message at its next try' },
+  },
+  {
     name: "a ballot that overtakes a rival's block in transit",
     rule: 'a long message is no silence',
     file: 'src/proposer/proposer.ts',

@@ -330,6 +330,9 @@ export class Consensus<T> {
     if (!this.#options.members.includes(from) || !this.#registration.hears(from, message)) return;
     this.#proposer.ballots.saw(message.ballot);
     this.#pageTimeout.heard(from, now);
+    // A round that was overtaken for its size would be overtaken at every try, unless its rivals wait longer.
+    const overtakenMs = this.#transits.arrived(from, message, this.#acceptor.promised, now);
+    if (overtakenMs > this.#timing.roundTimeoutMs) this.#proposer.allowFor(overtakenMs);
     if (isAnswer(message)) this.#responsiveness.heard(from, message.ballot, now);
     const { height } = this.#chain;
     if (message.type === 'acquainted') this.#acquainted(from, message, effects, now, unproven);

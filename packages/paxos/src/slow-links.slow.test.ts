@@ -88,6 +88,36 @@ describe('a large promise', () => {
   });
 });
 
+describe('a round that was overtaken while its message was in transit', () => {
+  const ballot = { round: 1, server: 'S2' };
+
+  /** Returns how long S1 waits for the next round of S2, after a promise of that many bytes has come 7 s late. */
+  function waitAfter(bytes: number, isOvertaken: boolean): number {
+    const server = new LoneServer(members);
+    server.link('S2');
+    server.deliver('S2', { type: 'prepare', ballot, height: 1 });
+    if (isOvertaken) server.deliver('S3', { type: 'prepare', ballot: { round: 2, server: 'S3' }, height: 1 });
+    server.wait(7_000);
+    const log = [{ owner: 'S2', sequence: 1, value: 'x'.repeat(bytes) }];
+    const promise = { type: 'promise', ballot, height: 1, accepted: undefined, log, more: false } as const;
+    server.deliver('S2', { ...promise, wants: false, asked: 0 });
+    server.deliver('S2', { type: 'prepare', ballot: { round: 3, server: 'S2' }, height: 1 });
+    const began = server.now;
+    server.want();
+    while (server.take('prepare').length === 0 && server.now < began + 60_000) server.wait(100);
+    return server.now - began;
+  }
+
+  test('gets the time of that message at its next try', () => {
+    expect(waitAfter(900_000, true)).toBeGreaterThan(14_000);
+  });
+
+  test('gets no more time if the message was small, and neither does a round that was not overtaken', () => {
+    expect(waitAfter(100, true)).toBeLessThan(1_500);
+    expect(waitAfter(900_000, false)).toBeLessThan(1_500);
+  });
+});
+
 describe('while a long message arrives', () => {
   /** Lets time pass, in which a part arrives from S2 every quarter of a second. */
   function receiveParts(server: LoneServer, forMs: number): void {

@@ -6,6 +6,7 @@
 // is held back is like one that is lost.
 import type { NodeId, Time } from '@synod/kernel';
 import { transferMs } from '@synod/kernel/internal/transfer-time';
+import { compareBallots, type Ballot } from './ballot.js';
 import { sizeOfEntries, type Block, type ValueCodec } from './block.js';
 import type { PaxosMessage, Status } from './messages.js';
 import type { PaxosEffects } from './options.js';
@@ -44,6 +45,8 @@ export class Transits<T> {
   readonly #status: () => Status;
   /** The large payloads that may be in transit to each peer, oldest first. */
   readonly #byPeer = new Map<NodeId, Transit[]>();
+  /** When the last message from each peer arrived. */
+  readonly #arrivedAt = new Map<NodeId, Time>();
   #nextPoll = firstPoll;
 
   constructor(self: NodeId, codec: ValueCodec<T>, status: () => Status) {
@@ -80,9 +83,23 @@ export class Transits<T> {
     return promise ? Math.min(now, promise.until) - promise.sentAt : 0;
   }
 
+  /**
+   * Notes the arrival of any message. If it is a large promise or Accept whose ballot is below `promised`, a rival has
+   * overtaken it on its way. Returns how long it has then kept the link silent, bounded by its size, and otherwise 0.
+   */
+  arrived(peer: NodeId, message: PaxosMessage<T>, promised: Ballot, now: Time): number {
+    const silentMs = now - (this.#arrivedAt.get(peer) ?? now);
+    this.#arrivedAt.set(peer, now);
+    if (message.type !== 'promise' && message.type !== 'accept') return 0;
+    if (compareBallots(message.ballot, promised) >= 0) return 0;
+    const bytes = this.#payloadOf(message)?.bytes ?? 0;
+    return bytes < largeBytes ? 0 : Math.min(silentMs, slowdown * transferMs(bytes));
+  }
+
   /** Forgets the payloads for a peer whose link has gone down or come up, because they are lost. */
   forget(peer: NodeId): void {
     this.#byPeer.delete(peer);
+    this.#arrivedAt.delete(peer);
   }
 
   #pending(peer: NodeId, now: Time): Transit[] {

@@ -361,9 +361,9 @@ export class Proposer<T> {
     this.#backoff.yieldTo(ballot, height, now);
   }
 
-  /** This server's promise has taken this long to reach a rival, so the rounds of rivals need more time. */
-  allowFor(promiseMs: number): void {
-    this.#roundTimeout.allowFor(promiseMs);
+  /** A large message of a round has taken this long to cross its link, so the rounds of rivals need more time. */
+  allowFor(tookMs: number): void {
+    this.#roundTimeout.allowFor(tookMs);
   }
 
   /** A Nack ends the attempt. If it has brought the block for the attempt's height, `advanced` has done that already. */
