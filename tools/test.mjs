@@ -71,12 +71,22 @@ async function runLong(args) {
   if (args.includes('--before-release')) process.env.BEFORE_RELEASE = '1';
   const named = args.filter((arg) => arg !== '--before-release');
   requireKnown(named);
-  if (named.length > 0) {
-    for (const suite of named) await runSuite(suite, () => runJest(suite, '--failOnSkipped'));
-    return;
-  }
+  const directly = (suite) => runJest(suite, '--failOnSkipped');
   const asTask = (suite) => runNode([nx, 'run', 'e2e:e2e', `--suite=${suite}`, '--excludeTaskDependencies']);
-  for (const suite of tiers.long) await runSuite(suite, asTask);
+  const [suites, run] = named.length > 0 ? [named, directly] : [tiers.long, asTask];
+  for (const suite of suites) {
+    await restoreBuild();
+    await runSuite(suite, run);
+  }
+}
+
+/**
+ * A suite that packs the tarball leaves copies of the workspaces in `dist`, where the build has links to them. A later
+ * suite that imports from both places would load each class twice.
+ */
+async function restoreBuild() {
+  const exitCode = await runNode(['tools/build/bootstrap.mjs']);
+  if (exitCode !== 0) totals.failures.push('the build failed');
 }
 
 function requireKnown(suites) {
