@@ -84,7 +84,7 @@ test('a restart forwards only what is open, although the clearing account was ne
   await payIn('pay/last');
   start('wallet');
   let errors = '';
-  processes.get('wallet').stderr.on('data', (chunk) => (errors += chunk));
+  processes.get('wallet').child.stderr.on('data', (chunk) => (errors += chunk));
   await collect(client.ledger.statement('fees', { follow: true, limit: 2 }));
   expect(await balancesOf(['bob', 'fees', 'clearing'])).toEqual({ bob: 20, fees: 2, clearing: 0 });
   expect(errors).not.toContain('pay/done');
