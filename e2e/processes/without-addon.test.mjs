@@ -113,7 +113,7 @@ describeOnLinux('a process without the addon', () => {
     utimesSync(abandoned, 0, 0);
     const owner = await place.open(withoutAddon);
     await until(() => owner.takeovers === 1);
-    expect(readdirSync(shared).sort()).toEqual(['LOCK.synod', 'socket']);
+    expect(readdirSync(shared).sort()).toEqual(['LOCK.synod', 'frames', 'socket']);
   });
 
   test('backs up a running store with `synod backup --data`, and the owner keeps its locks', async () => {
