@@ -70,6 +70,14 @@ export const mutants = [
     killedBy: { file: slowLinks, test: 'gets the time of that message at its next try' },
   },
   {
+    name: 'a follower that keeps its long waits for ever',
+    rule: 'the extra time shrinks with each block',
+    file: 'src/proposer/proposer.ts',
+    find: 'if (message && message.ballot.server !== this.#context.self)',
+    replace: "if (message?.ballot.server === '')",
+    killedBy: { file: slowLinks, test: 'loses that time again' },
+  },
+  {
     name: "a ballot that overtakes a rival's block in transit",
     rule: 'a long message is no silence',
     file: 'src/proposer/proposer.ts',

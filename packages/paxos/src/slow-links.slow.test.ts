@@ -1,10 +1,12 @@
 // Links that carry everything, but slowly: long logs and blocks take longer than a round waits for answers at first.
 import { describe, expect, test } from '@jest/globals';
+import { makeBlock } from './block.js';
 import { paxosKeys } from './encoding/records.js';
 import { defaultTiming } from './options.js';
 import { RoundTimeout } from './proposer/round-timeout.js';
 import { Cluster } from '../test/cluster.js';
 import { LoneServer } from '../test/lone-server.js';
+import { textCodec } from '../test/text-codec.js';
 import type { PaxosMessage } from './messages.js';
 
 const members = ['S1', 'S2', 'S3', 'S4', 'S5'];
@@ -91,8 +93,16 @@ describe('a large promise', () => {
 describe('a round that was overtaken while its message was in transit', () => {
   const ballot = { round: 1, server: 'S2' };
 
+  function commitByS2(server: LoneServer, height: number): void {
+    const round = { ballot: { round: 10 + height, server: 'S2' }, height };
+    const entries = [{ owner: 'S2', sequence: height, value: 'small' }];
+    const block = makeBlock({ ...round, previous: server.consensus.hash, entries }, textCodec);
+    server.deliver('S2', { type: 'accept', ...round, block });
+    server.deliver('S2', { type: 'commit', ...round, hash: block.hash, next: undefined, survey: undefined });
+  }
+
   /** Returns how long S1 waits for the next round of S2, after a promise of that many bytes has come 7 s late. */
-  function waitAfter(bytes: number, isOvertaken: boolean): number {
+  function waitAfter(bytes: number, isOvertaken: boolean, blocksSince = 0): number {
     const server = new LoneServer(members);
     server.link('S2');
     server.deliver('S2', { type: 'prepare', ballot, height: 1 });
@@ -101,7 +111,8 @@ describe('a round that was overtaken while its message was in transit', () => {
     const log = [{ owner: 'S2', sequence: 1, value: 'x'.repeat(bytes) }];
     const promise = { type: 'promise', ballot, height: 1, accepted: undefined, log, more: false } as const;
     server.deliver('S2', { ...promise, wants: false, asked: 0 });
-    server.deliver('S2', { type: 'prepare', ballot: { round: 3, server: 'S2' }, height: 1 });
+    for (let height = 1; height <= blocksSince; height++) commitByS2(server, height);
+    server.deliver('S2', { type: 'prepare', ballot: { round: 100, server: 'S2' }, height: blocksSince + 1 });
     const began = server.now;
     server.want();
     while (server.take('prepare').length === 0 && server.now < began + 60_000) server.wait(100);
@@ -110,6 +121,10 @@ describe('a round that was overtaken while its message was in transit', () => {
 
   test('gets the time of that message at its next try', () => {
     expect(waitAfter(900_000, true)).toBeGreaterThan(14_000);
+  });
+
+  test('loses that time again with the blocks that other servers commit', () => {
+    expect(waitAfter(900_000, true, 10)).toBeLessThan(1_500);
   });
 
   test('gets no more time if the message was small, and neither does a round that was not overtaken', () => {

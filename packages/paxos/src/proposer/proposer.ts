@@ -269,6 +269,7 @@ export class Proposer<T> {
     const { height } = this.#context.chain;
     const attempt = this.#attempt;
     this.#requests.ended({ kind: 'other' }, now);
+    if (message && message.ballot.server !== this.#context.self) this.#roundTimeout.relax();
     this.#backoff.advanced(height, now, message);
     if (attempt && attempt.height > height) {
       // The attempt for the next height is already running, but the requests were just cleared. If it was started for

@@ -73,6 +73,14 @@ export class RoundTimeout {
     if (lateMs >= this.#usual.resendMs && lateMs > this.#lateMs) this.#wait(lateMs);
   }
 
+  /**
+   * Halves the extra time, because another server has committed a block. Otherwise a server that leads no round would keep
+   * its long waits for ever, and be slow to replace a frozen leader.
+   */
+  relax(): void {
+    this.#wait(Math.floor(this.#lateMs / 2));
+  }
+
   /** Resets the timeouts when too few servers are reachable, because waiting longer would not help. */
   forget(): void {
     this.#questions.length = 0;
