@@ -45,6 +45,12 @@ test('the margin for a frequent excuse depends on the number of seeds, not of op
   expectLimit({ atMost: 0.1, per: 'operation' }, 100, 1300);
 });
 
+test('an excuse that few seeds cause gets a wider margin in a short range, and none in a long one', () => {
+  const ceiling: Ceiling = { atMost: 0.1, per: 'operation', oneSeedIn: 25 };
+  expectLimit(ceiling, 100, 2500);
+  expectLimit(ceiling, 1000, 10_000);
+});
+
 test('a short range gets no margin if it lacks the answers that its ceiling counts', () => {
   expectLimit({ atMost: 0.1, per: ['expired'] }, 100, 0);
 });

@@ -46,7 +46,7 @@ function allowedBy(ceiling: Ceiling, coverage: Coverage): number {
   const share = ceiling.atMost * baseOf(ceiling, coverage);
   if (seeds >= seedsWithoutMargin || share === 0) return Math.floor(share);
   // One fault can excuse many calls of its run, so a range has at most one independent event for each seed.
-  const independentEvents = Math.min(share, seeds);
+  const independentEvents = Math.min(share, seeds / (ceiling.oneSeedIn ?? 1));
   const deviation = share / Math.sqrt(independentEvents);
   const shareOfLongRange = (share * seedsWithoutMargin) / seeds;
   return Math.floor(Math.min(share + 3 * deviation, shareOfLongRange));

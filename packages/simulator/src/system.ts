@@ -47,6 +47,8 @@ export interface Ceiling {
   readonly atMost: number;
   /** The seeds, the operations, or the sum of these answers. */
   readonly per: 'seed' | 'operation' | readonly string[];
+  /** If only one seed in so many causes most of the excuses, a short range needs a wider margin. Default 1. */
+  readonly oneSeedIn?: number;
 }
 
 /** Options for generating a schedule. */

@@ -69,7 +69,11 @@ export const replicaSystem: System<ReplicaOperation> = {
     'diverged',
     'switched',
   ],
-  ceilings: { [failedCall]: { atMost: 0.15, per: 'operation' }, [congestedCall]: { atMost: 0.12, per: 'operation' } },
+  ceilings: {
+    [failedCall]: { atMost: 0.15, per: 'operation' },
+    // Nearly all of these calls fail in the few seeds with the slowest links.
+    [congestedCall]: { atMost: 0.12, per: 'operation', oneSeedIn: 30 },
+  },
   plan(seed, options = {}) {
     const schedule = OperatedCluster.plan(replicaSystem, seed, options, (draw): Timed<ReplicaOperation>[] => [
       ...drawCalls(draw),
