@@ -1,14 +1,20 @@
 // Judges from the times of a store's syncs whether the next one may block the event loop.
 
-/** The weight of the latest write in the exponential moving average of sync times. */
-const share = 0.1;
-/** A single write that takes this many times `quickMs` marks the disk as slow, whatever the average is. */
-const stallFactor = 5;
+/**
+ * The weight of the latest write in the exponential moving average of sync times. It is so small that one write below
+ * `stallFactor` does not make the average of a quick disk slow.
+ */
+const share = 0.05;
+/**
+ * A single write that takes this many times `quickMs` marks the disk as slow, whatever the average is. Even a quick disk
+ * has shorter stalls, as during the store's own checkpoints, and a thread takes longer than those to start.
+ */
+const stallFactor = 15;
 /**
  * After a slow write, syncs return to the event loop once enough writes in a row show no slowness.
  *
  * - `writesPerMs`: a single slow write may be chance, such as a pause of the process. It costs this many writes for each
- *   of its milliseconds: 20 writes for a stall of 10 ms.
+ *   of its milliseconds: 80 writes for a stall of 40 ms.
  * - `mostWrites`: the limit of that cost. A second slow write within this many writes shows a slow disk, and costs all
  *   of them.
  */

@@ -147,7 +147,7 @@ describe('on a disk whose syncs take the given times', () => {
   });
 
   test('a slow average keeps them off the event loop, although none stalls', async () => {
-    expect(await blocking(30, (write) => (write % 2 === 0 ? 8 : 0.1))).toEqual([0, 1, 2, 3, 4, 5, 6]);
+    expect(await blocking(30, (write) => (write % 2 === 0 ? 8 : 0.1))).toEqual([...Array(13).keys()]);
   });
 
   test('they stay on a busy event loop, except for a while after one that is long even beside its turns', async () => {
@@ -156,7 +156,8 @@ describe('on a disk whose syncs take the given times', () => {
   });
 
   test.each([
-    [10, 20],
+    [29, 0],
+    [30, 60],
     [40, 80],
     [1_000, 250],
   ])('a single stall of %i ms sends the next %i off the event loop', async (stallMs, count) => {
@@ -164,7 +165,13 @@ describe('on a disk whose syncs take the given times', () => {
   });
 
   test('a second stall soon after the first sends the next 250 off the event loop', async () => {
-    expect(await blocking(258, (write) => (write === 0 || write === 5 ? 10 : 0.1))).toEqual([0, 256, 257]);
+    expect(await blocking(258, (write) => (write === 0 || write === 5 ? 30 : 0.1))).toEqual([0, 256, 257]);
+  });
+
+  test("the short stalls of a quick disk's checkpoints send none off the event loop", async () => {
+    // The times of a store under full load, in which each checkpoint delays a few syncs.
+    const checkpoint: Record<number, number> = { 0: 5, 4: 4, 5: 23, 70: 3, 73: 19 };
+    expect(await blocking(300, (write) => checkpoint[write % 200] ?? 0.3)).toHaveLength(300);
   });
 });
 
