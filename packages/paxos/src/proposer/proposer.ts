@@ -269,6 +269,7 @@ export class Proposer<T> {
     const { height } = this.#context.chain;
     const attempt = this.#attempt;
     this.#requests.ended({ kind: 'other' }, now);
+    // This server's own rounds adjust its waits through their answers. A rival's round gives it no answers to time.
     if (message && message.ballot.server !== this.#context.self) this.#roundTimeout.relax();
     this.#backoff.advanced(height, now, message);
     if (attempt && attempt.height > height) {
