@@ -41,6 +41,18 @@ test('an error of the condition ends the wait, unless errors are ignored', async
   });
 });
 
+test('an error after the deadline does not replace the cause of the timeout', async () => {
+  const cause = new Error('not ready');
+  let reset!: (error: Error) => void;
+  const lateAnswer = new Promise((_, reject) => (reset = reject));
+  const condition = jest.fn(() => lateAnswer).mockRejectedValueOnce(cause);
+  const waiting = until(condition, 'it is ready', { timeoutMs: 200, ignoreErrors: true });
+  await expect(waiting).rejects.toThrow('timed out');
+  reset(new Error('connection reset'));
+  await lateAnswer.catch(() => {});
+  await expect(waiting).rejects.toHaveProperty('cause', cause);
+});
+
 test('polls and times out under fake timers, and leaves them alone', async () => {
   jest.useFakeTimers({ now: 0 });
   let calls = 0;

@@ -35,7 +35,8 @@ export async function until<T>(
         if (value) return value;
       } catch (error) {
         if (!ignoreErrors) throw error;
-        timeout.cause = error;
+        // A call that outlasts the deadline may fail only because the test is cleaning up.
+        if (!isLate) timeout.cause = error;
       }
       // The pause grows with the wait, so a short wait ends promptly and a long one costs little CPU time.
       const pauseMs = Math.min(longestPauseMs, (realTime.now() - start) / 10);
