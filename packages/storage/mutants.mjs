@@ -170,6 +170,14 @@ export const mutants = [
     killedBy: { file: diskThreads, test: 'a thread that cannot open the file leaves the write to the pool' },
   },
   {
+    name: 'a large write of which only the first piece is stored',
+    rule: 'acknowledged is durable',
+    file: 'src/journal/synced-file.ts',
+    find: 'done += piece.length;',
+    replace: 'done += bytes.length;',
+    killedBy: { file: diskThreads, test: 'is stored whole, and at its offset' },
+  },
+  {
     name: 'a thread that does not sync',
     rule: 'acknowledged is durable',
     file: 'src/threads/thread-source.ts',

@@ -10,7 +10,7 @@ import { realTime } from '@synod/kernel/internal/real-time';
 import { WriteWaits } from '../disk-time.js';
 import { diskThreads } from '../threads/disk-threads.js';
 import { findNow, type Found } from '../threads/file-calls.js';
-import type { OpenedFile } from '../threads/thread-source.js';
+import { mostWriteBytes, type OpenedFile } from '../threads/thread-source.js';
 import { DiskSpeed } from './disk-speed.js';
 
 /**
@@ -136,12 +136,19 @@ export class SyncedFile {
     if (this.#checkForStarvation(end, busyMs)) await realTime.endOfTurn();
   }
 
-  /** Resolves to the time that the write and its sync took, in milliseconds. */
+  /** Writes and syncs in pieces that fit into a thread's buffer. Resolves to the time that they took, in milliseconds. */
   async #writeOffLoop(bytes: Uint8Array, at: number): Promise<number> {
-    const write = diskThreads.write(this.#file, bytes, at);
-    await this.#disk.waits.count(write);
+    let tookMs = 0;
+    let done = 0;
+    do {
+      const piece = bytes.subarray(done, done + mostWriteBytes);
+      const write = diskThreads.write(this.#file, piece, at + done);
+      await this.#disk.waits.count(write);
+      tookMs += write.elapsedMs();
+      done += piece.length;
+    } while (done < bytes.length);
     this.#size = Math.max(this.#size, at + bytes.length);
-    return write.elapsedMs();
+    return tookMs;
   }
 
   /**

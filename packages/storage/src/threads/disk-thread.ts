@@ -1,12 +1,23 @@
 // One worker thread that does blocking disk IO, as the event loop sees it.
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 import { realTime } from '@synod/kernel/internal/real-time';
-import { threadSource, type CloseNotice, type PostedReply, type Reply, type Request } from './thread-source.js';
+import {
+  mostWriteBytes,
+  threadSource,
+  type CloseNotice,
+  type FindRequest,
+  type OpenedFile,
+  type OpenNotice,
+  type PostedReply,
+  type PostedWrite,
+  type Reply,
+  type Request,
+  type SharedMemory,
+  type WriteRequest,
+} from './thread-source.js';
 
 /** The value of the shared duration while the thread works on a request. */
 const unfinished = -1;
-/** The largest buffer that a thread keeps for its next write, in bytes. */
-const mostKeptBytes = 4 << 20;
 
 type State =
   /** The thread has not posted `ready` yet. */
@@ -24,11 +35,14 @@ export interface DiskThreadListeners {
 /** A thread that takes one request at a time. */
 export class DiskThread {
   readonly #worker: Worker;
-  readonly #lastTookMs = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  readonly #shared: SharedMemory = {
+    bytes: new Uint8Array(new SharedArrayBuffer(mostWriteBytes)),
+    lastTookMs: new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)),
+  };
+  /** The files for which the thread has had an `OpenNotice`. */
+  readonly #knownFiles = new WeakSet<OpenedFile>();
   #state: State = { kind: 'starting' };
   #error: Error | undefined;
-  /** The buffer that the last write has brought back. A new one for each write would cost a page fault for every 4 kB. */
-  #memory: ArrayBuffer | undefined;
 
   /** Throws if the runtime refuses a thread. A start that fails later calls `onExit` in the state `starting`. */
   constructor({ onIdle, onExit }: DiskThreadListeners) {
@@ -40,7 +54,7 @@ export class DiskThread {
       env: {},
       stdout: true,
       stderr: true,
-      workerData: this.#lastTookMs,
+      workerData: this.#shared,
     };
     // Bundlers look for `new Worker(...)`, and would take its first argument for a file to bundle.
     this.#worker = Reflect.construct(Worker, [threadSource, options]);
@@ -48,10 +62,7 @@ export class DiskThread {
       const before = this.#state;
       this.#state = { kind: 'idle' };
       this.#worker.unref();
-      if (before.kind === 'busy' && message !== 'ready') {
-        if (message.memory && message.memory.byteLength <= mostKeptBytes) this.#memory = message.memory;
-        before.onReply(message);
-      }
+      if (before.kind === 'busy' && message !== 'ready') before.onReply(replyOf(message));
       onIdle();
     });
     this.#worker.on('error', (error: Error) => (this.#error = error));
@@ -68,32 +79,35 @@ export class DiskThread {
   /** How long the current request has taken. The time that its reply waits for the event loop does not count. */
   get elapsedMs(): number {
     if (this.#state.kind !== 'busy') return 0;
-    const tookMs = Atomics.load(this.#lastTookMs, 0);
+    const tookMs = Atomics.load(this.#shared.lastTookMs, 0);
     return tookMs === unfinished ? realTime.now() - this.#state.sentAt : tookMs;
   }
 
   /** Gives a request to the thread, which must be idle. */
   send(request: Request, onReply: (reply: Reply) => void): void {
     this.#state = { kind: 'busy', sentAt: realTime.now(), onReply };
-    Atomics.store(this.#lastTookMs, 0, unfinished);
+    Atomics.store(this.#shared.lastTookMs, 0, unfinished);
     this.#worker.ref();
-    if (request.kind !== 'write') return this.#worker.postMessage(request, []);
-    // The bytes may be a view of a much larger buffer, all of which `postMessage` would copy.
-    const { length } = request.bytes;
-    const memory = this.#takeMemory(length);
-    const bytes = new Uint8Array(memory, 0, length);
-    bytes.set(request.bytes);
-    this.#worker.postMessage({ ...request, bytes }, [memory]);
+    if (request.kind === 'write') this.#postWrite(request);
+    else this.#post(request);
   }
 
-  #takeMemory(length: number): ArrayBuffer {
-    const kept = this.#memory;
-    this.#memory = undefined;
-    return kept && kept.byteLength >= length ? kept : new ArrayBuffer(length);
+  #postWrite({ file, bytes, at }: WriteRequest): void {
+    if (!this.#knownFiles.has(file)) {
+      this.#knownFiles.add(file);
+      this.#post({ kind: 'open', file });
+    }
+    this.#shared.bytes.set(bytes);
+    this.#post([file.descriptor, bytes.length, at]);
   }
 
-  notify(notice: CloseNotice): void {
-    this.#worker.postMessage(notice, []);
+  #post(message: PostedWrite | FindRequest | OpenNotice | CloseNotice): void {
+    this.#worker.postMessage(message, []);
+  }
+
+  /** Tells the thread that the event loop is closing the file. */
+  forget(file: OpenedFile): void {
+    if (this.#knownFiles.delete(file)) this.#post({ kind: 'close', descriptor: file.descriptor });
   }
 
   end(): void {
@@ -109,4 +123,8 @@ export class DiskThread {
     const message = `its disk thread has died${this.#error ? `: ${this.#error.message}` : ''}`;
     this.#state.onReply({ kind: 'failed', message, code: undefined, tookMs: this.elapsedMs });
   }
+}
+
+function replyOf(posted: PostedReply): Reply {
+  return typeof posted === 'number' ? { kind: 'done', value: undefined, tookMs: posted } : posted;
 }

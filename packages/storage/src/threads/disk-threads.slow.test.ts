@@ -8,9 +8,8 @@ import { withFullPool } from '../../test/full-pool.js';
 import { content, put, TemporaryStore } from '../../test/temporary-store.js';
 import { Stopwatch } from '../disk-time.js';
 import { SyncedFile } from '../journal/synced-file.js';
-import { DiskThread } from './disk-thread.js';
 import { diskThreads } from './disk-threads.js';
-import type { OpenedFile, PostedReply } from './thread-source.js';
+import { mostWriteBytes, type OpenedFile } from './thread-source.js';
 
 let directory: string;
 let store: TemporaryStore;
@@ -72,27 +71,51 @@ test('ten files share at most four threads, which start while the pool is full a
   await until(() => threads().every(({ threadId }) => threadId === -1));
 });
 
-test('a thread uses the memory of a write again, and a shorter write stores nothing of the longer one', async () => {
-  const file = openFile(join(directory, 'file'));
-  const thread = new DiskThread({ onIdle: () => {}, onExit: () => {} });
-  await until(() => thread.state === 'idle');
-  const write = (text: string, at: number) =>
-    new Promise<PostedReply>((resolve) => thread.send({ kind: 'write', file, bytes: Buffer.from(text), at }, resolve));
-  const lengths = [];
-  lengths.push((await write('longer', 0)).memory?.byteLength);
-  lengths.push((await write('ab', 6)).memory?.byteLength);
-  expect(readFileSync(file.path, 'utf8')).toBe('longerab');
-  lengths.push((await write('the longest', 8)).memory?.byteLength);
-  thread.end();
-  expect(readFileSync(file.path, 'utf8')).toBe('longerabthe longest');
-  expect(lengths).toEqual([6, 6, 11]);
+test('a shorter write stores nothing of the longer one before it', async () => {
+  const path = join(directory, 'file');
+  const file = new SyncedFile(path, { create: true, quickMs: 0 });
+  await file.write(Buffer.from('longer'), 0);
+  await file.write(Buffer.from('ab'), 6);
+  file.close();
+  expect(readFileSync(path, 'utf8')).toBe('longerab');
+});
+
+test.each([0, mostWriteBytes, mostWriteBytes + 1, 2 * mostWriteBytes + 5])(
+  'a write of %i bytes is stored whole, and at its offset',
+  async (length) => {
+    const path = join(directory, 'file');
+    const file = new SyncedFile(path, { create: true, quickMs: 0 });
+    // The pattern's length does not divide that of a piece, so no two pieces are alike.
+    const bytes = Buffer.alloc(3 + length, 'pattern');
+    await file.write(bytes.subarray(0, 3), 0);
+    await file.write(bytes.subarray(3), 3);
+    file.close();
+    expect([file.size, readFileSync(path).equals(bytes)]).toEqual([bytes.length, true]);
+  },
+);
+
+test('a thread keeps files apart that are written alternately, or that get the descriptor of a closed one', async () => {
+  const paths = ['kept', 'closed', 'later'].map((name) => join(directory, name));
+  const open = (path: string) => new SyncedFile(path, { create: true, quickMs: 0 });
+  const kept = open(paths[0]!);
+  const closed = open(paths[1]!);
+  await kept.write(Buffer.from('a'), 0);
+  await closed.write(Buffer.from('b'), 0);
+  closed.close();
+  const later = open(paths[2]!);
+  await later.write(Buffer.from('c'), 0);
+  await kept.write(Buffer.from('d'), 1);
+  kept.close();
+  later.close();
+  expect(paths.map((path) => readFileSync(path, 'utf8'))).toEqual(['ad', 'b', 'c']);
 });
 
 test('a thread that dies during a write stops the store', async () => {
   const storage = await store.open({ diskIo: 'async-writes' });
   const { postMessage } = Worker.prototype as { postMessage: (this: Worker, message: unknown) => void };
-  jest.spyOn(Worker.prototype, 'postMessage').mockImplementation(function (this: Worker, message: { kind: string }) {
-    if (message.kind === 'write') void this.terminate();
+  jest.spyOn(Worker.prototype, 'postMessage').mockImplementation(function (this: Worker, message: unknown) {
+    const isWrite = Array.isArray(message);
+    if (isWrite) void this.terminate();
     else postMessage.call(this, message);
   });
   const failure = { code: 'storage_failed', definite: false, message: expect.stringContaining('thread has died') };

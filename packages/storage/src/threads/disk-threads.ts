@@ -2,11 +2,12 @@
 //
 // Node's thread pool does not suit that IO, because it is shared with the program. Four password hashes fill it, and a
 // lock's renewal would wait for all that are queued. So the pool is only the fallback, where no thread can do the work.
+import { invariant } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { Stopwatch, waitForPool, type Wait } from '../disk-time.js';
 import { DiskThread } from './disk-thread.js';
 import { findInPool, writeInPool, type Found } from './file-calls.js';
-import type { OpenedFile, Reply, Request } from './thread-source.js';
+import { mostWriteBytes, type OpenedFile, type Reply, type Request } from './thread-source.js';
 
 /** A thread takes about 9 MiB, so further requests wait for one of these. Node's pool has as many by default. */
 const mostThreads = 4;
@@ -81,8 +82,12 @@ export const diskThreads = {
     dispatch();
   },
 
-  /** Writes and syncs. `bytes` must stay unchanged, and the file open, until the result has settled. */
+  /**
+   * Writes and syncs at most `mostWriteBytes`. `bytes` must stay unchanged, and the file open, until the result has
+   * settled.
+   */
   write(file: OpenedFile, bytes: Uint8Array, at: number): Wait<void> {
+    invariant(bytes.length <= mostWriteBytes, "a write fits into a thread's buffer");
     return submit({ kind: 'write', file, bytes, at }, () => writeInPool(file.descriptor, bytes, at));
   },
 
@@ -92,8 +97,8 @@ export const diskThreads = {
   },
 
   /** Must be called before a file that was given to `write` is closed. */
-  forget({ descriptor }: OpenedFile): void {
-    for (const thread of threads) thread.notify({ kind: 'close', descriptor });
+  forget(file: OpenedFile): void {
+    for (const thread of threads) thread.forget(file);
   },
 };
 

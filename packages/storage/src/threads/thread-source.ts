@@ -12,7 +12,18 @@ export interface OpenedFile extends FileIdentity {
   readonly descriptor: number;
 }
 
-/** Writes `bytes` at the offset `at`, and syncs them. */
+/** The size of the buffer that each thread shares with the event loop. Only its used pages take memory. */
+export const mostWriteBytes = 4 << 20;
+
+/** The thread's `workerData`. */
+export interface SharedMemory {
+  /** The bytes of the current write. Transferring a buffer for each write would cost more than copying them here. */
+  readonly bytes: Uint8Array;
+  /** The duration of the last request in whole milliseconds, which a busy event loop can read before the reply. */
+  readonly lastTookMs: Int32Array;
+}
+
+/** Writes `bytes`, at most `mostWriteBytes` of them, at the offset `at`, and syncs them. */
 export interface WriteRequest {
   readonly kind: 'write';
   readonly file: OpenedFile;
@@ -28,6 +39,12 @@ export interface FindRequest {
 
 export type Request = WriteRequest | FindRequest;
 
+/** Names the file of a descriptor, before the thread's first write to it. It gets no reply. */
+export interface OpenNotice {
+  readonly kind: 'open';
+  readonly file: OpenedFile;
+}
+
 /** Says that the event loop is closing a descriptor. It gets no reply. */
 export interface CloseNotice {
   readonly kind: 'close';
@@ -40,13 +57,15 @@ export type Reply =
   | { readonly kind: 'failed'; readonly message: string; readonly code: string | undefined; readonly tookMs: number }
   | { readonly kind: 'declined' };
 
-/** The reply to a write also gives the buffer of its bytes back. */
-export type PostedReply = Reply & { readonly memory?: ArrayBuffer };
+/**
+ * A write is posted as three numbers, and its success as its duration alone. Every sync of a slow disk takes these two
+ * messages, and objects cost more to post.
+ */
+export type PostedWrite = readonly [descriptor: number, length: number, at: number];
+export type PostedReply = Reply | number;
 
 /**
- * The thread posts `ready` once, and then one `Reply` for each `Request`. Before each reply it stores the request's
- * duration, in whole milliseconds, in the shared array `workerData`, which a busy event loop can read before it gets to
- * the reply.
+ * The thread posts `ready` once, and then one `PostedReply` for each `PostedWrite` or `FindRequest`.
  *
  * The program is a string, so that it needs no file that a bundler could miss or a deploy could remove. It is not the
  * text of a function, because compilers insert calls of their own helpers into functions.
@@ -58,9 +77,9 @@ export type PostedReply = Reply & { readonly memory?: ArrayBuffer };
 export const threadSource = `
 const fs = require('node:fs');
 const { performance } = require('node:perf_hooks');
-const { parentPort, workerData: lastTookMs } = require('node:worker_threads');
+const { parentPort, workerData: shared } = require('node:worker_threads');
 
-const usable = new Map();
+const files = new Map();
 
 function leadsTo(descriptor, file) {
   try {
@@ -84,13 +103,13 @@ function reach(file) {
   return undefined;
 }
 
-function write({ file, bytes, at }) {
-  const reached = usable.get(file.descriptor) ?? reach(file);
-  if (reached === undefined) return { kind: 'declined' };
-  usable.set(file.descriptor, reached);
-  const { descriptor } = reached;
-  for (let done = 0; done < bytes.length; ) {
-    done += fs.writeSync(descriptor, bytes, done, bytes.length - done, at + done);
+function write([loopDescriptor, length, at]) {
+  const known = files.get(loopDescriptor);
+  known.reached ??= reach(known.file);
+  if (known.reached === undefined) return { kind: 'declined' };
+  const { descriptor } = known.reached;
+  for (let done = 0; done < length; ) {
+    done += fs.writeSync(descriptor, shared.bytes, done, length - done, at + done);
   }
   fs.fdatasyncSync(descriptor);
   return { kind: 'done' };
@@ -106,28 +125,33 @@ function find(path) {
   }
 }
 
+function open({ file }) {
+  files.set(file.descriptor, { file, reached: undefined });
+}
+
 function close({ descriptor }) {
-  const reached = usable.get(descriptor);
-  usable.delete(descriptor);
+  const reached = files.get(descriptor)?.reached;
+  files.delete(descriptor);
   if (reached?.isOwn) fs.closeSync(reached.descriptor);
 }
 
 function replyTo(request) {
   try {
-    return request.kind === 'write' ? write(request) : { kind: 'done', value: request.paths.map(find) };
+    return request.kind === 'find' ? { kind: 'done', value: request.paths.map(find) } : write(request);
   } catch (error) {
     return { kind: 'failed', message: error.message, code: error.code };
   }
 }
 
 parentPort.on('message', (message) => {
+  if (message.kind === 'open') return open(message);
   if (message.kind === 'close') return close(message);
   const start = performance.now();
   const reply = replyTo(message);
   const tookMs = performance.now() - start;
-  Atomics.store(lastTookMs, 0, Math.round(tookMs));
-  const memory = message.bytes?.buffer;
-  parentPort.postMessage({ ...reply, tookMs, memory }, memory ? [memory] : []);
+  Atomics.store(shared.lastTookMs, 0, Math.round(tookMs));
+  const isWritten = message.kind !== 'find' && reply.kind === 'done';
+  parentPort.postMessage(isWritten ? tookMs : { ...reply, tookMs });
 });
 parentPort.postMessage('ready');
 `;
