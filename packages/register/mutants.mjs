@@ -786,7 +786,7 @@ const directed = [
     file: 'src/layout/vote.ts',
     find: 'proposal && ballot === promised',
     replace: 'proposal',
-    killedBy: { file: layouts, test: 'goes to one of two commands' },
+    killedBy: { file: layouts, test: 'the proposal of an earlier ballot reaches every node' },
   },
   {
     name: 'a proposer that ignores accepted layouts',

@@ -159,6 +159,15 @@ describe('the choice of a layout', () => {
     expect(fieldsOf(refusal)).toEqual({ lostLayout: 1 });
   });
 
+  test('stands although the proposal of an earlier ballot reaches every node after it', () => {
+    const nodes = new LayoutNodes(placement('ABC'));
+    const lateAccept = nodes.drive(nodes.command(placement('ABD'), 'slow'), nodes.all, isAccept) as Poll;
+    nodes.drive(nodes.command(placement('ABE'), 'chosen'), nodes.all, isSeal);
+    nodes.poll(lateAccept, nodes.all);
+    expect(() => nodes.drive(nodes.command(placement('BAC'), 'next'), nodes.all)).toThrow('another change');
+    expect(nodes.layoutAt('A')).toMatchObject(applied('chosen'));
+  });
+
   test('is finished by the next command, even if no node has learned it', () => {
     const nodes = new LayoutNodes(placement('ABC'));
     nodes.drive(nodes.command(placement('ABD'), 'killed'), nodes.all, isSeal);
