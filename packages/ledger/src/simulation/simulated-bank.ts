@@ -83,18 +83,19 @@ export class SimulatedBank {
   /** The node that `abandon` has stopped permanently, if any. */
   #abandoned: NodeId | undefined;
 
-  constructor({
-    seed = 1,
-    servers = nodesUpTo(5),
-    replacements = [],
-    outdated = [],
-    accounts,
-    network,
-    slowLinks,
-    disk,
-    probe,
-    ...ledger
-  }: BankOptions = {}) {
+  constructor(options: BankOptions = {}) {
+    const {
+      seed = 1,
+      servers = nodesUpTo(5),
+      replacements = [],
+      outdated = [],
+      accounts,
+      network,
+      slowLinks,
+      disk,
+      probe,
+      ...ledger
+    } = options;
     this.#spares = new Map(replacements.map((server, i) => [`${server}+${i + 1}`, server]));
     this.servers = servers;
     this.accounts = accounts ?? this.servers.map((id) => ({ id, home: id, initial: 100n }));

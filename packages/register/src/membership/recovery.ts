@@ -112,7 +112,8 @@ export class Recovery {
    * Returns whether the page answers the outstanding request to its sender. If so, notes which disks the page names.
    * If it answers the probe instead, the next `ask` repeats that request.
    */
-  answered(from: NodeId, { request, identity, peers, isVoting, vote }: Page): boolean {
+  answered(from: NodeId, page: Page): boolean {
+    const { request, identity, peers, isVoting, vote } = page;
     const source = this.#sources.get(from);
     if (!source || source.request.incarnation !== request.incarnation) return false;
     if (source.probe?.number === request.number) source.isLost = true;
