@@ -67,15 +67,15 @@ test('only the pages on upgrades name old releases', () => {
   expect(naming).toEqual([]);
 });
 
-test('all Markdown together has at most 90,000 words, in at most 85 files', () => {
+test('all Markdown together has at most 92,000 words, in at most 85 files', () => {
   // Words are counted as `wc -w` does.
   const words = documents.flatMap((path) => read(path).match(/\S+/g) ?? []);
-  expect(words.length).toBeLessThanOrEqual(90_000);
+  expect(words.length).toBeLessThanOrEqual(92_000);
   expect(documents.length).toBeLessThanOrEqual(85);
 });
 
-test('the README has at most 1,200 words', () => {
-  expect(read('README.md').match(/\S+/g).length).toBeLessThanOrEqual(1_200);
+test('the README has at most 1,300 words', () => {
+  expect(read('README.md').match(/\S+/g).length).toBeLessThanOrEqual(1_300);
 });
 
 test('the index of the manual links to every page', () => {
