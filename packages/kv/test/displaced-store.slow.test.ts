@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
-import { listenOnSocket, SharedDirectory, type StoreWatch } from '@synod/server/internal/shared-directory';
+import { SharedDirectory, type StoreWatch } from '@synod/server/internal/shared-directory';
 import { openKv, runOnce, type FullKv } from '../src/index.js';
 
 /** No renewal is due during a test, so the store is quiet. */
@@ -136,10 +136,10 @@ test('a server that stops late leaves the socket of its successor in place', asy
     return { close: async () => void (await once(server.close(), 'close')) };
   };
   const before = await SharedDirectory.open(dataDirectory);
-  const old = await listenOnSocket(before.socket, listen);
+  const old = await before.socket.listen(listen, () => {});
   remove();
   const after = await SharedDirectory.open(dataDirectory);
-  const successor = await listenOnSocket(after.socket, listen);
+  const successor = await after.socket.listen(listen, () => {});
   await old.close();
   const isServed = await after.isServed();
   await successor.close();

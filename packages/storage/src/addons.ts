@@ -57,8 +57,8 @@ async function importLevel(): Promise<typeof ClassicLevel> {
 }
 
 export interface FileLocks {
-  tryLock(descriptor: number): boolean;
-  unlock(descriptor: number): void;
+  tryLock(descriptor: number, offset?: number, length?: number, options?: { shared: boolean }): boolean;
+  unlock(descriptor: number, offset?: number, length?: number): void;
 }
 
 /**

@@ -27,8 +27,8 @@ export async function sharedStatus(dataDirectory: string, timeoutMs: number): Pr
 }
 
 /** The server that answers at the socket runs, so its silence at the peer address is blamed on the network. */
-async function statusAtPeerPorts({ address, peers }: AttachedStore, timeoutMs: number): Promise<ClusterStatus> {
-  const atSocket = await RemoteKvServers.find([address]);
+async function statusAtPeerPorts({ socket, peers }: AttachedStore, timeoutMs: number): Promise<ClusterStatus> {
+  const atSocket = await RemoteKvServers.findAt(socket);
   const self = atSocket?.responder;
   atSocket?.close();
   try {
@@ -45,7 +45,7 @@ async function statusAtPeerPorts({ address, peers }: AttachedStore, timeoutMs: n
 
 /** Rejects with `SynodError` `unavailable` if the store has stopped. */
 export async function serversOf(store: AttachedStore, dataDirectory: string): Promise<Servers> {
-  const atSocket = await RemoteKvServers.find([store.address]);
+  const atSocket = await RemoteKvServers.findAt(store.socket);
   if (!atSocket) throw new SynodError('unavailable', `the shared store in ${dataDirectory} does not respond`);
   const socket = join(dataDirectory, 'shared', 'socket');
   const replicas = await replicasAt(store.peers);
@@ -53,7 +53,7 @@ export async function serversOf(store: AttachedStore, dataDirectory: string): Pr
     const [own, ofPeers] = await Promise.all([atSocket.inspect(timeoutMs), replicas?.inspect(timeoutMs)]);
     const clientPorts = new Map(own.clientPorts);
     for (const [id, port] of clientPorts) {
-      if (port.address === store.address) clientPorts.set(id, { ...port, address: socket });
+      if (port.address === store.socket.address) clientPorts.set(id, { ...port, address: socket });
     }
     if (store.peers.length > 0) return { ...own, ...ofPeers?.overview, clientPorts };
     const members = own.members.map((member) => ({ ...member, address: socket }));

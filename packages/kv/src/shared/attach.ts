@@ -1,6 +1,7 @@
 // Reaches a shared store that other processes run, for the command `synod`. The attached client creates no file in the
 // data directory, and never runs the store itself.
 import { SynodError } from '@synod/kernel';
+import type { LocalSocket } from '@synod/rpc/internal/connection/local-socket';
 import { Connection } from '@synod/rpc/internal/etcd-connection';
 import { alone } from '@synod/server/internal/alone';
 import { SharedDirectory } from '@synod/server/internal/shared-directory';
@@ -13,7 +14,6 @@ import { isTransient } from '../protocol/errors.js';
 import { pb, type Backend } from '../protocol/protocol.js';
 import { OwnStore } from './own-store.js';
 import { SocketBackend } from './socket-backend.js';
-import { addressOfSocket } from './socket-transport.js';
 
 export interface AttachOptions {
   readonly dataDirectory: string;
@@ -25,8 +25,8 @@ export interface AttachedStore {
   readonly kv: FullKv;
   /** The backend of `kv`. */
   readonly backend: Backend;
-  /** The socket as an address for gRPC. It is valid until `kv` is closed. */
-  readonly address: string;
+  /** The socket that speaks gRPC. It is valid until `kv` is closed. */
+  readonly socket: LocalSocket;
   /** The peer addresses of the members of the store's cluster. Empty for a single-node store. */
   readonly peers: readonly string[];
 }
@@ -41,8 +41,8 @@ export async function attachShared({ dataDirectory, timeoutMs }: AttachOptions):
   const ownStore = new OwnStore(directory, (message) => reporter.warn(message));
   const leave = (): Promise<void> => ownStore.close().finally(() => directory.close());
   try {
-    const address = addressOfSocket(directory.socket);
-    const peers = await peersAt(address, timeoutMs).catch((cause: unknown) => {
+    const { socket } = directory;
+    const peers = await peersAt(socket, timeoutMs).catch((cause: unknown) => {
       if (!isTransient(cause)) throw cause;
       const finding = `a process listens for the shared store in ${dataDirectory}, but does not answer`;
       const advice =
@@ -50,18 +50,18 @@ export async function attachShared({ dataDirectory, timeoutMs }: AttachOptions):
       throw new SynodError(cause.code, `${finding}. ${advice}`, { cause });
     });
     if (peers.length === 0) await ownStore.bind('pool');
-    const connect = (): GrpcTransport => new GrpcTransport(address, undefined);
-    const backend = new SocketBackend({ socket: directory.socket, connect, ownStore, leave });
+    const connect = (): GrpcTransport => new GrpcTransport(socket, undefined);
+    const backend = new SocketBackend({ socket, connect, ownStore, leave });
     const kv = new KvClient(backend, timeoutMs, realClock, undefined, reporter);
-    return { kv, backend, address, peers };
+    return { kv, backend, socket, peers };
   } catch (error) {
     await leave();
     throw error;
   }
 }
 
-async function peersAt(address: string, timeoutMs: number): Promise<string[]> {
-  const connection = new Connection(address);
+async function peersAt(socket: LocalSocket, timeoutMs: number): Promise<string[]> {
+  const connection = new Connection(socket.address, { localSocket: socket });
   try {
     const request = { linearizable: false };
     const { members } = await connection.unary(pb.ClusterService.memberList, request, { readOnly: true, timeoutMs });

@@ -13,7 +13,7 @@ import { LateLoad } from './late-load.js';
 import { OwnStore } from './own-store.js';
 import { Ownership } from './ownership.js';
 import { SocketBackend } from './socket-backend.js';
-import { addressOfSocket, SocketTransport } from './socket-transport.js';
+import { SocketTransport } from './socket-transport.js';
 
 /**
  * Opens a store that the processes of one host share. One of them, the owner, runs the server. Every process, the owner
@@ -64,7 +64,7 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
       const problem = `the store's owner takes only gRPC, which this process cannot load: ${cause.message}`;
       throw new SynodError('unavailable', problem, { cause });
     });
-    return new GrpcTransport(addressOfSocket(directory.socket), undefined);
+    return new GrpcTransport(directory.socket, undefined);
   };
   const backend = new SocketBackend({
     socket: directory.socket,

@@ -6,7 +6,7 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { SynodError } from '@synod/kernel';
 import { FaultBarrier } from '@synod/rpc/internal/host/fault-barrier';
 import { connectionsAtMost, defaultLimits } from '@synod/rpc/internal/server-parts';
-import { listenOnSocket, type SharedDirectory } from '@synod/server/internal/shared-directory';
+import type { Closable, SharedDirectory, SharedSocket } from '@synod/server/internal/shared-directory';
 import { after, realClock } from '../common/clock.js';
 import type { KvNode } from '../node/kv-node.js';
 import { graceMs, maxCallsOf, openEtcdPort, type EtcdPort } from '../server/etcd-port.js';
@@ -26,10 +26,6 @@ interface OwnerSockets {
 
 /** How long the clients of the gRPC socket get to read that their connections are closing. */
 const goodbyeMs = 200;
-
-interface Closable {
-  close(): Promise<void>;
-}
 
 /** Starts the server of a shared store. Rejects as `startNode` does. */
 export function startOwner(options: NodeOptions, sockets: OwnerSockets): Promise<StartedNode> {
@@ -51,7 +47,7 @@ async function openSockets(node: KvNode, scheme: string, options: OwnerSockets):
   const frames = new FramePort({ services: etcd.services, backlog: etcd.backlog, barrier, limits });
   const grpc = new LateLoad(async (): Promise<EtcdPort> => {
     try {
-      return await openEtcdPort(node, scheme, { address: directory.socket, isSocket: true }, etcd);
+      return await openEtcdPort(node, scheme, { address: directory.socket.address, isSocket: true }, etcd);
     } catch (error) {
       onUnloadable(error as Error);
       throw error;
@@ -115,20 +111,21 @@ function passOnWhenUsed(connection: Socket, grpc: LateLoad<EtcdPort>): void {
 
 /** Closing the result ends no connection. */
 function listen(
-  socket: string,
+  socket: SharedSocket,
   maxConnections: number,
   barrier: FaultBarrier,
   accept: (connection: Socket) => void,
 ): Promise<Closable> {
-  return listenOnSocket(socket, async (path) => {
-    const server: Server = createServer(accept);
+  const start = async (path: string, onConnection: (connection: Socket) => void): Promise<Closable> => {
+    const server: Server = createServer(onConnection);
     server.maxConnections = Math.ceil(maxConnections);
     // In a worker of `node:cluster`, as under pm2, the primary would otherwise listen.
     server.listen({ path, exclusive: true });
     await once(server, 'listening').catch((cause: Error) => {
-      throw new SynodError('config', `address ${socket} cannot be bound: ${cause.message}`, { cause });
+      throw new SynodError('config', `address ${socket.address} cannot be bound: ${cause.message}`, { cause });
     });
     barrier.guardServer(server);
     return { close: async () => void server.close() };
-  });
+  };
+  return socket.listen(start, accept);
 }

@@ -164,12 +164,13 @@ describe.each(['frames', 'socket'])('over shared/%s', (socket) => {
   test('a stale socket is removed only by the holder of the lock, and an open folder is made private', async () => {
     const holder = await SharedDirectory.open(dataDirectory);
     const unlock = (await holder.lock())!;
-    writeFileSync(holder.socket, '');
+    const socket = join(dataDirectory, 'shared', 'socket');
+    writeFileSync(socket, '');
     chmodSync(join(dataDirectory, 'shared'), 0o777);
     const probes = jest.spyOn(SharedDirectory.prototype, 'isServed');
     const opening = open();
     await until(() => probes.mock.calls.length > 1);
-    expect([statSync(holder.socket).isFile(), readdirSync(dataDirectory)]).toEqual([true, ['shared']]);
+    expect([statSync(socket).isFile(), readdirSync(dataDirectory)]).toEqual([true, ['shared']]);
     await unlock();
     expect(await (await opening).put('k', 'v')).toBe(2);
     expect(statSync(join(dataDirectory, 'shared')).mode & 0o777).toBe(0o700);

@@ -1,5 +1,6 @@
 import { runFakeTicks } from '@synod/kernel/internal/real-time';
 import type { CallOptions } from '@synod/replica';
+import type { LocalSocket } from '@synod/rpc/internal/connection/local-socket';
 import { Channel } from '../client/remote/channel.js';
 import { RemoteBackend } from '../client/remote/remote-backend.js';
 import type { Transport } from '../client/remote/transport.js';
@@ -7,7 +8,6 @@ import { after, realClock } from '../common/clock.js';
 import type { KvNode } from '../node/kv-node.js';
 import type { BackendOptions, Method, Request, Response } from '../protocol/protocol.js';
 import type { OwnStore } from './own-store.js';
-import { addressOfSocket } from './socket-transport.js';
 
 /**
  * How often the backend calls `runFakeTicks`, which keeps gRPC working under the fake timers of a user's test. Doing so
@@ -18,7 +18,7 @@ const fakeTimersCheck = { everyMs: 100, idleAfterMs: 2_000, whileIdleMs: 1_000 }
 
 interface SocketBackendOptions {
   /** The socket that speaks gRPC, from which backups come. */
-  readonly socket: string;
+  readonly socket: LocalSocket;
   readonly connect: () => Transport;
   readonly ownStore: OwnStore;
   /** The server, while this process runs it. */
@@ -67,7 +67,8 @@ export class SocketBackend extends RemoteBackend {
       const refusal = ownStore.refusal();
       if (refusal) throw refusal;
     };
-    await this.download(file, { addresses: [addressOfSocket(socket)], beforeAttempt: requireOwnStore }, options);
+    const servers = { addresses: [socket.address], localSocket: socket, beforeAttempt: requireOwnStore };
+    await this.download(file, servers, options);
   }
 
   onStoreGone(listener: () => void): () => void {

@@ -14,11 +14,6 @@ import { FrameTransport } from './frames/frame-transport.js';
 /** A connection to one of the owner's two sockets. */
 type Route = Omit<Transport, 'clientUrls'>;
 
-/** The address of a local socket, as gRPC takes it. */
-export function addressOfSocket(socket: string): string {
-  return `unix:${socket}`;
-}
-
 /**
  * Reaches the owner of a shared store through frames, or through gRPC if the owner is of a release up to 0.9.0. The choice
  * is made before a call is sent, so no request goes to both sockets.
@@ -108,6 +103,6 @@ export class SocketTransport implements Transport {
   }
 
   #unavailable(problem: string): SynodError {
-    return new SynodError('unavailable', `${addressOfSocket(this.#directory.socket)} ${problem}`);
+    return new SynodError('unavailable', `${this.#directory.socket.address} ${problem}`);
   }
 }

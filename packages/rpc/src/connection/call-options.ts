@@ -1,4 +1,5 @@
 import type { TlsOptions, TlsSource } from '../tls/tls-source.js';
+import type { LocalSocket } from './local-socket.js';
 
 /** The timeout and cancellation of a call. */
 export interface CallOptions {
@@ -30,6 +31,8 @@ export interface ConnectionOptions {
   readonly maxResponseBytes?: number;
   /** Called whenever a call cannot connect to the server, or ends with `UNAVAILABLE`. */
   readonly unreachable?: () => void;
+  /** @internal If the connection's address is that of this socket, it follows the socket's path, and has no TLS. */
+  readonly localSocket?: LocalSocket | undefined;
 }
 
 /** Whether a connection with these options follows the proxy variables. */

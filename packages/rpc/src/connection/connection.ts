@@ -4,6 +4,7 @@ import {
   credentials,
   Metadata,
   status,
+  type ChannelOptions,
   type ClientDuplexStream,
   type MethodDefinition,
   type ServiceError,
@@ -22,6 +23,8 @@ import { sourceOf, type TlsSource } from '../tls/tls-source.js';
 import { deadlineIn, enforceLongTimeout } from './deadlines.js';
 import { Delivery } from './delivery.js';
 import { GiveUp } from './give-up.js';
+import { LocalCredentials } from './local-credentials.js';
+import type { LocalSocket } from './local-socket.js';
 import { resolveAgain, resolveEveryMs } from './resolve-again.js';
 import { clusterKey, serverKey, writeMeant } from './meant.js';
 import { defaultTimeoutMs, tlsOf, usesProxy, type CallOptions, type ConnectionOptions } from './call-options.js';
@@ -84,7 +87,11 @@ type Attempt<Response> =
  */
 export class Connection {
   readonly address: string;
-  readonly #client: Client;
+  #client: Client;
+  readonly #channelOptions: ChannelOptions;
+  readonly #localSocket: LocalSocket | undefined;
+  /** The path of the local socket that `#client` dials. */
+  #localPath: string | undefined;
   readonly #metadata = new Metadata();
   readonly #closed = new AbortController();
   readonly #unreachable: () => void;
@@ -100,19 +107,21 @@ export class Connection {
     this.address = address;
     this.#unreachable = unreachable;
     this.#connectTimeoutMs = options.connectTimeoutMs ?? Infinity;
-    const tls = tlsOf(options, address);
+    this.#localSocket = options.localSocket?.address === address ? options.localSocket : undefined;
+    const tls = this.#localSocket ? undefined : tlsOf(options, address);
     this.#tls = tls === undefined ? undefined : sourceOf(tls);
     this.#credentials =
       this.#tls &&
       new TlsCredentials(this.#tls, address, (certificate, host) =>
         options.anyServer ? whyNotServer(holderOf(certificate)) : whyNotServerAt(certificate, host, this.#server),
       );
-    this.#client = new Client(address, this.#credentials ?? credentials.createInsecure(), {
+    this.#channelOptions = {
       ...channelOptions,
       ...keepalive(lifeSignMs),
       'grpc.max_receive_message_length': options.maxResponseBytes ?? 64 * 1024 * 1024,
       'grpc.enable_http_proxy': usesProxy(options) ? 1 : 0,
-    });
+    };
+    this.#client = new Client(address, this.#credentials ?? credentials.createInsecure(), this.#channelOptions);
     if (cluster !== undefined) writeMeant(this.#metadata, clusterKey, cluster);
   }
 
@@ -309,16 +318,40 @@ export class Connection {
     const deadline = Math.min(callDeadline, deadlineIn(this.#connectTimeoutMs));
     for (;;) {
       giveUp.check();
+      if (!this.#followLocalSocket()) return this.#failToConnect();
       const state = this.#client.getChannel().getConnectivityState(true);
       if (state === connectivityState.READY) return;
       if (state === connectivityState.TRANSIENT_FAILURE) {
         resolveAgain(this.#client);
-        this.#unreachable();
-        await realTime.endOfTurn(); // otherwise a caller that retries in a loop starves the reconnect
-        throw this.#whyUnreachable();
+        return this.#failToConnect();
       }
       await this.#stateChange(state, deadline, giveUp);
     }
+  }
+
+  async #failToConnect(): Promise<never> {
+    this.#unreachable();
+    await realTime.endOfTurn(); // otherwise a caller that retries in a loop starves the reconnect
+    throw this.#whyUnreachable();
+  }
+
+  /**
+   * Replaces a channel that is not connected if the path of its local socket has changed. Returns false if that socket
+   * has no path now.
+   */
+  #followLocalSocket(): boolean {
+    const socket = this.#localSocket;
+    if (!socket || this.#client.getChannel().getConnectivityState(false) === connectivityState.READY) return true;
+    const path = socket.locate();
+    if (path === undefined) return false;
+    if (path !== this.#localPath) {
+      this.#client.close();
+      // gRPC would take the start of a pipe's path, `//.`, for a host.
+      const target = path.startsWith('//') ? `unix://${path}` : `unix:${path}`;
+      this.#client = new Client(target, new LocalCredentials(socket, path), this.#channelOptions);
+      this.#localPath = path;
+    }
+    return true;
   }
 
   /**

@@ -12,7 +12,7 @@ test('where the file system has no locks, a shared directory is refused and its 
   const root = mkdtempSync(join(tmpdir(), 'synod-shared-'));
   const directory = await SharedDirectory.open(root);
   try {
-    writeFileSync(directory.socket, '');
+    writeFileSync(join(root, 'shared', 'socket'), '');
     await expect(directory.lock()).rejects.toMatchObject({
       code: 'config',
       message: expect.stringContaining('cannot be locked reliably (no locks available)'),

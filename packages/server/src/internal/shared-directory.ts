@@ -1,54 +1,31 @@
 // The folder `shared` of a data directory, through which the processes of one user share a server.
-import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import {
-  access,
-  chmod,
-  constants,
-  lstat,
-  mkdir,
-  mkdtemp,
-  open,
-  realpath,
-  rename,
-  rm,
-  statfs,
-  symlink,
-} from 'node:fs/promises';
-import { connect as connectHttp2 } from 'node:http2';
-import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { access, constants, lstat, mkdir, realpath, statfs } from 'node:fs/promises';
+import { connect as connectHttp2, type ClientHttp2Session } from 'node:http2';
+import { join, resolve } from 'node:path';
 import { SynodError } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
+import { connectTo } from '@synod/rpc/internal/connection/local-socket';
 import { isLocked } from '@synod/storage';
 import { lockDirectory, LocksUnavailable, type Unlock } from '@synod/storage/internal/lock';
 import { checkPlaceFor, StoreWatch, type CheckPlace, type Displacement } from '@synod/storage/internal/store-watch';
 import { DataDirectoryError, logIn, storeIn } from '../data-directory.js';
 import { lastFailureIn } from '../observation/last-failure.js';
+import { namedPipes } from '../shared-sockets/named-pipes.js';
+import { refusal, type Closable, type SharedSocket, type Sockets } from '../shared-sockets/sockets.js';
+import { unixSockets } from '../shared-sockets/unix-sockets.js';
 import { ensureWritable } from '../writable.js';
 
 export { checkPlaceFor };
-export type { CheckPlace, Displacement, StoreWatch, Unlock };
+export type { CheckPlace, Closable, Displacement, SharedSocket, StoreWatch, Unlock };
 
 const folderName = 'shared';
-/** Both names have the same length, which `fitsSocket` and `listenOnSocket` rely on. */
-const socketName = 'socket';
-const framesSocketName = 'frames';
-/** The longest path of a socket on macOS; Linux allows 107 bytes. Node 20 cuts a longer one without an error. */
-const maxSocketBytes = 103;
-const onlyOwner = 0o700;
+const platform = process.platform === 'win32' ? namedPipes() : unixSockets;
 /**
  * `find` polls for a server every `everyMs`. A free lock ends the search only after `leastMs`, because nobody holds the
  * lock for a moment during a takeover.
  */
 const search = { leastMs: 500, everyMs: 50 };
-
-/** A path to a folder that is short enough for a socket in it. It is valid in this process until it is closed. */
-interface ShortPath {
-  readonly path: string;
-  close(): Promise<void>;
-}
 
 /**
  * The folder with a shared store's socket, and with the lock that decides which process serves it. The store's own lock
@@ -61,22 +38,22 @@ export class SharedDirectory {
    * this process takes over the store.
    */
   readonly dataDirectory: string;
-  /** Where this process binds or dials the socket that speaks gRPC. Every release serves it. */
-  readonly socket: string;
-  /** The same for the socket that speaks frames, which releases up to 0.9.0 lack. */
-  readonly framesSocket: string;
+  /** The socket that speaks gRPC. Every release serves it. */
+  readonly socket: SharedSocket;
+  /** The socket that speaks frames, which releases up to 0.9.0 lack. */
+  readonly framesSocket: SharedSocket;
   readonly #folder: string;
-  readonly #short: ShortPath;
+  readonly #sockets: Sockets;
   /** The data directory as the program has named it, made absolute but without resolving symbolic links. */
   readonly #givenPath: string;
 
-  private constructor(givenPath: string, dataDirectory: string, short: ShortPath) {
+  private constructor(givenPath: string, dataDirectory: string, sockets: Sockets) {
     this.#givenPath = resolve(givenPath);
     this.dataDirectory = dataDirectory;
     this.#folder = join(dataDirectory, folderName);
-    this.#short = short;
-    this.socket = join(short.path, socketName);
-    this.framesSocket = join(short.path, framesSocketName);
+    this.#sockets = sockets;
+    this.socket = sockets.grpc;
+    this.framesSocket = sockets.frames;
   }
 
   /**
@@ -84,13 +61,15 @@ export class SharedDirectory {
    * `SynodError`.
    */
   static async open(path: string): Promise<SharedDirectory> {
-    if (process.platform === 'win32') throw refusal('Windows has no socket that only one user can reach');
     try {
       if (!existsSync(join(path, folderName))) await ensureWritable('the data directory', path);
       const dataDirectory = await realpath(path);
       const folder = join(dataDirectory, folderName);
-      await makePrivate(folder);
-      return new SharedDirectory(path, dataDirectory, await shortPathTo(folder));
+      await mkdir(folder, { recursive: true, mode: 0o700 });
+      const found = await lstat(folder);
+      if (!found.isDirectory()) throw refusal(`${folder} is a link, and must be a folder of its own`);
+      await platform.makePrivate(folder);
+      return new SharedDirectory(path, dataDirectory, await platform.socketsIn(folder));
     } catch (error) {
       if (error instanceof SynodError && error.code === 'config') throw error;
       throw new DataDirectoryError('storage_failed', (error as Error).message, { cause: error });
@@ -133,11 +112,12 @@ export class SharedDirectory {
       const dataDirectory = await realpath(path);
       const folder = join(dataDirectory, folderName);
       await access(folder, constants.R_OK | constants.X_OK);
-      return new SharedDirectory(path, dataDirectory, await shortPathTo(folder));
+      return new SharedDirectory(path, dataDirectory, await platform.socketsIn(folder));
     } catch (cause) {
       const { code, message } = cause as NodeJS.ErrnoException;
       if (code === 'ENOENT' || code === 'ENOTDIR') throw await notServed(path);
-      if (code !== 'EACCES') throw new SynodError('config', `cannot use ${path}: ${message}`, { cause });
+      const isDenied = code === 'EACCES' || code === 'EPERM';
+      if (!isDenied) throw new SynodError('config', `cannot use ${path}: ${message}`, { cause });
       const problem = `only the user whose processes share the store in ${path} can reach it`;
       throw new SynodError('permission_denied', `${problem}: run this command as that user`, { cause });
     }
@@ -169,14 +149,7 @@ export class SharedDirectory {
 
   /** Whether a process listens on the socket. */
   isServed(): Promise<boolean> {
-    return new Promise((resolve) => {
-      const connection = connect({ path: this.socket });
-      connection.on('error', () => resolve(false));
-      connection.on('connect', () => {
-        connection.destroy();
-        resolve(true);
-      });
-    });
+    return this.socket.isServed();
   }
 
   /**
@@ -186,69 +159,39 @@ export class SharedDirectory {
    */
   onDisconnect(listener: () => void): () => void {
     // An idle connection to the other socket would make the owner load gRPC.
-    const connection = connect({ path: this.framesSocket }).unref().resume();
+    const connection = connectTo(this.framesSocket).unref().resume();
     let isAccepted = false;
     let cancel = (): void => void connection.off('close', closed).destroy();
     const closed = (): void => {
       if (isAccepted) listener();
       else cancel = this.#onGrpcDisconnect(listener);
     };
-    connection.on('error', () => {}); // `close` follows
     connection.once('data', () => (isAccepted = true));
     connection.on('close', closed);
     return () => cancel();
   }
 
   #onGrpcDisconnect(listener: () => void): () => void {
-    const connection = connect({ path: this.socket }).unref();
+    let session: ClientHttp2Session | undefined;
     // Speak HTTP/2 and send a setting, so that this connection does not delay the server's shutdown. A stopping server
     // can dismiss such a session, but would wait for a silent connection, or for the first call of a client without
     // settings.
-    const options = { createConnection: () => connection, settings: { enablePush: false } };
-    const session = connectHttp2('http://localhost', options);
-    session.on('error', () => {}); // `close` follows
+    const speak = (): void => {
+      const options = { createConnection: () => connection, settings: { enablePush: false } };
+      session = connectHttp2('http://localhost', options);
+      session.on('error', () => {}); // `close` follows
+    };
+    const connection = connectTo(this.socket, speak).unref();
     connection.on('close', listener);
     return () => {
       connection.off('close', listener);
-      session.destroy();
+      session?.destroy();
       connection.destroy();
     };
   }
 
   close(): Promise<void> {
-    return this.#short.close();
-  }
-}
-
-/**
- * Calls `listen` with a temporary path, and renames that to `socket`, replacing any socket of a dead process. The
- * caller must have the store open. Binding `socket` directly would be unsafe: Node deletes the bound path when it stops
- * listening, and if the data directory was replaced, that path belongs to another server by then.
- */
-export async function listenOnSocket<Port extends { close(): Promise<void> }>(
-  socket: string,
-  listen: (path: string) => Promise<Port>,
-): Promise<{ close(): Promise<void> }> {
-  // The temporary name is as long as the final one, so it also fits the length limit for socket paths.
-  const temporary = join(dirname(socket), randomBytes(socketName.length / 2).toString('hex'));
-  const port = await listen(temporary);
-  try {
-    await chmod(temporary, 0o600);
-    const own = await lstat(temporary, { bigint: true });
-    await rename(temporary, socket);
-    const removeOwn = async (): Promise<void> => {
-      const found = await lstat(socket, { bigint: true });
-      if (found.dev === own.dev && found.ino === own.ino) await rm(socket);
-    };
-    return {
-      async close() {
-        await removeOwn().catch(() => {}); // the next owner replaces what is left
-        await port.close();
-      },
-    };
-  } catch (error) {
-    await port.close();
-    throw error;
+    return this.#sockets.close();
   }
 }
 
@@ -283,46 +226,4 @@ async function obstacleToStart(path: string): Promise<string | undefined> {
   // The log shows no failure, but a full disk may have kept the failure from being logged.
   const space = await statfs(path).catch(() => undefined);
   return space && space.blocks > 0 && space.bavail === 0 ? 'its disk is full' : undefined;
-}
-
-/**
- * Creates the folder and restricts it to the current user. The socket in it has no authentication, so this is its
- * access control.
- */
-async function makePrivate(folder: string): Promise<void> {
-  await mkdir(folder, { recursive: true, mode: onlyOwner });
-  const found = await lstat(folder);
-  if (!found.isDirectory()) throw refusal(`${folder} is a link, and must be a folder of its own`);
-  if (found.uid !== process.geteuid!()) {
-    throw refusal(`${folder} belongs to the user ${found.uid}, and only that user's processes can share the store`);
-  }
-  // Reset the permissions. Copying the folder, or a platform that assigns volumes to a group, may have widened them.
-  await chmod(folder, onlyOwner);
-  const { mode } = await lstat(folder);
-  if ((mode & 0o777) !== onlyOwner) throw refusal(`the file system of ${folder} cannot keep other users out`);
-}
-
-async function shortPathTo(folder: string): Promise<ShortPath> {
-  if (fitsSocket(folder)) return { path: folder, close: async () => {} };
-  // On Linux, `/proc/self/fd/N` is a short path to an open folder. Unlike a symbolic link, it needs no temporary
-  // directory.
-  if (existsSync('/proc/self/fd')) {
-    const handle = await open(folder);
-    return { path: `/proc/self/fd/${handle.fd}`, close: () => handle.close() };
-  }
-  const parent = await mkdtemp(join(tmpdir(), 'synod-'));
-  const link: ShortPath = { path: join(parent, 'link'), close: () => rm(parent, { recursive: true, force: true }) };
-  await symlink(folder, link.path);
-  if (fitsSocket(link.path)) return link;
-  await link.close();
-  throw refusal(`both ${folder} and the folder for temporary files are too long a path for a socket`);
-}
-
-function fitsSocket(folder: string): boolean {
-  return Buffer.byteLength(join(folder, socketName)) <= maxSocketBytes;
-}
-
-function refusal(problem: string): SynodError {
-  const advice = 'Use another data directory, or run `synod-kv-server` and connect with `endpoints`';
-  return new SynodError('config', `shared: ${problem}. ${advice}`);
 }

@@ -2,6 +2,7 @@ import { olderBuild, type SeenBuild } from '@synod/kernel/internal/build-info';
 import { Login, type Credentials } from '@synod/kv/internal/login';
 import { Connection } from '@synod/rpc/client';
 import { ClusterService, MaintenanceService, type Member, type StatusResponse } from '@synod/rpc/etcd';
+import type { LocalSocket } from '@synod/rpc/internal/connection/local-socket';
 import type { KvOverview, ReplicaOverview, ReplicaRow } from '@synod/tui';
 
 const findMs = 5_000;
@@ -23,22 +24,26 @@ export class RemoteKvServers {
   readonly endpoints: readonly string[];
   readonly #connections = new Map<string, Connection>();
   readonly #credentials: Credentials | undefined;
+  readonly #localSocket: LocalSocket | undefined;
   #latest: Answer | undefined;
   #isClosed = false;
 
   /** Resolves to undefined if no endpoint is a store's client port. */
-  static async find(endpoints: readonly string[], credentials?: Credentials): Promise<RemoteKvServers | undefined> {
-    const servers = new RemoteKvServers(endpoints, credentials);
-    try {
-      servers.#latest = await Promise.any(endpoints.map((address) => servers.#ask(address, findMs)));
-      return servers;
-    } catch {
-      servers.close();
-      return undefined;
-    }
+  static find(endpoints: readonly string[], credentials?: Credentials): Promise<RemoteKvServers | undefined> {
+    return new RemoteKvServers(endpoints, credentials, undefined).#ifResponding();
   }
 
-  private constructor(endpoints: readonly string[], credentials: Credentials | undefined) {
+  /** Resolves to undefined if no server answers at the socket of a shared store. */
+  static findAt(socket: LocalSocket): Promise<RemoteKvServers | undefined> {
+    return new RemoteKvServers([socket.address], undefined, socket).#ifResponding();
+  }
+
+  private constructor(
+    endpoints: readonly string[],
+    credentials: Credentials | undefined,
+    localSocket: LocalSocket | undefined,
+  ) {
+    this.#localSocket = localSocket;
     this.#credentials = credentials;
     this.endpoints = endpoints;
   }
@@ -90,8 +95,18 @@ export class RemoteKvServers {
     this.#closeExcept(new Set());
   }
 
+  async #ifResponding(): Promise<this | undefined> {
+    try {
+      this.#latest = await Promise.any(this.endpoints.map((address) => this.#ask(address, findMs)));
+      return this;
+    } catch {
+      this.close();
+      return undefined;
+    }
+  }
+
   async #ask(address: string, timeoutMs: number): Promise<Answer> {
-    const connection = this.#connections.get(address) ?? new Connection(address, {});
+    const connection = this.#connections.get(address) ?? new Connection(address, { localSocket: this.#localSocket });
     this.#connections.set(address, connection);
     // Newer releases of etcd want a user for these calls too. Older ones answer although the login has failed.
     const login = this.#credentials && new Login(connection, this.#credentials);

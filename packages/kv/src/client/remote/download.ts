@@ -2,6 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { status, type Metadata, type ServiceError } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
+import type { LocalSocket } from '@synod/rpc/internal/connection/local-socket';
 import { Connection } from '@synod/rpc/internal/etcd-connection';
 import { isEtcdSnapshot } from '@synod/server/internal/backup-file';
 import { sleepUnless } from '../../common/signals.js';
@@ -19,6 +20,8 @@ const pauseMs = 100;
 export interface DownloadOptions {
   /** The servers to ask, in the order in which they are tried. */
   readonly addresses: readonly string[];
+  /** The socket of a shared store, if its address is among them. */
+  readonly localSocket?: LocalSocket;
   readonly tls?: RemoteOptions['tls'];
   /** How long a server may be silent, and for how long the servers are tried again. */
   readonly timeoutMs: number;
@@ -55,8 +58,9 @@ export async function downloadBackup(file: string, options: DownloadOptions): Pr
  * Yields the chunks of one server's backup. The download has a connection of its own, so that the renewals of leases do
  * not wait behind it.
  */
-async function* partsFrom(address: string, { tls, timeoutMs, signal }: DownloadOptions): AsyncGenerator<Buffer> {
-  const connection = new Connection(address, { tls, connectTimeoutMs: connectMs });
+async function* partsFrom(address: string, options: DownloadOptions): AsyncGenerator<Buffer> {
+  const { localSocket, tls, timeoutMs, signal } = options;
+  const connection = new Connection(address, { localSocket, tls, connectTimeoutMs: connectMs });
   let isSilent = false;
   const giveUp = (): void => {
     isSilent = true;

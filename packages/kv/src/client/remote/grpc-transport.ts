@@ -1,5 +1,6 @@
 import { Metadata, status, type StatusObject } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
+import type { LocalSocket } from '@synod/rpc/internal/connection/local-socket';
 import { Connection, Delivery, takeFastPath } from '@synod/rpc/internal/etcd-connection';
 import { wireOf } from '../../protocol/wire.js';
 import { realClock } from '../../common/clock.js';
@@ -24,10 +25,14 @@ export class GrpcTransport implements Transport {
   readonly #login: Login | undefined;
 
   /** Throws `SynodError` `config` if the certificates cannot be used. */
-  constructor(address: string, tls: RemoteOptions['tls'], credentials?: Credentials) {
+  constructor(server: string | LocalSocket, tls: RemoteOptions['tls'], credentials?: Credentials) {
     // Accept responses of any size. A limit on the response would report a write that has happened as refused.
     const maxResponseBytes = 2 ** 31 - 1;
-    this.#connection = new Connection(address, { tls, connectTimeoutMs: connectMs, lifeSignMs, maxResponseBytes });
+    const options = { tls, connectTimeoutMs: connectMs, lifeSignMs, maxResponseBytes };
+    this.#connection =
+      typeof server === 'string'
+        ? new Connection(server, options)
+        : new Connection(server.address, { ...options, localSocket: server });
     this.#login = credentials && new Login(this.#connection, credentials);
   }
 

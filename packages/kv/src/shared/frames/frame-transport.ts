@@ -1,5 +1,6 @@
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { ChurnMap, Fifo, SynodError } from '@synod/kernel';
+import { connectTo, type LocalSocket } from '@synod/rpc/internal/connection/local-socket';
 import { status } from '@synod/rpc/internal/grpc/status';
 import { errorOf, type Stream, type StreamListener, type UnaryOptions } from '../../client/remote/transport.js';
 import { after, realClock } from '../../common/clock.js';
@@ -55,12 +56,11 @@ export class FrameTransport {
   #lastId = 0;
   #ending = dropped;
 
-  constructor(path: string) {
+  constructor(socket: LocalSocket) {
     this.isAccepted = new Promise((resolve) => (this.#accept = resolve));
     // A limit on responses would report a write that has happened as refused.
     const reader = new FrameReader(2 ** 31 - 1, (frame) => this.#received(frame));
-    this.#socket = connect({ path });
-    this.#socket.on('error', () => {}); // `close` follows
+    this.#socket = connectTo(socket);
     this.#socket.on('data', (chunk: Buffer) => {
       try {
         reader.push(chunk);

@@ -68,7 +68,7 @@ async function serve(limits: Partial<FramePortOptions['limits']> = {}) {
     },
   });
   async function client() {
-    const transport = opened(new FrameTransport(path));
+    const transport = opened(new FrameTransport({ address: path, locate: () => path }));
     expect(await transport.isAccepted).toBe(true);
     return transport;
   }
