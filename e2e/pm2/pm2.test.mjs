@@ -69,6 +69,39 @@ test('four workers record every tick once through a silent reload and a kill of 
   expect(logs('-error')).not.toMatch(/has failed|Error/);
 });
 
+test('no call of two busy workers fails in ten reloads', async () => {
+  const program = `
+    import { setImmediate } from 'node:timers/promises';
+    import { openStore } from './store.mjs';
+    let isStopping = false;
+    process.on('SIGINT', () => (isStopping = true));
+    const kv = await openStore();
+    process.send('ready');
+    while (!isStopping) {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400);
+      console.log('counted', await kv.increment('counter'));
+      await setImmediate();
+    }
+    await kv.close();
+    process.exit();`;
+  const { shell, logs, folder } = await underPm2(
+    'busy',
+    program,
+    startWorkers.replace('--instances 4', '--instances 2'),
+  );
+  const counts = () => logs('-out').match(/(?<=counted )\d+/g) ?? [];
+  for (let round = 0; round < 10; round++) {
+    const before = counts().length;
+    await until(() => counts().length > before + 1, 'the workers count');
+    await shell(reload);
+  }
+  await shell('npx pm2 stop all');
+  expect(logs('-error')).not.toMatch(/Error/);
+  expect(ownersOf(folder).length).toBeGreaterThanOrEqual(10);
+  const kv = await share(folder);
+  expect(counts()).toHaveLength(Number((await kv.get('counter')).value));
+});
+
 test('four workers that keep node-cron go from 0.5.0 to today and back, and every tick runs once', async () => {
   const released = await npmInstall([await packRelease(buildRelease('08a39da3'))]);
   const [nodeCron] = blocks('js', join(repository, 'docs/guides/other-schedulers.md'));
@@ -253,7 +286,7 @@ function deploy(name, store, program = jobs) {
 }
 
 /** Starts the tutorial's workers with this program, under a pm2 of their own. */
-async function underPm2(name, program) {
+async function underPm2(name, program, start = startWorkers) {
   const folder = deploy(name, storeOfOneHost, program);
   const home = join(scratch, `pm2-${name}`);
   // The last two keep pm2 from asking its makers for a newer version.
@@ -265,7 +298,7 @@ async function underPm2(name, program) {
       .map((file) => readFileSync(join(home, 'logs', file), 'utf8'))
       .join('');
   cleanups.push(() => shell('npx pm2 kill'));
-  await shell(startWorkers);
+  await shell(start);
   return { shell, logs, home, folder };
 }
 

@@ -9,8 +9,6 @@ import { ServedConnection, type ConnectionPort } from './served-connection.js';
 const lookMs = 1_000;
 /** While memory is short, a client gets one more look for each so many bytes that wait for it. */
 const bytesPerLook = 8 << 20;
-/** How long clients get to close their connections after the grace period, or after their last call. */
-const goodbyeMs = 200;
 const stopping = 'the server is stopping';
 
 export interface FramePortOptions {
@@ -48,19 +46,18 @@ export class FramePort implements ConnectionPort {
     if (this.#onLastClosed) connection.closeWhenDone(stopping);
   }
 
-  /** Refuses new calls, and lets the running ones finish for at most `graceMs`. */
+  /** Refuses new calls, and waits at most `graceMs` for the running ones to finish and the clients to close. */
   async close(graceMs: number): Promise<void> {
     const closed = new Promise<void>((resolve) => (this.#onLastClosed = resolve));
-    if (this.#connections.size === 0) return;
+    if (this.#connections.size === 0) this.#onLastClosed!();
     for (const connection of this.#connections) connection.closeWhenDone(stopping);
-    // A client that is frozen or busy does not close its end, and is waited for only briefly.
-    const endsAt = realTime.now() + graceMs;
-    const timer = realTime.setInterval(() => {
-      if (this.openCalls > 0 && realTime.now() < endsAt) return;
+    // A connection without a call gets the same time. Its client may be busy, and write before it reads the goodbye.
+    // That write would break a destroyed connection, and the client would never learn that nobody has read it.
+    const timer = realTime.setTimeout(() => {
       for (const { socket } of this.#connections) socket.destroy();
-    }, goodbyeMs);
+    }, graceMs);
     await closed;
-    realTime.clearInterval(timer);
+    realTime.clearTimeout(timer);
     realTime.clearTimeout(this.#nextLook);
   }
 

@@ -20,7 +20,7 @@ import {
   type Frame,
 } from './frames.js';
 
-/** The numbers of calls have 32 bits. A connection that has used them up is replaced. */
+/** The numbers of calls have 32 bits. After the last they begin again. */
 const lastCallId = 2 ** 32 - 1;
 
 interface OpenCall {
@@ -129,12 +129,19 @@ export class FrameTransport {
   }
 
   #open(path: string, needsLeader: boolean, listener: StreamListener, readOnly: boolean): OpenCall {
-    if (this.#lastId === lastCallId) this.#socket.destroy();
     if (this.hasEnded) throw new SynodError('unavailable', 'the connection has closed');
-    const call = { id: ++this.#lastId, listener, readOnly, unsent: new Fifo<Buffer | 'end'>(), sentWeight: 0 };
+    const call = { id: this.#nextId(), listener, readOnly, unsent: new Fifo<Buffer | 'end'>(), sentWeight: 0 };
     this.#calls.set(call.id, call);
     this.#send(kinds.open, call, Buffer.concat([Buffer.of(Number(needsLeader)), Buffer.from(path)]));
     return call;
+  }
+
+  /** Skips the numbers of calls that are still open, such as a watch. */
+  #nextId(): number {
+    do {
+      this.#lastId = (this.#lastId % lastCallId) + 1;
+    } while (this.#calls.get(this.#lastId));
+    return this.#lastId;
   }
 
   #write(call: OpenCall, request: Buffer | 'end'): void {

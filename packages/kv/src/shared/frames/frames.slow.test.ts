@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import type { SynodError } from '@synod/kernel';
+import { realTime } from '@synod/kernel/internal/real-time';
 import { until } from '@synod/kernel/testing';
 import { FaultBarrier } from '@synod/rpc/internal/host/fault-barrier';
 import { Backlog, defaultLimits, type GrpcService } from '@synod/rpc/server';
@@ -164,6 +165,20 @@ test('a closing port answers its running calls, and says that it has not read la
   await running;
   await closed;
   expect(calls).toHaveLength(1);
+});
+
+test('a closing port keeps an idle connection for its whole grace, so a busy client can write before it reads', async () => {
+  const { port, calls, sockets, rawClient } = await serve();
+  const busy = rawClient().pause();
+  await until(() => sockets.length === 1);
+  const closed = port.close(60_000);
+  await realTime.sleep(500); // the client's own work
+  expect(await new Promise((resolve) => busy.write(openEcho, resolve))).toBeFalsy();
+  const received: number[] = [];
+  const reader = new FrameReader(100, ({ kind }) => received.push(kind));
+  busy.on('data', (chunk: Buffer) => reader.push(chunk)).resume();
+  await closed;
+  expect([received, calls]).toEqual([[kinds.hello, kinds.refusal], []]);
 });
 
 test('too many calls and too large a request are refused, and the connection stays', async () => {

@@ -2,7 +2,7 @@
 // HTTP/2. All calls of a client share one connection, so a process at its limit of open files can still begin calls.
 //
 // A frame is the length of its payload (4 bytes), the number of its call (4 bytes), its kind (1 byte), and the payload.
-// Numbers are big-endian. The client numbers its calls upwards from 1, and 0 stands for the connection.
+// Numbers are big-endian. The client numbers its calls from 1, and 0 stands for the connection.
 import type { Socket } from 'node:net';
 import { realTime } from '@synod/kernel/internal/real-time';
 
