@@ -54,6 +54,8 @@ export class DiskThread {
       env: {},
       stdout: true,
       stderr: true,
+      // V8 would reserve 512 MiB of address space for the thread's code, and abort the program if `ulimit -v` forbids that.
+      resourceLimits: { codeRangeSizeMb: 16 },
       workerData: this.#shared,
     };
     // Bundlers look for `new Worker(...)`, and would take its first argument for a file to bundle.
