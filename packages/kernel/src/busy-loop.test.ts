@@ -38,6 +38,21 @@ test('a chain of hurried tasks runs within one turn, up to a limit for each turn
   }
 });
 
+test('a chain of hurried tasks ends for this turn once the work in it has taken 50 ms', async () => {
+  const loop = afterLateTimer(250);
+  let runs = 0;
+  const task = (): void => {
+    runs++;
+    now += 25;
+    loop.hurry(task);
+  };
+  for (const expected of [2, 4]) {
+    loop.hurry(task);
+    await endOfTurn();
+    expect(runs).toBe(expected);
+  }
+});
+
 test('a node on a busy event loop steps its inputs at once, and its wake at the end of the turn', async () => {
   const loop = afterLateTimer(250);
   const node = new ScriptedNode();

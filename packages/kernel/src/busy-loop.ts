@@ -9,6 +9,8 @@ const outageMs = 5_000;
 const rememberedMs = 500;
 /** Further tasks wait for the next turn, so that a chain of tasks cannot starve timers and sockets. */
 const tasksPerTurn = 32;
+/** The same limit in time, because the work of a program that awaits each task's result runs inside the chain. */
+const msPerTurn = 50;
 
 /** Implements `Clock.afterCallback`. */
 export function afterCallback(task: () => void): void {
@@ -24,6 +26,7 @@ export class BusyLoop {
   /** The late timer that is remembered longest. */
   #late: { readonly delayMs: number; readonly until: Time } | undefined;
   #tasksInTurn = 0;
+  #firstTaskAt: Time = 0;
 
   /** A timer that was due at `dueAt` is running. */
   timerRan(dueAt: Time, now: Time): void {
@@ -43,7 +46,12 @@ export class BusyLoop {
   /** Runs `task` after the current callback and its microtasks. Returns false instead if the task can or must wait. */
   hurry(task: () => void): boolean {
     if (this.turnMs() === 0 || this.#tasksInTurn >= tasksPerTurn) return false;
-    if (this.#tasksInTurn === 0) realTime.setImmediate(this.#endTurn);
+    const now = realTime.now();
+    if (this.#tasksInTurn === 0) {
+      this.#firstTaskAt = now;
+      realTime.setImmediate(this.#endTurn);
+    }
+    if (now - this.#firstTaskAt >= msPerTurn) return false;
     this.#tasksInTurn++;
     afterCallback(task);
     return true;

@@ -2,6 +2,7 @@
 import 'node:http2';
 import { readOptions, SynodError, type GivenOptions } from '@synod/kernel';
 import { textOf } from '@synod/kernel/internal/arguments';
+import { lateImport } from '@synod/kernel/internal/late-import';
 import type { EmbeddedKv, FullKv, KvInstance } from './protocol/api.js';
 import { optionCheck } from './protocol/requests.js';
 import { KvClient } from './client/kv-client.js';
@@ -19,6 +20,16 @@ import type {
 } from './protocol/options.js';
 import type { Backend } from './protocol/protocol.js';
 import { logRefusals } from './server/refusal-log.js';
+
+// These imports are dynamic, so that a remote client loads no server, and a store on one host no gRPC.
+const importClient = lateImport('the remote client', () => import('./client/remote/port-backend.js'), {
+  neededFiles: 16,
+});
+const importShared = lateImport('the shared store', () => import('./shared/open-shared.js'), { neededFiles: 16 });
+const importServer = lateImport("the store's server", async () => ({
+  ...(await import('./server/start-node.js')),
+  ...(await import('./server/own-backup.js')),
+}));
 
 const checkShared = optionCheck('openKv', 'shared');
 
@@ -110,9 +121,8 @@ async function open(given: TlsMayBeOff<RemoteOptions> | ServerOptions): Promise<
   if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
     throw new SynodError('config', `timeoutMs: must be a positive number, got ${textOf(timeoutMs)}`);
   }
-  // The imports below are dynamic, so that a remote client loads no server, and a store on one host no gRPC.
   if (endpoints !== undefined) {
-    const { PortBackend } = await import('./client/remote/port-backend.js');
+    const { PortBackend } = await importClient();
     return withJobs(new KvClient(new PortBackend(options), timeoutMs, realClock, undefined, remoteReporter(options)));
   }
   const embedded = { ...(options as object), timeoutMs: undefined } as EmbeddedOptions & MayBeShared;
@@ -122,11 +132,10 @@ async function open(given: TlsMayBeOff<RemoteOptions> | ServerOptions): Promise<
   if (shared === 'true') throw new SynodError('config', 'shared: must be true or false, got the text "true"');
   checkShared({ shared });
   if (shared === true) {
-    const { openShared } = await import('./shared/open-shared.js');
+    const { openShared } = await importShared();
     return openShared(serverOptions, timeoutMs);
   }
-  const { startNode } = await import('./server/start-node.js');
-  const { writeOwnBackup } = await import('./server/own-backup.js');
+  const { startNode, writeOwnBackup } = await importServer();
   const { node, clientAddress, stop } = await startNode(serverOptions);
   logRefusals(node);
   const { replica } = node;

@@ -4,6 +4,7 @@ import type { GrpcHost, GrpcHostOptions, ServerCertificates } from '@synod/rpc/s
 import { AuditLog } from './access/audit-log.js';
 import { rolesFor } from './access/roles.js';
 import { warnOfHttp2Abort } from './http2-abort.js';
+import { importGrpc } from './import-grpc.js';
 import type { EventLog } from './observation/event-log.js';
 import type { ServerOptions } from './options.js';
 import { warnOfPlainText } from './tls.js';
@@ -46,8 +47,7 @@ export async function openClientPort(options: ClientPortOptions): Promise<Client
   const report: GrpcHostOptions['report'] = (...event) => events.add(...event);
   const refusals = new RefusalLog(report);
   try {
-    // A store without a port does not load gRPC.
-    const { GrpcHost } = await import('./grpc-modules.js');
+    const { GrpcHost } = await importGrpc();
     const host = await GrpcHost.listen({ ...options, tls, refusals, report, access: { roleOf, audit } });
     if (!tls) warnOfPlainText(host, events);
     warnOfHttp2Abort(host, events);

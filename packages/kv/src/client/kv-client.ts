@@ -1,10 +1,11 @@
 import { resolve } from 'node:path';
 import { SynodError, type Random } from '@synod/kernel';
 import { textOf } from '@synod/kernel/internal/arguments';
+import { lateImport } from '@synod/kernel/internal/late-import';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { CallOptions } from '@synod/replica';
 import type * as api from '../protocol/api.js';
-import { nextTurn, realClock, type KvClock } from '../common/clock.js';
+import { afterTimers, nextTurn, realClock, type KvClock } from '../common/clock.js';
 import { ignoring } from '../protocol/errors.js';
 import {
   embeddedTimeoutMs,
@@ -54,6 +55,8 @@ import { Watches } from './watches.js';
 /** The longest that `close` waits, after any grace period, for the tasks of locks and for revocations. */
 const closeMs = 3_000;
 const changesKeys: readonly Method[] = ['put', 'deleteRange', 'txn', 'leaseRevoke', 'lockJoin', 'lockLeave'];
+
+const importSaveBackup = lateImport('the code for backups', () => import('./save-backup.js'), { neededFiles: 8 });
 
 const { RangeRequest_SortOrder: Order, RangeRequest_SortTarget: Target } = pb;
 const sortTargets = {
@@ -136,16 +139,16 @@ export class KvClient implements api.FullKv {
       startedAt: backend.startedAt,
       close: () => backend.close(),
       call: (method, request, options) => {
-        const mustWait = this.#order.isFree ? this.#updates.areOpenFor(method, request) : changesKeys.includes(method);
-        if (!mustWait) return backend.call(method, request, this.#withTimeout(options));
-        return this.#callAt(this.#order.take(), method, request, options);
+        const response = this.#callInOrder(method, request, options);
+        // No work of the program follows a renewal, and a busy process cannot spare it a turn.
+        return method === 'leaseKeepAlive' ? response : afterTimers(clock, response);
       },
     };
     const cleanups = new Cleanups(this.#backend, clock);
     const waits = new OutageWarner(backend, clock, reporter);
     const draining = this.#draining.signal;
     const attempts = new RunningAttempts(draining, this.#closing.signal);
-    this.#watches = new Watches(this.#closing.signal, this.#order, waits, attempts);
+    this.#watches = new Watches(this.#closing.signal, this.#order, waits, attempts, clock);
     this.#context = {
       backend: this.#backend,
       clock,
@@ -242,14 +245,17 @@ export class KvClient implements api.FullKv {
     options: api.UpdateOptions = {},
   ): Promise<T> {
     check.update(options);
-    return this.#updateInTurn(keysOf(key).key, updateOf(change, options, this.#updateTimeoutMs));
+    const updated = keysOf(key).key;
+    const update = updateOf(change, options, this.#updateTimeoutMs);
+    return afterTimers(this.#context.clock, this.#updateInTurn(updated, update));
   }
 
   async increment(key: api.Key, by = 1, options: api.UpdateOptions = {}): Promise<number> {
     check.increment(options);
     const counter = keysOf(key).key;
     try {
-      return await this.#updateInTurn(counter, incrementOf(by, options, this.#updateTimeoutMs));
+      const update = incrementOf(by, options, this.#updateTimeoutMs);
+      return await afterTimers(this.#context.clock, this.#updateInTurn(counter, update));
     } catch (error) {
       throw withCounterNamed(error, counter);
     }
@@ -422,7 +428,7 @@ export class KvClient implements api.FullKv {
     const unfollow = follow(cancel, options.signal, this.#closing.signal);
     try {
       await this.#unlessClosed(async () => {
-        const { saveBackup } = await import('./save-backup.js');
+        const { saveBackup } = await importSaveBackup();
         await saveBackup(path, (partial) => write(partial, { signal, timeoutMs }), signal);
       });
     } finally {
@@ -536,10 +542,16 @@ export class KvClient implements api.FullKv {
       return this.#callAt(place, method, request, options);
     };
     try {
-      return await this.#ttls.withEach(wanted, options, write);
+      return await afterTimers(this.#context.clock, this.#ttls.withEach(wanted, options, write));
     } finally {
       place.leave();
     }
+  }
+
+  #callInOrder<M extends Method>(method: M, request: Request<M>, options: BackendOptions<M>): Promise<Response<M>> {
+    const mustWait = this.#order.isFree ? this.#updates.areOpenFor(method, request) : changesKeys.includes(method);
+    if (!mustWait) return this.#store.call(method, request, this.#withTimeout(options));
+    return this.#callAt(this.#order.take(), method, request, options);
   }
 
   /**

@@ -1,6 +1,7 @@
 import type { SynodError } from '@synod/kernel';
 import type { WriteOrder } from '../protocol/write-order.js';
 import type { Listing } from '../protocol/scans.js';
+import type { KvClock } from '../common/clock.js';
 import { follow } from '../common/signals.js';
 import type { RunningAttempts } from './locks/running-attempts.js';
 import type { OutageWarner } from './outage-warner.js';
@@ -11,12 +12,14 @@ export class Watches {
   readonly #order: WriteOrder;
   readonly #waits: OutageWarner;
   readonly #attempts: RunningAttempts;
+  readonly #clock: KvClock;
 
-  constructor(closing: AbortSignal, order: WriteOrder, waits: OutageWarner, attempts: RunningAttempts) {
+  constructor(closing: AbortSignal, order: WriteOrder, waits: OutageWarner, attempts: RunningAttempts, clock: KvClock) {
     this.#closing = closing;
     this.#order = order;
     this.#waits = waits;
     this.#attempts = attempts;
+    this.#clock = clock;
   }
 
   /**
@@ -38,6 +41,7 @@ export class Watches {
     const { leave } = this.#order.take();
     start.then(leave, leave);
     const waits = this.#waits;
+    const clock = this.#clock;
     const callFailed = this.#attempts.beginLongCall();
     const items = (async function* () {
       const endWait = waits.begin('the watch of', key);
@@ -53,6 +57,8 @@ export class Watches {
       try {
         for await (const batch of source(await start, signal)) {
           for (const item of itemsOf(batch)) {
+            const turn = clock.turnForResult?.();
+            if (turn) await turn;
             if (isAborted) break;
             yield item;
           }

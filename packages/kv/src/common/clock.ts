@@ -3,6 +3,7 @@
 import { systemClock, type Clock, type Time } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { backgroundClock, nextBeat } from '@synod/kernel/internal/system-clock';
+import { turnForResult } from './turn-limit.js';
 
 /** The kernel's clock, with some optional methods. */
 export interface KvClock extends Clock {
@@ -12,12 +13,15 @@ export interface KvClock extends Clock {
   wallSet?(): AbortSignal;
   /** Like `at`, but the timer does not keep the process alive. */
   atInBackground?(time: Time, task: () => void): () => void;
+  /** Undefined if a result may reach the program now, and otherwise a promise that resolves when it may. */
+  turnForResult?(): Promise<void> | undefined;
 }
 
 export const realClock: KvClock = {
   ...systemClock,
   wall: () => realTime.wall(),
   atInBackground: (time, task) => backgroundClock.at(time, task),
+  turnForResult,
 };
 
 interface TimerOptions {
@@ -57,6 +61,16 @@ export function poll(clock: KvClock, ms: number, task: () => void): () => void {
 
 export function sleep(clock: KvClock, ms: number, options?: TimerOptions): Promise<undefined> {
   return new Promise((resolve) => after(clock, ms, () => resolve(undefined), options));
+}
+
+/** Passes the outcome of a call on once the program's timers have had their turn (see turn-limit.ts). */
+export function afterTimers<T>(clock: KvClock, call: Promise<T>): Promise<T> {
+  if (!clock.turnForResult) return call;
+  const pass = (): Promise<T> => call;
+  return call.then(
+    (result) => clock.turnForResult!()?.then(pass) ?? result,
+    () => clock.turnForResult!()?.then(pass) ?? call,
+  );
 }
 
 /** Lets other work run between two slices of a long task. */

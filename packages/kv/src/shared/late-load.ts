@@ -1,12 +1,18 @@
-import { closeSync, openSync } from 'node:fs';
-import { devNull } from 'node:os';
+import { runInThisContext } from 'node:vm';
 import { SynodError } from '@synod/kernel';
+import { requireFreeFiles } from '@synod/kernel/internal/late-import';
+import { hasCode } from '../protocol/errors.js';
 import { after, realClock } from '../common/clock.js';
 
 /** A script that ends before this has never paid for the load, and a deploy rarely comes sooner. */
 const delayMs = 2_000;
 /** Node opens several files at once while it imports. */
 const neededFiles = 32;
+/**
+ * Whether this module runs in a sandbox with globals of its own, as in a Jest test. No deploy comes there, but a timer
+ * may outlive the test, and the sandbox then refuses to load anything.
+ */
+const isInSandbox = runInThisContext('Function') !== Function;
 
 /**
  * Loads gRPC for a shared store at first need, or after `delayMs` at the latest, because a later deploy could remove its
@@ -20,15 +26,14 @@ export class LateLoad<T> {
 
   constructor(load: () => Promise<T>) {
     this.#load = load;
-    this.#loadLater();
+    if (!isInSandbox) this.#loadLater();
   }
 
   /** Rejects as `load` does, and tries again at the next call. Rejects with `unavailable` if it cannot try now. */
-  get(): Promise<T> {
+  async get(): Promise<T> {
     if (this.#loading) return this.#loading;
-    if (this.#isClosed) return Promise.reject(new SynodError('unavailable', 'the store is closed'));
-    // Node remembers a failed import permanently, so none begins that would fail for this passing reason.
-    if (!canOpenFiles()) return Promise.reject(new SynodError('unavailable', 'this process has too many open files'));
+    if (this.#isClosed) throw new SynodError('unavailable', 'the store is closed');
+    requireFreeFiles(neededFiles);
     this.#cancelTimer();
     this.#loading = this.#load();
     this.#loading.catch(() => (this.#loading = undefined));
@@ -43,23 +48,11 @@ export class LateLoad<T> {
   }
 
   #loadLater(): void {
-    const load = (): void => {
-      if (!canOpenFiles()) return this.#loadLater();
-      this.get().catch(() => {}); // `load` reports its own failure, or the next `get` does
+    // `load` reports its own failure, or the next `get` does.
+    const retryIfOutOfFiles = (error: unknown): void => {
+      if (hasCode(error, 'unavailable') && !this.#isClosed) this.#loadLater();
     };
+    const load = (): void => void this.get().catch(retryIfOutOfFiles);
     this.#cancelTimer = after(realClock, delayMs, load, { background: true });
-  }
-}
-
-function canOpenFiles(): boolean {
-  const opened: number[] = [];
-  try {
-    while (opened.length < neededFiles) opened.push(openSync(devNull, 'r'));
-    return true;
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    return code !== 'EMFILE' && code !== 'ENFILE';
-  } finally {
-    for (const file of opened) closeSync(file);
   }
 }

@@ -1,5 +1,6 @@
 import { SynodError } from '@synod/kernel';
 import { jsonOf } from '@synod/kernel/internal/arguments';
+import { cannotLoad, lateImport } from '@synod/kernel/internal/late-import';
 import { runFakeTicks } from '@synod/kernel/internal/real-time';
 import { checkPlaceFor, SharedDirectory } from '@synod/server/internal/shared-directory';
 import { KvClient } from '../client/kv-client.js';
@@ -14,6 +15,10 @@ import { OwnStore } from './own-store.js';
 import { Ownership } from './ownership.js';
 import { SocketBackend } from './socket-backend.js';
 import { SocketTransport } from './socket-transport.js';
+
+const serverPart = "the store's server";
+/** Most processes never own the store, and need not load its server. */
+const importOwner = lateImport(serverPart, () => import('./owner-sockets.js'), { neededFiles: 16 });
 
 /**
  * Opens a store that the processes of one host share. One of them, the owner, runs the server. Every process, the owner
@@ -34,14 +39,12 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
   const ownStore = new OwnStore(directory, warn);
   let hasGrpcFailed = false;
   const onUnloadable = (cause: Error): void => {
-    if (!hasGrpcFailed) warn(`this process gives up the store in ${dataDirectory}: ${missingServer(cause).message}`);
+    if (!hasGrpcFailed)
+      warn(`this process gives up the store in ${dataDirectory}: ${cannotLoad(serverPart, cause).message}`);
     hasGrpcFailed = true;
   };
   const start = async (): Promise<StartedNode> => {
-    // Most processes never own the store, and need not load its server.
-    const { startOwner } = await import('./owner-sockets.js').catch((cause: Error) => {
-      throw missingServer(cause);
-    });
+    const { startOwner } = await importOwner();
     return startOwner(options, { directory, loadsGrpcFirst: hasGrpcFailed, onUnloadable });
   };
   const ownership: Ownership = new Ownership({ directory, ownStore, start, warn });
@@ -76,9 +79,4 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
   ownership.onServedAgain = () => backend.retryNow();
   if (isOnlyCopy && ownership.node) backend.startedAt = openedAt;
   return withJobs(new KvClient(backend, timeoutMs ?? quorumTimeoutMs, realClock, undefined, reporter));
-}
-
-function missingServer(cause: Error): SynodError {
-  const advice = 'If a deploy has replaced its files, restart this process';
-  return new SynodError('config', `the store's server cannot be loaded: ${cause.message}. ${advice}`, { cause });
 }

@@ -9,6 +9,7 @@ import {
   unlinkSync,
   writeFileSync,
 } from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
@@ -83,6 +84,10 @@ test('an owner that cannot load gRPC warns and resigns, and takes the store agai
   jest.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push(String(warning)));
   const kv = await open();
   await kv.put('k', 'kept');
+  // Under Jest, only a client makes the owner load gRPC.
+  connect(join(dataDirectory, 'shared', 'socket'))
+    .on('error', () => {})
+    .end('PRI');
   await until(() => warnings.some((each) => each.includes('cannot take over')), 'a later attempt has failed too');
   expect(warnings[0]).toMatch(/gives up the store in .*Cannot find module.*restart this process/);
   expect(await SharedDirectory.hasOwner(dataDirectory)).toBe(false);

@@ -1,4 +1,5 @@
 import { checkSignal } from '@synod/kernel/internal/arguments';
+import { lateImport } from '@synod/kernel/internal/late-import';
 import type { CallOptions } from '@synod/replica';
 import type { DownloadOptions } from './download.js';
 import type { KvClock } from '../../common/clock.js';
@@ -14,6 +15,7 @@ import { WatchReader } from './watch-reader.js';
 const defaultTimeoutMs = 10_000;
 /** The least time between the reads by which a client with silent watches checks whether its server hangs. */
 const probeEveryMs = 4_000;
+const importDownload = lateImport('the code for backups', () => import('./download.js'), { neededFiles: 16 });
 const checkOptions = optionCheck(
   'openKv',
   'endpoints',
@@ -101,7 +103,7 @@ export class RemoteBackend implements Backend {
     servers: Omit<DownloadOptions, keyof CallOptions>,
     { signal, timeoutMs = defaultTimeoutMs }: CallOptions,
   ): Promise<void> {
-    const { downloadBackup } = await import('./download.js');
+    const { downloadBackup } = await importDownload();
     await downloadBackup(file, { ...servers, signal, timeoutMs });
   }
 

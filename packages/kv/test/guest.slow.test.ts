@@ -1,0 +1,49 @@
+import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { expect, jest, test } from '@jest/globals';
+import { freeAddresses } from '@synod/server/testing';
+
+const programs = fileURLToPath(new URL('./guest-programs.mjs', import.meta.url));
+const timeoutMs = 60_000;
+jest.setTimeout(timeoutMs);
+
+/** Runs a program with at most 256 open files, and returns what it has printed. */
+async function run(name: string, kind?: string): Promise<string> {
+  const directory = mkdtempSync(join(tmpdir(), 'synod-guest-'));
+  const options = JSON.stringify({ kind, addresses: await freeAddresses(3) });
+  const args = ['-c', 'ulimit -n 256 && exec "$@"', 'sh', process.execPath, programs, name, directory, options];
+  try {
+    const { stdout } = await promisify(execFile)('sh', args, { timeout: timeoutMs - 5_000, killSignal: 'SIGKILL' });
+    return stdout.trim();
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}
+
+// These programs mostly sleep, so they run together.
+test.concurrent.each(['memory', 'disk', 'owner', 'worker', 'cluster'])(
+  "a program's timers run between steps of 100 ms, whichever call it awaits between them: %s",
+  async (kind) => {
+    expect(await run('timers', kind)).toBe('done');
+  },
+);
+
+test.each(['remote', 'memory', 'disk', 'owner'])(
+  'an open that lacks descriptors says so, and succeeds once there are enough: %s',
+  async (kind) => {
+    expect(await run('few-descriptors', kind)).toBe('done');
+  },
+);
+
+test.each(['disk', 'owner'])('a backup succeeds after one has lacked descriptors: %s', async (kind) => {
+  expect(await run('backup-without-descriptors', kind)).toBe('done');
+});
+
+const onLinux = process.platform === 'linux' ? test : test.skip; // the program reads /proc
+onLinux('disk threads reserve little address space, so that they fit under `ulimit -v`', async () => {
+  expect(await run('address-space')).toBe('done');
+});
