@@ -112,6 +112,7 @@ export function assemble<P extends ServedProtocol>(
     generation,
     instanceDiscovery,
   );
+  opened.keep(links);
   members.linkedBy(links);
   const backups = new Backups(application, links, generation, events);
   const admin = new AdminHandler({ backups, links, failpoints, silence, application, members, stop: ends.stop });

@@ -9,8 +9,8 @@ import type { Build } from './application.js';
 import { assemble, type Assembly, type Ends } from './assembly.js';
 import { claimStore } from './claim-store.js';
 import { DataDirectoryError, explainDamage, logIn, refusedByStore, storeIn } from './data-directory.js';
-import type * as grpcModules from './grpc-modules.js';
 import { warnOfHttp2Abort } from './http2-abort.js';
+import { importGrpc, type GrpcModules } from './import-grpc.js';
 import type { Discovery } from './join-discovery.js';
 import { isAlone } from './internal/alone.js';
 import { certificateMetrics } from './observation/certificate-metrics.js';
@@ -41,10 +41,6 @@ const judgedWithinMs = 1_000;
 const outvotedWaitMs = 3_000;
 /** How often a server checks whether it has become ready. */
 const readyStepMs = 250;
-
-type GrpcModules = typeof grpcModules;
-
-const noPort: Host = { address: 'no peer port', setServing() {}, async close() {} };
 
 /**
  * Starts one server of an application. Rejects with `SynodError` `config`, having written nothing, if an option is
@@ -93,8 +89,8 @@ async function open<P extends ServedProtocol>(
   const replaced = (reason: string): void => server.fail(new SynodError('replaced', reason));
   const assembly = assemble(options, build, { stop, replaced }, opened);
   const { application, events, links } = assembly;
-  const grpc = isAlone(options) ? undefined : await import('./grpc-modules.js');
-  const host = grpc ? opened.keep(await listen(options, own, assembly, grpc)) : noPort;
+  const grpc = isAlone(options) ? undefined : await importGrpc();
+  const host = grpc ? opened.keep(await listen(options, own, assembly, grpc)) : withoutPort(assembly);
   const page = own.admin === undefined ? undefined : opened.keep(await openPage(own.admin, dataDirectory, assembly));
   const isInstance = application.dynamic?.instances !== undefined;
   const storage = opened.keep(await claimStore(options, application.store, isInstance));
@@ -241,6 +237,11 @@ function warnOfMendedKeys(storage: LevelStorage, events: EventLog, runsAlone: bo
   const toBeSure = runsAlone ? 'check its data, or restore a backup' : 'treat its disk as lost to be sure';
   const advice = `They have their newest values again. If the server ran in between, ${toBeSure}`;
   events.add('warn', 'store-mended', `${what}. ${advice}`, { keys: mended.keys.join(' ') });
+}
+
+/** Stands in for the peer port of a single-node store. Closing a real port closes the links too. */
+function withoutPort<P extends ServedProtocol>({ links }: Assembly<P>): Host {
+  return { address: 'no peer port', setServing() {}, close: async () => links.close() };
 }
 
 async function listen<P extends ServedProtocol>(

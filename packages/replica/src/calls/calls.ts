@@ -250,11 +250,18 @@ const waiting = new WeakMap<AbortSignal, Set<() => void>>();
 
 /** Calls `listener` when the signal aborts. Returns a function that removes the listener. */
 export function addAbortListener(signal: AbortSignal, listener: () => void): () => void {
-  const listeners = waiting.get(signal) ?? new Set();
-  if (!waiting.has(signal)) {
-    waiting.set(signal, listeners);
-    signal.addEventListener('abort', () => listeners.forEach((each) => each()), { once: true });
-  }
+  const listeners = waiting.get(signal) ?? listenTo(signal);
   listeners.add(listener);
   return () => void listeners.delete(listener);
+}
+
+/**
+ * The shared listener stays on the signal, which may outlive the replica. It is made in a function of its own, because it
+ * would otherwise keep the first call's listener alive, and with that the whole replica.
+ */
+function listenTo(signal: AbortSignal): Set<() => void> {
+  const listeners = new Set<() => void>();
+  waiting.set(signal, listeners);
+  signal.addEventListener('abort', () => listeners.forEach((each) => each()), { once: true });
+  return listeners;
 }
