@@ -58,7 +58,7 @@ test('a worker thread cannot take the lock', async () => {
   const script = `
     const { parentPort, workerData: [from, file] } = require('node:worker_threads');
     const { tryLock } = require('node:module').createRequire(from)('fs-native-extensions');
-    parentPort.postMessage(tryLock(require('node:fs').openSync(file, 'a')));`;
+    parentPort.postMessage(tryLock(require('node:fs').openSync(file, 'r+')));`;
   const worker = new Worker(script, { eval: true, workerData: [import.meta.url, `${directory}/LOCK.synod`] });
   const [answer] = await Promise.all([once(worker, 'message'), once(worker, 'exit')]);
   expect(answer).toEqual([false]);

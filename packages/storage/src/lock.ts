@@ -4,7 +4,7 @@
 // - The addon fs-native-extensions takes a lock that belongs to a single open file: an OFD lock on Linux, `flock` on
 //   macOS, `LockFileEx` on Windows. Nothing else that the process does can drop it.
 // - On Linux without that addon, LevelDB takes a lock that belongs to the process (process-lock.ts).
-import { closeSync, existsSync, openSync } from 'node:fs';
+import { closeSync, constants, existsSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadFileLocks, MissingAddon, type FileLocks } from './addons.js';
 import { LOCK_FILE, LocksUnavailable, type Unlock } from './lock-file.js';
@@ -48,7 +48,7 @@ export async function lockStore(directory: string): Promise<Unlock | undefined> 
   } catch (error) {
     if (!(error instanceof LocksUnavailable || error instanceof MissingAddon)) throw error;
     // The file marks the directory as a store, and `StoreWatch` expects it to be open.
-    const descriptor = openSync(join(directory, LOCK_FILE), 'a');
+    const descriptor = openLockFile(directory);
     const risk = 'do not copy its files or open it twice in this process';
     warnOfWeakLock(`the store in ${directory} has only LevelDB's lock (${error.reason}): ${risk}`);
     return async () => closeSync(descriptor);
@@ -76,8 +76,16 @@ function addonOrItsError(): Promise<FileLocks | MissingAddon> {
   return loadFileLocks().catch((error: MissingAddon) => error);
 }
 
+/**
+ * Opens or creates the lock file, for writing only. Windows refuses to lock a file that is open only for appending, and
+ * process-lock.ts takes one that is also open for reading as inherited from a parent process.
+ */
+function openLockFile(directory: string): number {
+  return openSync(join(directory, LOCK_FILE), constants.O_WRONLY | constants.O_CREAT);
+}
+
 function lockWithAddon(addon: FileLocks, directory: string): Unlock | undefined {
-  const descriptor = openSync(join(directory, LOCK_FILE), 'a');
+  const descriptor = openLockFile(directory);
   let isTaken = false;
   try {
     isTaken = addon.tryLock(descriptor);

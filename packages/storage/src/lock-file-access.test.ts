@@ -1,0 +1,31 @@
+import { fstatSync, mkdtempSync, readSync, rmSync, writeSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { lockDirectory } from './lock.js';
+
+const tryLock = jest.fn<(descriptor: number) => boolean>(() => true);
+jest.unstable_mockModule('fs-native-extensions', () => ({ default: { tryLock, unlock() {} } }));
+
+let directory: string;
+let unlock: (() => Promise<void>) | undefined;
+let descriptor: number;
+beforeEach(async () => {
+  directory = mkdtempSync(join(tmpdir(), 'synod-lock-'));
+  unlock = await lockDirectory(directory);
+  descriptor = tryLock.mock.lastCall![0];
+});
+afterEach(async () => {
+  await unlock?.();
+  rmSync(directory, { recursive: true });
+});
+
+test('the lock file is not opened for appending, which Windows refuses to lock', () => {
+  writeSync(descriptor, 'a', 0);
+  writeSync(descriptor, 'b', 0);
+  expect(fstatSync(descriptor).size).toBe(1);
+});
+
+test('the lock file is not opened for reading, which would make it look inherited from a parent process', () => {
+  expect(() => readSync(descriptor, Buffer.alloc(1))).toThrow(/EBADF|EPERM/);
+});
