@@ -2,7 +2,8 @@
 // with ts-proto, see proto/buf.gen.yaml), with the descriptors of all services for server reflection. It also copies the
 // protos and those descriptors to packages/transport/proto, for clients in any language.
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -30,7 +31,7 @@ writeFileSync(
 const shipped = path('packages/transport/proto');
 rmSync(shipped, { recursive: true, force: true });
 mkdirSync(shipped, { recursive: true });
-cpSync(path('proto/synod'), `${shipped}/synod`, { recursive: true });
+await cp(path('proto/synod'), `${shipped}/synod`, { recursive: true });
 writeFileSync(`${shipped}/descriptors.binpb`, descriptors);
 
 function buf(...args) {

@@ -4,7 +4,6 @@
 // SYNOD_SKIP_BUILD=1 packs the build that is there. Plain Node: it may run before there are dependencies.
 import { spawnSync } from 'node:child_process';
 import {
-  cpSync,
   existsSync,
   lstatSync,
   mkdirSync,
@@ -15,6 +14,7 @@ import {
   unlinkSync,
   writeFileSync,
 } from 'node:fs';
+import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeEntryFiles } from './entry-files.mjs';
 import { packedPagesOfRoot, withRootImports } from './packed-pages.mjs';
@@ -89,7 +89,7 @@ async function assemble(target) {
     const shipped = report.files.filter(({ path }) => !onlyForReaders.test(path));
     for (const { path } of shipped) {
       const copy = join(target, 'node_modules', manifest.name, path);
-      cpSync(join(folder, path), copy);
+      await cp(join(folder, path), copy);
       if (path.endsWith('.js')) edit(copy, withoutMapReference);
       if (path.endsWith('.d.ts')) edit(copy, withoutMapReference, withoutInternalMembers, withRootImportsInComments);
     }

@@ -1,6 +1,7 @@
 // `npm run stage`: copies each public workspace to .nx/packages, as it is published. `npm pack ./.nx/packages/kv` makes
 // a tarball of one. A copy has the pages that it cites, and its declarations lack the members that are marked `@internal`.
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cp } from 'node:fs/promises';
 import { basename, dirname, join, posix, relative, sep } from 'node:path';
 import { withoutInternalMembers } from './packed-declarations.mjs';
 import { packedPagesOfWorkspace } from './packed-pages.mjs';
@@ -11,7 +12,7 @@ for (const { folder, manifest } of shippedWorkspaces()) {
   const staged = stagedFolderOf(folder);
   rmSync(staged, { recursive: true, force: true });
   // npm selects among these by the manifest's `files`.
-  cpSync(folder, staged, { recursive: true, filter: (path) => basename(path) !== 'node_modules' });
+  await cp(folder, staged, { recursive: true, filter: (path) => basename(path) !== 'node_modules' });
 
   const texts = packedPagesOfWorkspace(source);
   for (const path of filesAt(`${source}/dist`).filter((file) => file.endsWith('.d.ts'))) {
