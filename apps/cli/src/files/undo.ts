@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, mkdtempSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { raiseSignal } from '../own-signal.js';
 
 /**
  * Registers a synchronous step that takes back a change to the disk. Make the change synchronously too, so that no signal is
@@ -32,7 +33,7 @@ export async function undoOnFailure<T>(work: (undo: Undo) => Promise<T>): Promis
 export function endAtOnce(signal: NodeJS.Signals): void {
   runBackwards([...running].flat());
   process.removeAllListeners(signal);
-  process.kill(process.pid, signal);
+  raiseSignal(signal);
 }
 
 /** Makes a directory and its missing parents. Undoing removes only empty ones, because another command may share a parent. */

@@ -1,4 +1,5 @@
 import { createInterface, type Interface } from 'node:readline';
+import { raiseSignal } from '../../own-signal.js';
 import type { Screen } from '../screen.js';
 import type { SetResult } from '../play/run-result.js';
 import type { Interpreter, PrintLines } from './interpreter.js';
@@ -26,7 +27,7 @@ export class Menu {
     let isBusy = false;
     // Ctrl-C leaves the menu; during a command it is a signal as it would be without the line editor.
     lines.on('SIGINT', () => {
-      if (isBusy) process.kill(process.pid, 'SIGINT');
+      if (isBusy) raiseSignal('SIGINT');
       else lines.close();
     });
     let isOver = false;
