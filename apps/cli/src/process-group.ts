@@ -1,10 +1,16 @@
 import { spawn, type ChildProcess } from 'node:child_process';
-import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { escapeLine } from '@synod/kernel';
 import { writeErr } from './commands/write-out.js';
 import type { StarterReport, StartRequest } from './group-starter.js';
+import {
+  forwardedSignals,
+  reportStartFailure,
+  stopSignals,
+  type LockedCommand,
+  type Patience,
+} from './locked-command.js';
+import { signalExitCode } from './own-signal.js';
 
 const pollMs = 10;
 /** Reads the id of a group, and kills that group when its input ends, which happens however this process dies. */
@@ -12,18 +18,8 @@ const watchdogScript = 'read -r group || exit; read -r _; kill -s KILL -- "-$gro
 /** The compiled file, also when a test runs this one from its source. */
 const starterPath = fileURLToPath(new URL('../dist/group-starter.js', import.meta.url));
 
-const stopSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'];
-export const forwardedSignals: readonly NodeJS.Signals[] = [...stopSignals, 'SIGUSR1', 'SIGUSR2'];
-
-interface Patience {
-  /** The time between SIGTERM and SIGKILL. */
-  readonly graceMs: number;
-  /** How long after a forwarded request to stop the rest of the group may outlast the command. */
-  readonly cleanUpMs: number;
-}
-
 /** A command and the processes that it starts, in a group that does not outlive this process. */
-export class ProcessGroup {
+export class ProcessGroup implements LockedCommand {
   readonly #request: StartRequest;
   /** Undefined until the command has started, and once the group has ended, because the id may be reused. */
   #id: number | undefined;
@@ -78,9 +74,7 @@ export class ProcessGroup {
   #start(starter: ChildProcess, stop: AbortSignal): Promise<number | undefined> {
     return new Promise((resolve) => {
       const fail = ({ code }: { readonly code?: string | undefined }): void => {
-        const program = escapeLine(this.#request.command[0]!);
-        writeErr(`synod: cannot run ${program}: ${code === 'ENOENT' ? 'command not found' : code}\n`);
-        resolve(code === 'ENOENT' ? 127 : 126);
+        resolve(reportStartFailure(this.#request.command, code));
       };
       starter.on('error', (error: NodeJS.ErrnoException) => fail(error));
       starter.on('message', (report: StarterReport) => {
@@ -139,8 +133,4 @@ function startWatchdog(): ChildProcess {
   watchdog.on('error', ({ message }) => writeErr(`synod: the command will run on if synod is killed: ${message}\n`));
   watchdog.stdin?.on('error', () => {});
   return watchdog;
-}
-
-export function signalExitCode(signal: NodeJS.Signals): number {
-  return 128 + constants.signals[signal];
 }

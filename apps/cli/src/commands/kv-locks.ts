@@ -4,7 +4,10 @@ import type { Held, Kv } from '@synod/kv';
 import { shownName, table } from '@synod/lab/internal/text';
 import { holdersAmong, lockNameOf } from '../cluster/lock-holders.js';
 import type { ExitCode } from '../exit-codes.js';
-import { forwardedSignals, ProcessGroup, signalExitCode } from '../process-group.js';
+import { forwardedSignals, type LockedCommand } from '../locked-command.js';
+import { signalExitCode } from '../own-signal.js';
+import { ProcessGroup } from '../process-group.js';
+import { ProcessTree } from '../process-tree.js';
 import { milliseconds } from './arguments.js';
 import { keyText, onStore, ttlSeconds, withStore, type StoreChoices } from './kv-store.js';
 import { writeFound } from './write-out.js';
@@ -93,15 +96,16 @@ async function readEach<T, R>(items: readonly T[], read: (item: T) => Promise<R 
 async function runLocked(kv: Kv, name: string, command: string[], { ttl, wait, value }: LockChoices): Promise<number> {
   if (command[0] === '') throw new SynodError('invalid_argument', 'the command must not be empty');
   const waiting = new AbortController();
-  let group: ProcessGroup | undefined;
+  let running: LockedCommand | undefined;
   const forward = (signal: NodeJS.Signals): void => {
-    if (group) group.forward(signal);
+    if (running) running.forward(signal);
     else waiting.abort(signal);
   };
   const run = ({ token, signal }: Held): Promise<number> => {
     signal.throwIfAborted();
-    group = new ProcessGroup(command, { ...process.env, SYNOD_LOCK_NAME: name, SYNOD_LOCK_TOKEN: String(token) });
-    return group.run(signal, {
+    const env = { ...process.env, SYNOD_LOCK_NAME: name, SYNOD_LOCK_TOKEN: String(token) };
+    running = process.platform === 'win32' ? new ProcessTree(command, env) : new ProcessGroup(command, env);
+    return running.run(signal, {
       graceMs: Math.min(ttl * 1000 * graceShare, maxGraceMs),
       cleanUpMs: Math.max(ttl * 1000, leastCleanUpMs),
     });
