@@ -37,6 +37,8 @@ const warnOfUnknownFields = unknownFieldCheck(process, callOptions);
 export interface ReplicaHost extends Pick<Replica<never, never>, 'id' | 'ended' | 'stop'> {
   /** Reads the records of the server's store, as of one moment. A simulated host lacks this method. */
   backupPages?(): AsyncIterable<BackupPage>;
+  /** @internal A host without files lacks this method. */
+  release?(): Promise<void>;
   /** @internal */
   diskProblem?(): string | undefined;
   /** @internal A host without real links lacks this method. */
@@ -337,6 +339,14 @@ export class Replica<Command, Result> {
    */
   stop(): Promise<void> {
     return this.#host.stop();
+  }
+
+  /**
+   * @internal Like `stop`, but resolves as soon as another server can take the ports and the store. The log may still be
+   * open.
+   */
+  release(): Promise<void> {
+    return this.#host.release?.() ?? this.#host.stop();
   }
 
   /** Stops the replica at the end of an `await using` block. */

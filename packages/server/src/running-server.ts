@@ -17,6 +17,11 @@ const closeMs = 1_000;
  * because a line on a hung disk may block the event loop.
  */
 const slowStoreCloseMs = { problem: 2_000, logged: 5_000 };
+/**
+ * How long a stop waits for the last files, such as the log, after the store has closed. On a disk that hangs they never
+ * close.
+ */
+const lastFilesMs = 1_000;
 
 export type Host = Pick<GrpcHost, 'address' | 'setServing' | 'close'>;
 
@@ -62,6 +67,9 @@ export class RunningServer {
   readonly #parts: ServerParts;
   #resolveEnded!: (error: Error | undefined) => void;
   #end: Promise<void> | undefined;
+  #stopped: Promise<void> | undefined;
+  /** Each resolves when a file that closes only after the server's end has closed, or has failed to. */
+  readonly #lastFiles: Promise<void>[] = [];
   #failed = false;
   /** When a graceful stop began to close the store. Undefined before that, and once the store is closed. */
   #storeClosingSince: number | undefined;
@@ -102,8 +110,25 @@ export class RunningServer {
     this.#parts.events.add('warn', kind, message);
   }
 
-  /** Refuses new calls, gives those in flight a few seconds to finish, and closes the links and the store. */
+  /** @internal Makes `stop` wait for a file that closes only after the server's end. Its error is ignored. */
+  awaitAtStop(closed: Promise<void>): void {
+    this.#lastFiles.push(closed.catch(() => {}));
+  }
+
+  /**
+   * Refuses new calls, gives those in flight a few seconds to finish, and closes the links and the store. It then waits
+   * up to a second for the log to close, because Windows may refuse to delete a directory with an open file.
+   */
   stop(): Promise<void> {
+    this.#stopped ??= this.release().then(() => this.#waitForLastFiles());
+    return this.#stopped;
+  }
+
+  /**
+   * @internal Like `stop`, but resolves as soon as another server can take the ports and the store. The log may still be
+   * open.
+   */
+  release(): Promise<void> {
     this.#end ??= this.#stop();
     return this.#end;
   }
@@ -168,6 +193,16 @@ export class RunningServer {
       realTime.clearTimeout(timer);
       this.#storeClosingSince = undefined;
     }
+  }
+
+  #waitForLastFiles(): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = realTime.setTimeout(resolve, lastFilesMs);
+      void Promise.all(this.#lastFiles).then(() => {
+        realTime.clearTimeout(timer);
+        resolve();
+      });
+    });
   }
 
   #closeTroubleLogs(): void {

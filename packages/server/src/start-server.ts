@@ -135,6 +135,7 @@ async function open<P extends ServedProtocol>(
   });
   void server.ended.then(() => assembly.security.tls?.close());
   events.writeTo(log, options.logger);
+  server.awaitAtStop(log.closed);
   if (isAlone(options)) await failWhenDisplaced(server, dataDirectory, checkPlaceFor(diskIo));
   // A peer may know that this disk has lost writes, so wait until each has been tried, for at most `judgedWithinMs`,
   // before this server votes or serves.
@@ -191,7 +192,7 @@ async function failWhenDisplaced(server: RunningServer, dataDirectory: string, c
   try {
     const watch = await StoreWatch.start({ directory, holdsLock: true, checksOn, onChange });
     watch.setPolling(true);
-    server.ended.then(() => watch.close()).catch(() => {});
+    server.awaitAtStop(server.ended.then(() => watch.close()));
   } catch (error) {
     fail(`cannot be watched: ${(error as Error).message}`);
   }

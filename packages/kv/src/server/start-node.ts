@@ -22,6 +22,9 @@ import { storeGauges } from './store-gauges.js';
 export interface StartedNode {
   readonly node: KvNode;
   readonly clientAddress: string | undefined;
+  /** Stops the server, and resolves as soon as another one can take its ports and its store. */
+  readonly release: () => Promise<void>;
+  /** Like `release`, but also waits up to a second for the last files to close, such as the log. */
   readonly stop: () => Promise<void>;
 }
 
@@ -47,7 +50,7 @@ async function startInMemory(options: NodeOptions): Promise<StartedNode> {
     logger: options.logger,
   });
   node.attach(replica);
-  return { node, clientAddress: undefined, stop: () => replica.stop() };
+  return { node, clientAddress: undefined, release: () => replica.release(), stop: () => replica.stop() };
 }
 
 /** Starts the replica, and serves the client port and a shared store's sockets. Rejects as `startReplica` does. */
@@ -125,12 +128,16 @@ async function serve(node: KvNode, options: NodeOptions, openSockets: OpenSocket
   const ports: Pick<EtcdPort, 'close'>[] = [];
   const closeAll = async (): Promise<void> => {
     if (ports.length > 0) await Promise.all(ports.map((port) => port.close()));
-    await replica.stop();
+    await replica.release();
   };
-  let stopped: Promise<void> | undefined;
-  const stop = (): Promise<void> => {
-    stopped ??= closeAll();
-    return stopped;
+  let released: Promise<void> | undefined;
+  const release = (): Promise<void> => {
+    released ??= closeAll();
+    return released;
+  };
+  const stop = async (): Promise<void> => {
+    await release();
+    await replica.stop();
   };
   let clientAddress: string | undefined;
   try {
@@ -143,11 +150,11 @@ async function serve(node: KvNode, options: NodeOptions, openSockets: OpenSocket
     }
     if (openSockets) ports.push(await openSockets(node, scheme, stop));
   } catch (error) {
-    await stop();
+    await release(); // the caller may hold the lock of a shared store
     throw error;
   }
-  void replica.ended.then(stop);
-  return { node, clientAddress, stop };
+  void replica.ended.then(release);
+  return { node, clientAddress, release, stop };
 }
 
 /**

@@ -119,11 +119,13 @@ export class Ownership {
     this.#owned = undefined;
     if (!owned) return;
     try {
-      await owned.server.stop();
+      await owned.server.release();
     } finally {
-      // Release the lock last, so that the next owner finds the store, the ports and the socket free.
+      // Release the lock only now, so that the next owner finds the store, the ports and the socket free.
       await owned.unlock();
     }
+    // The wait for the log comes after that, so that a log that hangs does not delay the next owner.
+    await owned.server.stop();
   }
 
   /**

@@ -63,13 +63,14 @@ export class ReplicaServer<Command, Result> {
     );
     const failure = await Promise.race([earlyEnd, this.#replayed]);
     if (failure) {
-      await this.#running?.stop();
+      await this.#running?.release(); // the caller may hold the lock of a shared store
       throw failure;
     }
     this.#replica = new Replica(this.#driver, {
       id: this.#options.id,
       ended: this.#ended,
       stop: () => this.#stop(),
+      release: () => this.#release(),
       backupPages: () => this.#running!.backupPages(),
       diskProblem: () => this.#running?.diskProblem,
       reachesMajority: () => reachesMajority(this.#driver.node, (member) => this.#running?.responds(member) ?? false),
@@ -110,14 +111,19 @@ export class ReplicaServer<Command, Result> {
     this.#driver.node.report('warn', 'store-set-aside', message);
   }
 
+  async #stop(): Promise<void> {
+    await this.#release();
+    await this.#running!.stop();
+  }
+
   /**
    * Refuses new calls, waits for any start in progress, and stops the server. The server then has the driver finish its
    * work through `ReplicaGate`, just as when an operator requests the stop.
    */
-  async #stop(): Promise<void> {
+  async #release(): Promise<void> {
     this.#driver.beginStop();
     await this.#opening;
-    await this.#running!.stop();
+    await this.#running!.release();
   }
 }
 

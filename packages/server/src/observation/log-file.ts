@@ -6,6 +6,8 @@ import { pino } from 'pino';
 /** The most bytes that are buffered for a disk or a reader that is stuck. Further lines are dropped. */
 export const maxBufferedBytes = 1 << 20;
 
+type Destination = ReturnType<typeof pino.destination>;
+
 export interface LogFileOptions {
   readonly file: string;
   /** False: the file is written off the event loop, and a SIGKILL may lose its last lines. Default true. */
@@ -22,12 +24,17 @@ export interface LogFileOptions {
  * device is never rotated.
  */
 export class LogFile {
+  /** Resolves once `close` has been called and no file is open any more. It never rejects, but a hung disk delays it. */
+  readonly closed: Promise<void>;
+  #resolveClosed!: () => void;
+  /** The current file, and those that a rotation has replaced while they are still closing. */
+  readonly #openDestinations = new Set<Destination>();
   /** Returns the path of a log file by its age: 0 is the current file, 1 is the last rotated one, and so on. */
   readonly #nameOf: (age: number) => string;
   readonly #sync: boolean;
   readonly #maxBytes: number;
   readonly #files: number;
-  #destination: ReturnType<typeof pino.destination>;
+  #destination: Destination;
   #bytes: number;
   #isRotating = false;
   #isClosed = false;
@@ -35,6 +42,7 @@ export class LogFile {
   /** Throws the system's error if the file cannot be opened. */
   constructor({ file, sync = true, maxBytes = 16 << 20, files = 4 }: LogFileOptions) {
     this.#nameOf = (age) => (age === 0 ? file : `${file}.${age}`);
+    this.closed = new Promise((resolve) => (this.#resolveClosed = resolve));
     this.#sync = sync;
     this.#files = files;
     this.#destination = this.#destinationOf(openSync(file, 'a'));
@@ -54,10 +62,11 @@ export class LogFile {
     this.#destination.write(line);
   }
 
+  /** Begins to close the file. Buffered lines are written first, or dropped if that fails. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#destination.end();
+    endDestination(this.#destination);
   }
 
   /**
@@ -87,15 +96,34 @@ export class LogFile {
       // The rotation has failed, so logging continues in the file that is already open.
     }
     this.#isRotating = false;
+    this.#reportIfClosed();
   }
 
   #switchTo(fd: number): void {
-    if (!this.#isClosed) this.#destination.end();
+    if (!this.#isClosed) endDestination(this.#destination);
     this.#destination = this.#destinationOf(fd);
-    if (this.#isClosed) this.#destination.end();
+    if (this.#isClosed) endDestination(this.#destination);
   }
 
-  #destinationOf(fd: number): ReturnType<typeof pino.destination> {
-    return pino.destination({ dest: fd, sync: this.#sync, maxLength: maxBufferedBytes }).on('error', () => {});
+  #destinationOf(fd: number): Destination {
+    const destination = pino.destination({ dest: fd, sync: this.#sync, maxLength: maxBufferedBytes });
+    this.#openDestinations.add(destination);
+    destination.on('error', () => {});
+    destination.on('close', () => {
+      this.#openDestinations.delete(destination);
+      this.#reportIfClosed();
+    });
+    return destination;
   }
+
+  /** A rotation that is still running may open another file. */
+  #reportIfClosed(): void {
+    if (this.#isClosed && !this.#isRotating && this.#openDestinations.size === 0) this.#resolveClosed();
+  }
+}
+
+/** Writes the buffered lines and closes the file. If that write fails, pino alone would leave the file open. */
+function endDestination(destination: Destination): void {
+  destination.once('error', () => destination.destroy());
+  destination.end();
 }

@@ -34,7 +34,7 @@ export interface Log {
  * loses none. On a full disk, up to `maxBufferedBytes` of lines are buffered until a later write succeeds: a full log
  * does not stop the server. Throws `DataDirectoryError` if the file cannot be opened.
  */
-export function openLog({ level = 'info', console = false, ...options }: LogOptions): Log {
+export function openLog({ level = 'info', console = false, ...options }: LogOptions): Log & Pick<LogFile, 'closed'> {
   const destination = openFile(options);
   const output = console ? standardOutput() : undefined;
   // The file comes first, so that a line on the console is already in the file, unless `sync` is false.
@@ -52,7 +52,7 @@ export function openLog({ level = 'info', console = false, ...options }: LogOpti
     },
     { write },
   );
-  return { logger, close: () => destination.close() };
+  return { logger, close: () => destination.close(), closed: destination.closed };
 }
 
 /**
