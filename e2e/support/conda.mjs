@@ -1,4 +1,4 @@
-// Programs from conda-forge for the long tier: the newest Node, Kubernetes, actionlint.
+// Programs from conda-forge for the long tier: the newest Node, Node for Windows, Kubernetes, actionlint.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,10 +14,37 @@ export const hasMicromamba = spawnSync('micromamba', ['--version']).status === 0
  * @returns {string} the folder of its programs
  */
 export function condaPrograms(spec) {
-  const prefix = join(repository, '.nx', 'conda', spec.replaceAll(/[^\w.-]/g, '-'));
+  const prefix = prefixOf(spec);
   const bin = join(prefix, 'bin');
-  if (!existsSync(bin)) {
-    execFileSync('micromamba', ['create', '-y', '-q', '-p', prefix, '--override-channels', '-c', 'conda-forge', spec]);
-  }
+  if (!existsSync(bin)) install(spec, prefix);
   return bin;
+}
+
+/**
+ * Like `condaPrograms`, for the Windows build of Node.
+ *
+ * @param {number} major its version
+ * @returns {string} the path of node.exe
+ */
+export function condaWindowsNode(major) {
+  const spec = `nodejs=${major}`;
+  const prefix = prefixOf(`win-64-${spec}`);
+  const program = join(prefix, 'node.exe');
+  if (!existsSync(program)) install(spec, prefix, ['--platform', 'win-64']);
+  return program;
+}
+
+/** @param {string} name */
+function prefixOf(name) {
+  return join(repository, '.nx', 'conda', name.replaceAll(/[^\w.-]/g, '-'));
+}
+
+/**
+ * @param {string} spec
+ * @param {string} prefix
+ * @param {string[]} options of micromamba
+ */
+function install(spec, prefix, options = []) {
+  const channel = ['--override-channels', '-c', 'conda-forge'];
+  execFileSync('micromamba', ['create', '-y', '-q', '-p', prefix, ...channel, ...options, spec]);
 }
