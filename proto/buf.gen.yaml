@@ -5,7 +5,8 @@ inputs:
   - directory: .
   - directory: ../node_modules/grpc-health-check/proto
 plugins:
-  - local: protoc-gen-ts_proto
+  # Node runs the plugin directly. On Windows, its entry in node_modules/.bin would pass its input through cmd.exe.
+  - local: [node, ../node_modules/ts-proto/protoc-gen-ts_proto]
     out: ../packages/rpc/src/gen
     # By default, buf starts the plugin again for each folder.
     strategy: all
