@@ -30,6 +30,7 @@ test('a paused call counts what has arrived for it, until that is read', () => {
   for (let piece = 1; piece < 1_000; piece++) stream.push(message);
   expect(counted).toBeGreaterThan(300_000);
   call.setPaused(false);
-  stream.read();
+  // From Node 26 on, a read without a size returns only the first chunk.
+  stream.read(stream.readableLength);
   expect(counted).toBe(0);
 });

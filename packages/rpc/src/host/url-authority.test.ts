@@ -1,7 +1,11 @@
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
+import { createServer } from 'node:net';
+import { Duplex } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
 import { afterEach, expect, test } from '@jest/globals';
 import { GrpcHost } from './grpc-host.js';
+import { acceptUrlAuthority } from './url-authority.js';
 
 const cleanups: (() => unknown)[] = [];
 afterEach(async () => {
@@ -50,4 +54,25 @@ test('pings before the first call are answered, and that call may still have a U
   const { session, check } = await connectTo(true);
   await new Promise((resolve, reject) => session.ping((error) => (error ? reject(error) : resolve(undefined))));
   expect(await check('http://localhost:2379')).toBe('0');
+});
+
+test('an opening is answered whose pieces have all arrived before the first is read', async () => {
+  const answers: string[] = [];
+  const socket = new Duplex({
+    read() {},
+    write(answer: Buffer, _encoding, done) {
+      answers.push(answer.toString('hex'));
+      done();
+    },
+  });
+  cleanups.push(() => socket.destroy());
+  const emptySettings = '000000040000000000';
+  const opening = Buffer.concat([Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'), Buffer.from(emptySettings, 'hex')]);
+  for (const byte of opening) socket.push(Buffer.of(byte));
+
+  const listener = createServer();
+  acceptUrlAuthority(listener);
+  listener.emit('connection', socket);
+  await setImmediate();
+  expect(answers).toEqual([emptySettings]);
 });

@@ -77,7 +77,7 @@ function readOpening(socket: Socket, serve: (opening: Buffer) => void): void {
     else handOver();
   };
   function read(): void {
-    bytes = Buffer.concat([bytes, (socket.read() as Buffer | null) ?? Buffer.alloc(0)]);
+    bytes = Buffer.concat([bytes, ...readBuffered(socket)]);
     if (bytes.length > limits.bytes) return close();
     const start = bytes.subarray(0, goOpening.length);
     if (!start.equals(goOpening.subarray(0, start.length))) return passOn(bytes);
@@ -103,6 +103,16 @@ function readOpening(socket: Socket, serve: (opening: Buffer) => void): void {
     .on('end', close)
     .on('error', close)
     .once('close', () => realTime.clearTimeout(timer));
+}
+
+/** Takes all that a socket has buffered. From Node 26 on, each `read()` returns only one chunk. */
+function readBuffered(socket: Socket): Buffer[] {
+  const chunks: Buffer[] = [];
+  for (;;) {
+    const chunk = socket.read() as Buffer | null;
+    if (chunk === null) return chunks;
+    chunks.push(chunk);
+  }
 }
 
 /** The complete frames, as views of the bytes. */
