@@ -16,10 +16,14 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dataDirectory, { recursive: true }));
 
-test.each([false, true])('without LevelDB, the error names it and the deployment (shared: %s)', async (shared) => {
-  const message = expect.stringMatching(
-    '^the native addon classic-level is missing.*No native build.*Deploy the whole',
-  );
+/** A shared store first locks its folder. Only on Linux can LevelDB take that lock in place of the other addon. */
+const addonForLock = process.platform === 'linux' ? 'classic-level' : 'fs-native-extensions';
+
+test.each([
+  { shared: false, addon: 'classic-level' },
+  { shared: true, addon: addonForLock },
+])('without addons, the error names $addon and the deployment (shared: $shared)', async ({ shared, addon }) => {
+  const message = expect.stringMatching(`^the native addon ${addon} is missing.*No native build.*Deploy the whole`);
   await expect(openKv({ dataDirectory, shared })).rejects.toMatchObject({ code: 'config', message });
 });
 

@@ -1,8 +1,9 @@
 import { promises as dns } from 'node:dns';
 import { once } from 'node:events';
-import { createServer, type Socket } from 'node:net';
+import { createServer, isIP, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { GrpcHost } from '../host/grpc-host.js';
+import { secondLoopbackAddress } from '../peer/testing/loopback.js';
 import { Connection } from './connection.js';
 
 const same = (bytes: Buffer): Buffer => bytes;
@@ -17,10 +18,10 @@ const vanished = createServer((socket) => sockets.push(socket.on('error', () => 
 
 beforeEach(async () => {
   host = await GrpcHost.listen({ address: '127.0.0.1:0', services: [] });
-  address = '127.0.0.2';
+  address = secondLoopbackAddress;
   sockets = [];
   await once(vanished.listen(host.port, address), 'listening');
-  jest.spyOn(dns, 'lookup').mockImplementation((async () => [{ address, family: 4 }]) as never);
+  jest.spyOn(dns, 'lookup').mockImplementation((async () => [{ address, family: isIP(address) }]) as never);
   connection = new Connection(`server.test:${host.port}`);
 });
 

@@ -1,6 +1,6 @@
 import { promises as dns } from 'node:dns';
 import { EventEmitter, once } from 'node:events';
-import { createServer, type AddressInfo, type Socket } from 'node:net';
+import { createServer, isIP, type AddressInfo, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { standingOf, until } from '@synod/kernel/testing';
@@ -8,6 +8,7 @@ import { Dialer } from './dialer.js';
 import { helloTo } from './handshake.js';
 import { defaultLinkLimits, type LinkLimits } from './link-limits.js';
 import { HandMadePeer } from './testing/hand-made-peer.js';
+import { secondLoopbackAddress } from './testing/loopback.js';
 import { provideGrpc } from '../grpc/provide.js';
 
 provideGrpc();
@@ -93,8 +94,10 @@ test('gives up who accepts the connection and says nothing', async () => {
 
 test('follows a name to its new IP address during an attempt that hangs at the old one', async () => {
   const port = Number(peer.address.split(':')[1]);
-  let address = '127.0.0.2';
-  const lookup = jest.spyOn(dns, 'lookup').mockImplementation((async () => [{ address, family: 4 }]) as never);
+  let address = secondLoopbackAddress;
+  const lookup = jest
+    .spyOn(dns, 'lookup')
+    .mockImplementation((async () => [{ address, family: isIP(address) }]) as never);
   const vanished = createServer().listen(port, address);
   await once(vanished, 'listening');
   dial({ ...patient, handshakeMs: 600_000 }, `peer.test:${port}`);
