@@ -580,6 +580,7 @@ export const differences = {
   ],
   c9be9e24: [ownVersion],
   ebca1b4b: [ownVersion],
+  '633e6b2b': [ownVersion],
 };
 
 /**

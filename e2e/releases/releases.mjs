@@ -11,6 +11,7 @@ export const releases = [
   '87e3de1f',
   'c9be9e24',
   'ebca1b4b',
+  '633e6b2b',
 ];
 
 /** Those whose programs and servers are run. A night takes only the newest. */

@@ -145,4 +145,5 @@ export const reviewedTypeChanges = {
   '87e3de1f': [],
   c9be9e24: [],
   ebca1b4b: [],
+  '633e6b2b': [],
 };
