@@ -26,9 +26,12 @@ describeOnLinux('with 0.5.0', () => {
   ])('when the first worker is %s', (_, first, second) => testSharing(place, () => [first, second]));
 });
 
-// This is the last release without the socket for frames.
-describeOnLinux('with 0.9.0', () => {
-  const old = released('ebca1b4b');
+// An owner of 0.9.0 speaks only gRPC. From 0.10.0 on, an owner also has the socket for frames.
+describeOnLinux.each([
+  ['0.9.0', 'ebca1b4b'],
+  ['0.10.0', '633e6b2b'],
+])('with %s', (_version, commit) => {
+  const old = released(commit);
   describe.each([
     ['that release', old, withAddon],
     ['this one', withAddon, old],
