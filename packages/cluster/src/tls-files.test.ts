@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { readCluster } from './read-cluster.js';
 import { tlsFilesOf } from './tls-files.js';
@@ -8,9 +9,13 @@ const read = (tls: string) => readCluster(`cluster: c\n${servers}\n${tls}`, { fi
 
 test('paths are relative to the file, {id} is the id, and a server may name its own', () => {
   const cluster = read('tls: {ca: ../ca.pem, cert: "{id}.pem", key: "{id}.key", clientCertificate: optional}');
-  const ca = '/etc/ca.pem';
-  expect(tlsFilesOf(cluster, '$&:1')).toEqual({ ca, cert: '/etc/synod/$&:1.pem', key: '/etc/synod/$&:1.key' });
-  expect(tlsFilesOf(cluster, 'S2')).toEqual({ ca, cert: '/etc/synod/own.pem', key: '/own.key' });
+  const ca = resolve('/etc/ca.pem');
+  expect(tlsFilesOf(cluster, '$&:1')).toEqual({
+    ca,
+    cert: resolve('/etc/synod/$&:1.pem'),
+    key: resolve('/etc/synod/$&:1.key'),
+  });
+  expect(tlsFilesOf(cluster, 'S2')).toEqual({ ca, cert: resolve('/etc/synod/own.pem'), key: resolve('/own.key') });
   expect(readCluster(writeCluster(cluster), { file: '/elsewhere/cluster.yaml' })).toEqual(cluster);
 });
 

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { loadRegisterConfig, registerFingerprint, replicationIn, type RegisterConfig } from './index.js';
 
@@ -24,7 +24,7 @@ async function refusal(text: string, scheme?: string): Promise<string> {
     (reason: unknown) => reason,
   );
   expect(error).toMatchObject({ name: 'SynodError', code: 'config' });
-  const message = (error as Error).message.replaceAll(directory, '…');
+  const message = (error as Error).message.replaceAll(directory + sep, '…/');
   expect(message).not.toContain('\n');
   return message;
 }
