@@ -33,6 +33,24 @@ jobs:
       - run: sudo apt-get update # .ci/run unpacks etcd and promtool from the package lists
       - run: .ci/run
 
+  laptops:
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 40
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm test
+      - name: Run the README's first program
+        run: node tools/jest/run.mjs --runTestsByPath e2e/readme/first-program.test.mjs
+
   suites:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest

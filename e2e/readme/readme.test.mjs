@@ -1,4 +1,4 @@
-// Follows the README as a reader would. The commands, keys, program and outputs are taken from its text.
+// Follows the README as a reader would. The commands, keys and outputs are taken from its text.
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,10 +8,9 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { freePorts } from '@synod/cluster';
 import { Pty } from '@synod/pty';
 import { repository } from '../../tools/build/shipped.mjs';
-import { linkClone } from '../../tools/docs/link-clone.mjs';
+import { blocks, readme, sectionOf } from './readme-text.mjs';
 
 const read = (path) => readFileSync(join(repository, path), 'utf8');
-const readme = read('README.md');
 const manifest = JSON.parse(read('package.json'));
 const limitMs = 120_000;
 
@@ -92,28 +91,6 @@ test(
   limitMs,
 );
 
-test(
-  'the program that runs a job once prints what the README shows',
-  async () => {
-    const section = sectionOf('The libraries');
-    const [, file] = /Save it .*?as `(.+?)`/.exec(section);
-    linkClone(folder);
-    writeFileSync(join(folder, file), blocks(section, 'ts')[0]);
-    await expectSession(section);
-  },
-  limitMs,
-);
-
-function sectionOf(heading) {
-  return readme.split(/^## /m).find((text) => text.startsWith(heading));
-}
-
-function blocks(text, language) {
-  return [...text.matchAll(/^```(\w+)\n(.*?)^```/gms)]
-    .filter(([, name]) => name === language)
-    .map(([, , code]) => code);
-}
-
 /** The program and its arguments. `npx` is left out, because it would not pass a signal on. */
 function wordsOf(command) {
   return command.replace(/^npx --no-install synod /, 'node apps/cli/bin/synod.js ').split(' ');
@@ -136,16 +113,4 @@ async function enter(line, answer) {
   await terminal.shows('✓ done');
   terminal.press('\u001b');
   await terminal.until((screen) => !screen.some((row) => row.includes('Esc closes')));
-}
-
-/** Runs the commands of a section's `console` block, and compares their output. */
-async function expectSession(section) {
-  const [session] = blocks(section, 'console');
-  let transcript = '';
-  for (const [line, command] of session.matchAll(/^\$ (.*)\n/gm)) {
-    const [program, ...args] = wordsOf(command);
-    const { stdout } = await promisify(execFile)(program, args, { cwd: folder });
-    transcript += line + stdout;
-  }
-  expect(transcript).toBe(session);
 }

@@ -1,6 +1,8 @@
 import { spawnSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
+import { parse } from 'yaml';
 import { condaPrograms, hasMicromamba } from '../support/conda.mjs';
 import { repository } from '../../tools/build/shipped.mjs';
 
@@ -8,4 +10,17 @@ import { repository } from '../../tools/build/shipped.mjs';
   const actionlint = join(condaPrograms('actionlint'), 'actionlint');
   const { status, stdout, stderr } = spawnSync(actionlint, { cwd: repository, encoding: 'utf8' });
   expect({ status, output: stdout + stderr }).toEqual({ status: 0, output: '' });
+});
+
+test("macOS and Windows run `npm test`, and then the README's first program", () => {
+  const workflow = parse(readFileSync(join(repository, '.github/workflows/checks.yml'), 'utf8'));
+  /** @type {{ 'runs-on': string, strategy: { matrix: { os: string[] } }, steps: { run?: string }[] }} */
+  const job = workflow.jobs.laptops;
+  expect(job['runs-on']).toBe('${{ matrix.os }}');
+  expect(job.strategy.matrix.os).toEqual(['macos-latest', 'windows-latest']);
+
+  const testFile = 'e2e/readme/first-program.test.mjs';
+  const commands = job.steps.flatMap(({ run }) => run ?? []);
+  expect(commands).toEqual(['npm test', `node tools/jest/run.mjs --runTestsByPath ${testFile}`]);
+  expect(existsSync(join(repository, testFile))).toBe(true);
 });
