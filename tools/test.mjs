@@ -12,12 +12,13 @@ import { join } from 'node:path';
 import { repository } from './build/shipped.mjs';
 import { readOutcome, resultsFile } from './jest/results.mjs';
 import { tiers } from './jest/suites.mjs';
+import { leftOutOn } from './windows-projects.mjs';
 
 const nx = join(repository, 'node_modules/nx/dist/bin/nx.js');
 const totalsFile = join(repository, '.nx/totals.json');
 const [tier, ...names] = process.argv.slice(2);
 const totals = { passed: 0, skipped: [], failures: [] };
-/** How each suite has ended. */
+/** How each suite has ended, and what was left out. */
 const summaries = [];
 
 if (tier === '--long') await runLong(names);
@@ -32,14 +33,32 @@ process.exit(totals.failures.length === 0 ? 0 : 1);
 
 /** Runs the target `test`, and the builds that it needs. */
 async function runQuick(options) {
-  const projects = await projectsToTest(options);
+  const selected = await projectsToTest(options);
+  const leftOut = leftOutOn(process.platform, selected);
+  const projects = selected.filter((project) => !leftOut.includes(project));
   if (projects.length === 0) totals.failures.push('there was nothing to run');
   const files = projects.map((project) => resultsFile('test', project));
   for (const file of [totalsFile, ...files]) rmSync(file, { force: true });
-  const exitCode = await runNx('run-many', '-t', 'test', ...options);
+  if (leftOut.length > 0) {
+    summaries.push(`On Windows, the tests of these projects do not run: ${leftOut.join(', ')}. WSL runs all tests.`);
+    // The README's programs need these projects too.
+    await buildAll();
+  }
+  const exclusions = leftOut.length > 0 ? excludingAllBut(projects) : [];
+  const exitCode = await runNx('run-many', '-t', 'test', ...options, ...exclusions);
   for (const file of files) add(readOutcome('test', file));
   if (exitCode !== 0 && totals.failures.length === 0) totals.failures.push('nx failed');
   writeFileSync(totalsFile, JSON.stringify(totals));
+}
+
+/**
+ * Options that narrow Nx's selection to these projects. They exclude all others, because Nx no longer splits the user's
+ * own `--exclude=a,b` once that option is repeated.
+ *
+ * @param {string[]} projects
+ */
+function excludingAllBut(projects) {
+  return ['--exclude=*', ...projects.map((project) => `--exclude=!${project}`)];
 }
 
 /** The projects that Nx selects with these options. */
@@ -75,16 +94,14 @@ async function runLong(args) {
   const asTask = (suite) => runNode([nx, 'run', 'e2e:e2e', `--suite=${suite}`, '--excludeTaskDependencies']);
   const [suites, run] = named.length > 0 ? [named, directly] : [tiers.long, asTask];
   for (const suite of suites) {
-    await restoreBuild();
+    // A suite that packs the tarball leaves copies of the workspaces in `dist`, where the build has links to them. A later
+    // suite that imports from both places would load each class twice.
+    await buildAll();
     await runSuite(suite, run);
   }
 }
 
-/**
- * A suite that packs the tarball leaves copies of the workspaces in `dist`, where the build has links to them. A later
- * suite that imports from both places would load each class twice.
- */
-async function restoreBuild() {
+async function buildAll() {
   const exitCode = await runNode(['tools/build/bootstrap.mjs']);
   if (exitCode !== 0) totals.failures.push('the build failed');
 }
