@@ -9,8 +9,11 @@ import { loadFileLocks, type FileLocks } from './addons.js';
 
 /** libuv's `UV_FS_O_TEMPORARY`, which Node passes on but does not name. */
 const deleteOnClose = process.platform === 'win32' ? 0x40 : 0;
-/** Nobody else can read a locked range on Windows, so the locked byte lies behind the text. */
-const lockedOffset = 4096;
+/**
+ * Windows refuses a read whose buffer would reach a locked range, even beyond the end of the file. So the locked byte
+ * lies far behind the text.
+ */
+const lockedOffset = 2 ** 30;
 
 export class LiveFile {
   readonly #path: string;
