@@ -12,10 +12,14 @@ const logger = { debug() {}, info() {}, warn() {}, error() {} };
 const open = (options) => openKv({ logger, ...options });
 const servers = addresses.map((address, i) => ({ id: `S${i + 1}`, address }));
 
+/** A store in memory loads the server, but not the addons. */
+const inMemory = kind === 'disk after memory' ? await open({ memory: true }) : undefined;
+
 /** Each resolves to open stores, of which the program uses the last. */
 const kinds = {
   memory: async () => [await open({ memory: true })],
   disk: async () => [await open({ dataDirectory })],
+  'disk after memory': async () => [inMemory, await open({ dataDirectory })],
   owner: async () => [await open({ dataDirectory, shared: true })],
   worker: async () => [await open({ dataDirectory, shared: true }), await open({ dataDirectory, shared: true })],
   cluster: () =>

@@ -32,7 +32,7 @@ test.concurrent.each(['memory', 'disk', 'owner', 'worker', 'cluster'])(
   },
 );
 
-test.each(['remote', 'memory', 'disk', 'owner'])(
+test.each(['remote', 'memory', 'disk', 'disk after memory', 'owner'])(
   'an open that lacks descriptors says so, and succeeds once there are enough: %s',
   async (kind) => {
     expect(await run('few-descriptors', kind)).toBe('done');

@@ -2,6 +2,7 @@
 /// <reference path="./fs-native-extensions.d.ts" />
 // Loads the native addons when they are first needed, so that a store in memory works without them.
 import { SynodError } from '@synod/kernel';
+import { requireFreeFiles } from '@synod/kernel/internal/late-import';
 import type { ClassicLevel } from 'classic-level';
 import { firstLineOf } from './errors.js';
 import { GlibcBinary, hasAlpineMarker, isMusl, withoutGlibcBinaries } from './musl.js';
@@ -35,10 +36,17 @@ function howToGetLevelForMusl(): string {
   );
 }
 
+/** An addon's files are loaded one after another. */
+const neededFiles = 2;
+
 let level: Promise<typeof ClassicLevel> | undefined;
 
-/** Loads the LevelDB addon, once. Rejects with `MissingAddon` if that fails, and tries again at the next call. */
+/**
+ * Loads the LevelDB addon, once. Rejects with `MissingAddon` if that fails, or with `unavailable` while descriptors are
+ * short, and tries again at the next call.
+ */
 export async function loadLevel(): Promise<typeof ClassicLevel> {
+  if (!level) requireFreeFiles(neededFiles);
   try {
     level ??= importLevel();
     return await level;
@@ -71,6 +79,7 @@ export async function loadFileLocks(): Promise<FileLocks> {
   if (process.versions.deno) throw new MissingAddon(name, 'Deno cannot run it', 'Use Node or Bun, or Deno on Linux');
   if (isMusl())
     throw new MissingAddon(name, 'it has no binary for musl', 'Mount /proc, so that LevelDB can lock instead');
+  requireFreeFiles(neededFiles); // a lock needs a descriptor anyway
   try {
     return (await import('fs-native-extensions')).default;
   } catch (cause) {

@@ -73,7 +73,10 @@ export async function isLocked(directory: string): Promise<boolean> {
 }
 
 function addonOrItsError(): Promise<FileLocks | MissingAddon> {
-  return loadFileLocks().catch((error: MissingAddon) => error);
+  return loadFileLocks().catch((error: unknown) => {
+    if (error instanceof MissingAddon) return error;
+    throw error;
+  });
 }
 
 /**

@@ -2,14 +2,14 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
 import { ClusterService } from '../etcd.js';
 import { Connection } from './connection.js';
 
 test('gRPC sends nothing on a connection to a path that its server has left meanwhile', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'synod-'));
-  const path = join(folder, 'old');
+  const path = process.platform === 'win32' ? `//./pipe/${basename(folder)}` : join(folder, 'old');
   const stranger = createServer().listen(path);
   await once(stranger, 'listening');
   const locate = jest.fn<() => string | undefined>().mockReturnValueOnce(path);
