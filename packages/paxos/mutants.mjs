@@ -319,7 +319,7 @@ export const mutants = [
     file: 'src/learner/learner.ts',
     find: `      if (block.height <= this.#chain.height) continue;
       if (block.height > this.#chain.height + 1 || this.#registration.replaced) break;
-      invariant(this.#chain.fits(block), \`committed block \${block.height} does not continue our chain\`);
+      assertNoFork(this.#chain.fits(block), () => \`committed block \${block.height} does not continue our chain\`);
       this.#append(block, effects, now);`,
     replace: `      if (block.height > this.#chain.height + 1) break;
       if (block.height === this.#chain.height + 1) this.#append(block, effects, now);
@@ -451,8 +451,8 @@ export const mutants = [
     name: 'a fork that nobody notices',
     rule: 'committed chains are prefixes of one another',
     file: 'src/learner/catch-up-responder.ts',
-    find: 'invariant(hash === chain.hash,',
-    replace: 'invariant(hash.length > 0,',
+    find: '      hash === chain.hash,',
+    replace: '      hash.length > 0,',
     killedBy: { file: scenarios, test: '08-catch-up' },
   },
   {

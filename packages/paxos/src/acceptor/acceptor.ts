@@ -4,6 +4,7 @@ import type { Block } from '../block.js';
 import type { Accept, Prepare } from '../messages.js';
 import type { PaxosEffects } from '../options.js';
 import { paxosKeys } from '../encoding/records.js';
+import { assertNoFork } from '../fork.js';
 
 /**
  * The acceptor of *Paxos Made Simple*, section 2.2. It votes only at the open height, which is the committed height
@@ -52,7 +53,7 @@ export class Acceptor<T> {
   accept({ ballot, height, block }: Accept<T>, effects: PaxosEffects<T>): boolean {
     if (compareBallots(ballot, this.#promised) < 0) return false;
     if (this.#accepted !== undefined && sameBallot(ballot, this.#accepted.ballot)) {
-      invariant(block.hash === this.#accepted.block.hash, `two blocks under ballot ${showBallot(ballot)}`);
+      assertNoFork(block.hash === this.#accepted.block.hash, () => `two blocks under ballot ${showBallot(ballot)}`);
       return true;
     }
     this.#promise(ballot, height, effects);

@@ -11,6 +11,7 @@ import type { Accept, Nack, Prepare } from '../messages.js';
 import type { ConsensusOptions, Limits, PaxosEffects } from '../options.js';
 import type { DurableState } from '../encoding/recovery.js';
 import type { Transits } from '../transits.js';
+import { assertNoFork } from '../fork.js';
 
 interface VoterContext<T> extends DurableState<T> {
   readonly options: Pick<ConsensusOptions<T>, 'self' | 'application'>;
@@ -60,7 +61,7 @@ export class Voter<T> {
     const { chain, acceptor, proposer } = this.#context;
     const { ballot, height } = message;
     if (!this.#isOpen(from, message, effects, now)) return;
-    invariant(chain.fits(message.block), `${from} proposes a block that does not continue our chain`);
+    assertNoFork(chain.fits(message.block), () => `${from} proposes a block that does not continue our chain`);
     if (!acceptor.accept(message, effects)) return this.#refuse(from, message, effects, now);
     proposer.yieldTo(ballot, height, now);
     effects.to(from, { type: 'accepted', ballot, height, ...proposer.shared.accepting() });

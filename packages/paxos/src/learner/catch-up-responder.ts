@@ -1,4 +1,4 @@
-import { invariant, type NodeId, type Time } from '@synod/kernel';
+import type { NodeId, Time } from '@synod/kernel';
 import { answerToFetch } from './answer-to-fetch.js';
 import { compareBallots } from '../ballot.js';
 import type { CatchUp } from './catch-up.js';
@@ -6,6 +6,7 @@ import type { Fetch, Status } from '../messages.js';
 import type { ConsensusOptions, Limits, PaxosEffects } from '../options.js';
 import type { DurableState } from '../encoding/recovery.js';
 import type { Transits } from '../transits.js';
+import { assertNoFork } from '../fork.js';
 
 /** The state that the responder serves, and the `CatchUp` that fetches what this server lacks. */
 interface CatchUpResponderContext<T> extends DurableState<T> {
@@ -35,7 +36,10 @@ export class CatchUpResponder<T> {
     const { chain, catchUp } = this.#context;
     if (height > chain.height) return catchUp.fetch(from, height, ballot, effects, now);
     if (height < chain.height) return effects.to(from, this.status());
-    invariant(hash === chain.hash, `${from} holds another block at height ${height}: ${hash}, ours ${chain.hash}`);
+    assertNoFork(
+      hash === chain.hash,
+      () => `${from} holds another block at height ${height}: ${hash}, ours ${chain.hash}`,
+    );
   }
 
   answer(from: NodeId, fetch: Fetch, effects: PaxosEffects<T>, now: Time): void {

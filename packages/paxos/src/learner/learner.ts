@@ -4,7 +4,7 @@
 // Everything that follows from a block is stored in the same atomic write: its entries leave the local log, the
 // acceptor forgets its vote, the application applies it, and a replacement of a server takes effect. So a crash cannot
 // leave a block half applied, or the vote forgotten while its height is still open.
-import { invariant, SynodError, type NodeId, type Time } from '@synod/kernel';
+import { SynodError, type NodeId, type Time } from '@synod/kernel';
 import type { Acceptor } from '../acceptor/acceptor.js';
 import { compareBallots, showBallot } from '../ballot.js';
 import type { DiskRegistration } from '../membership/disk-registration.js';
@@ -18,6 +18,7 @@ import type { ConsensusOptions, PaxosEffects, RoundEnd } from '../options.js';
 import type { Proposer } from '../proposer/proposer.js';
 import { paxosKeys } from '../encoding/records.js';
 import type { DurableState } from '../encoding/recovery.js';
+import { assertNoFork } from '../fork.js';
 
 /** The parts of a server that change when its chain grows. */
 interface LearnerContext<T> extends DurableState<T> {
@@ -93,7 +94,7 @@ export class Learner<T> {
       this.#checkForFork(block);
       if (block.height <= this.#chain.height) continue;
       if (block.height > this.#chain.height + 1 || this.#registration.replaced) break;
-      invariant(this.#chain.fits(block), `committed block ${block.height} does not continue our chain`);
+      assertNoFork(this.#chain.fits(block), () => `committed block ${block.height} does not continue our chain`);
       this.#append(block, effects, now);
     }
     if (this.#chain.height > before) this.ended({ kind: 'other' }, effects, now);
@@ -143,14 +144,17 @@ export class Learner<T> {
   #checkForFork({ height, hash }: Pick<Block<T>, 'height' | 'hash'>): void {
     const chain = this.#chain;
     if (height !== chain.height) return;
-    invariant(hash === chain.hash, () => `a peer holds another block at height ${height}: ${hash}, ours ${chain.hash}`);
+    assertNoFork(
+      hash === chain.hash,
+      () => `a peer holds another block at height ${height}: ${hash}, ours ${chain.hash}`,
+    );
   }
 
   /** Once a block is chosen under a ballot, every higher ballot proposes that block too (P2b in *Paxos Made Simple*). */
   #checkVote({ ballot, height, hash }: Commit): void {
     const { accepted } = this.#acceptor;
     if (accepted?.block.height !== height || compareBallots(accepted.ballot, ballot) < 0) return;
-    invariant(
+    assertNoFork(
       accepted.block.hash === hash,
       () => `the vote under ballot ${showBallot(accepted.ballot)} is for the block that is chosen at height ${height}`,
     );

@@ -3,6 +3,7 @@ import { hasItsHash, sizeOf, type Block, type ValueCodec } from '../block.js';
 import type { Snapshot } from '../messages.js';
 import type { PageLimits, PaxosEffects } from '../options.js';
 import { paxosKeys, type PaxosRecord } from '../encoding/records.js';
+import { assertNoFork } from '../fork.js';
 
 /**
  * The heights `from` to `to`, inclusive, that remain to be filled in after a snapshot. `hash` is that of block `to`. A
@@ -96,7 +97,7 @@ export class Chain<T> {
 
   append(block: Block<T>, effects: PaxosEffects<T>): void {
     invariant(block.height === this.#height + 1, () => `block ${block.height} does not follow height ${this.#height}`);
-    invariant(
+    assertNoFork(
       block.previous === this.#hash,
       () =>
         `block ${block.height} does not continue this chain: its predecessor is ${block.previous}, ours ${this.#hash}`,
@@ -110,9 +111,9 @@ export class Chain<T> {
     const from = this.#missing?.from ?? this.#height + 1;
     for (const [owner, sequence] of this.#sequences) {
       const then = head.sequences.find(([other]) => other === owner)?.[1] ?? 0;
-      invariant(
+      assertNoFork(
         then >= sequence,
-        `a snapshot of height ${head.height} holds ${then} entries of ${owner}, we ${sequence}`,
+        () => `a snapshot of height ${head.height} holds ${then} entries of ${owner}, we ${sequence}`,
       );
     }
     this.#moveTo(head, head.sequences, effects);
@@ -210,9 +211,9 @@ export class Chain<T> {
    */
   #mustContinue(block: Block<T>): void {
     const own = block.height === 1 ? this.#genesis : this.#block(block.height - 1).hash;
-    invariant(
+    assertNoFork(
       block.previous === own,
-      `block ${block.height} does not continue this chain: its predecessor is ${block.previous}, ours ${own}`,
+      () => `block ${block.height} does not continue this chain: its predecessor is ${block.previous}, ours ${own}`,
     );
   }
 

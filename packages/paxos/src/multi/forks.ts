@@ -1,7 +1,8 @@
 // Notices that a member's log contradicts this server's. Paxos rules that out, so the cause is a bug, or a disk that has
 // lost writes which it had acknowledged. To go on would let the two servers apply different commands at one height.
-import { invariant, type NodeId } from '@synod/kernel';
+import type { NodeId } from '@synod/kernel';
 import { sameBallot, showBallot } from '../ballot.js';
+import { assertNoFork } from '../fork.js';
 import type { Log } from './log.js';
 import type { Block } from './model.js';
 import type { Body, Message, Sender } from './protocol.js';
@@ -18,7 +19,7 @@ export function checkForFork(log: Log, from: NodeId, message: Message): void {
 /** Only one block is chosen at a height, and its ballot identifies it. */
 function checkHead({ head }: Log, from: NodeId, { height, ballot }: Sender): void {
   if (height !== head.height) return;
-  invariant(
+  assertNoFork(
     sameBallot(ballot, head.ballot),
     () => `${from} holds another block at height ${height}: ${showBallot(ballot)}, ours ${showBallot(head.ballot)}`,
   );
@@ -30,7 +31,7 @@ function checkHead({ head }: Log, from: NodeId, { height, ballot }: Sender): voi
  */
 function checkProposal({ accepted }: Log, from: NodeId, { ballot, block }: Body<'accept'>): void {
   if (accepted?.block.height !== block.height || !sameBallot(accepted.ballot, ballot)) return;
-  invariant(
+  assertNoFork(
     looksAlike(accepted.block, block),
     () => `${from} proposes two blocks for height ${block.height} under ballot ${showBallot(ballot)}`,
   );

@@ -1,5 +1,6 @@
 import { invariant } from '@synod/kernel';
 import { compareBallots, noBallot, sameBallot, type Ballot } from '../ballot.js';
+import { assertNoFork } from '../fork.js';
 import { advance, firstHead, sizeOf, type Block, type Head } from './model.js';
 import { MostVoters } from './instances/most-voters.js';
 import type { MultiOptions, Vote } from './protocol.js';
@@ -125,7 +126,7 @@ export class Log {
    */
   skipTo(head: Head): void {
     invariant(head.index >= this.head.index, 'a snapshot includes every command of the log that it replaces');
-    invariant(head.config.height >= this.head.config.height, 'a snapshot brings back no earlier membership');
+    assertNoFork(head.config.height >= this.head.config.height, () => 'a snapshot brings back no earlier membership');
     this.head = head;
     this.accepted = undefined;
     this.mostVoters.see(head.config.members);
@@ -181,12 +182,12 @@ export class Log {
 
   #store(block: Block): void {
     const { height, ballot, index, time } = this.head;
-    invariant(
+    assertNoFork(
       block.height === height + 1 && sameBallot(block.previous, ballot),
-      () => `block ${block.height} continues the log, which ends at ${height}`,
+      () => `block ${block.height} does not continue the log, which ends at ${height}`,
     );
-    invariant(block.index === index, () => `block ${block.height} follows ${index} commands, not ${block.index}`);
-    invariant(block.time >= time, () => `block ${block.height} is not dated before the block below it`);
+    assertNoFork(block.index === index, () => `block ${block.height} follows ${index} commands, not ${block.index}`);
+    assertNoFork(block.time >= time, () => `block ${block.height} is not dated before the block below it`);
     this.#context.effects.put(multiKeys.block(block.height), { type: 'block', block });
   }
 }

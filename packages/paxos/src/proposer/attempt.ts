@@ -5,6 +5,7 @@ import { makeBlock, sizeOfEntries, type Block, type Change, type Entry, type Val
 import type { Chain } from '../log/chain.js';
 import { blockTime } from './block-time.js';
 import type { Accept, Prepare, PromiseMessage, RoundCoverage } from '../messages.js';
+import { assertNoFork } from '../fork.js';
 
 /** How often the resend interval of a phase doubles, at most. */
 const mostDoublings = 3;
@@ -159,7 +160,7 @@ export class Attempt<T> {
     for (const { accepted } of this.promises.values()) {
       // If the highest ballot had two blocks, the order of the promises would decide which of them is proposed.
       if (accepted && highest && sameBallot(accepted.ballot, highest.ballot)) {
-        invariant(
+        assertNoFork(
           accepted.block.hash === highest.block.hash,
           () => `two blocks under ballot ${showBallot(accepted.ballot)}`,
         );

@@ -84,7 +84,7 @@ describe('an acceptor', () => {
   test('stops rather than store a block that follows another history', () => {
     const s = new LoneServer();
     s.learn();
-    expect(() => s.learn({ previous: ballot(7) })).toThrow('continues the log');
+    expect(() => s.learn({ previous: ballot(7) })).toThrow(/does not continue the log.*The logs have forked/);
   });
 
   test('serves exactly its committed blocks, and takes a block that arrives twice once', () => {
