@@ -3,16 +3,18 @@ import { connect as dial, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { connect, type SynodClient } from '@synod/client';
 import { freePorts } from '@synod/cluster';
+import { SynodError } from '@synod/kernel';
 import { until } from '@synod/kernel/testing';
 import { successorOf } from '@synod/register/internal/layouts';
 import { startRegisterServer, type RegisterServer } from '@synod/register-server';
 import { loadRegisterConfig, registerFingerprint } from '@synod/tokens';
 import { placementOf } from '@synod/tokens/internal/layouts';
 import { startReplica } from '@synod/replica';
-import { ServerConnection } from '@synod/transport/client';
+import { AdminConnection, RegisterConnection, ServerConnection } from '@synod/transport/client';
 import { runMain } from '../test/run-main.js';
 
 let folder: string;
@@ -55,6 +57,8 @@ const read = async (key: string, through = client) =>
   Buffer.from((await through.register(key).read()).value!).toString();
 
 const status = () => runMain('status', '--connect', addressOf('S1'), '--timeout', '1');
+
+const logOf = (id: string) => readFile(join(folder, id, 'server.log'), 'utf8');
 
 async function diskOf(id: string) {
   if (!running.has(id)) return undefined;
@@ -312,6 +316,78 @@ test('a dead node that is to be removed gets a warning in a dry run, and a way o
   expect((await apply(next)).code).toBe(0);
   expect(await read('a/1')).toBe('one');
 }, 60_000);
+
+test('an empty disk with the old file, whose new peers were down, advises the restart that lets it recover', async () => {
+  const next = await fileOf('next', ['S1', 'S4', 'S5']);
+  await start(next, ['S4', 'S5']);
+  expect((await apply(next)).code).toBe(0);
+  await stop(...running.keys());
+  await rm(join(folder, 'S1'), { recursive: true });
+  await start(first, ['S1']);
+  await start(next, ['S4', 'S5']);
+  const advice = /S1 is waiting because its file is outdated: .* S[45].* Restart S1 with the new file/;
+  await until(async () => advice.test((await status()).stdout), 'the status advises a restart');
+  await until(async () => advice.test(await logOf('S1')), 'the log advises a restart');
+
+  await stop('S1');
+  await start(next, ['S1']);
+  await until(async () => (await status()).code === 0, 'S1 has recovered');
+  expect(await read('a/1')).toBe('one');
+}, 60_000);
+
+test('a restart after a change of layout makes no peer log a refusal, whichever file it has', async () => {
+  const next = await fileOf('next', ['S1', 'S2', 'S3', 'S4']);
+  await start(next, ['S4']);
+  expect((await apply(next)).code).toBe(0);
+  await stop('S3');
+  const earlierLogs = await Promise.all(['S1', 'S2', 'S4'].map(logOf));
+  // A restarting server listens while it asks its peers for the layout, so they dial it before it has recovered.
+  const fetchLayout = Reflect.get(RegisterConnection.prototype, 'fetchLayout');
+  jest.spyOn(RegisterConnection.prototype, 'fetchLayout').mockImplementation(async function (
+    this: RegisterConnection,
+    options,
+  ) {
+    await sleep(1_500);
+    return fetchLayout.call(this, options);
+  });
+  for (const file of [next, first]) {
+    await start(file, ['S3']);
+    await until(async () => (await status()).code === 0, 'S3 is back');
+    await stop('S3');
+  }
+  const logs = await Promise.all(['S1', 'S2', 'S4'].map(logOf));
+  expect(logs.map((log, i) => log.slice(earlierLogs[i]!.length)).join('')).not.toContain('link-refused');
+}, 60_000);
+
+test('a replacement that is wiped and started without the flag says how to go on', async () => {
+  await stop('S3');
+  await rm(join(folder, 'S3'), { recursive: true });
+  await start(first, ['S3'], true);
+  expect((await runMain('cluster', 'replace', 'S3', addressOf('S3'))).code).toBe(0);
+  await stop('S3');
+  await rm(join(folder, 'S3'), { recursive: true });
+  await start(first, ['S3']);
+  expect(await running.get('S3')!.ended).toMatchObject({
+    code: 'replaced',
+    message: expect.stringMatching(/empty data directory with --replacement, and run `synod cluster replace`$/),
+  });
+});
+
+test('a replacement that is still copying when the command times out is called accepted', async () => {
+  await stop('S3');
+  await rm(join(folder, 'S3'), { recursive: true });
+  await start(first, ['S3'], true);
+  // The peers confirm a replacement only when its copy has ended, so a lost confirmation looks like a long copy.
+  const replace = Reflect.get(AdminConnection.prototype, 'replace');
+  jest.spyOn(AdminConnection.prototype, 'replace').mockImplementation(async function (this: AdminConnection, ...args) {
+    await replace.apply(this, args);
+    throw new SynodError('no_quorum', 'no majority has confirmed it', { definite: false });
+  });
+  const { code, stderr } = await runMain('cluster', 'replace', 'S3', addressOf('S3'), '--timeout', '5');
+  expect(stderr).toMatch(/the new S3 is accepted, and is still copying its keys\. Leave it running/);
+  expect(stderr).not.toContain('majority');
+  expect(code).not.toBe(0);
+});
 
 test('Ctrl-C says whether the change goes on', async () => {
   const interrupted = async (file: string) => {

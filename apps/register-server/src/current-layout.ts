@@ -41,6 +41,8 @@ export class CurrentLayout {
   /** Undefined while this node has no keys. */
   #group: Group | undefined;
   #isFetching = false;
+  /** The first node that has dialled with the fingerprint of this node's file, although that file does not list it. */
+  #unknownNode: NodeId | undefined;
 
   /** `file`: the configuration that this node was started with. */
   constructor(file: RegisterConfig, instruments: Instruments, parts: Parts) {
@@ -70,6 +72,21 @@ export class CurrentLayout {
   /** Why a sealed layout could not be opened at the last attempt. */
   get obstacle(): string {
     return this.#finisher.obstacle;
+  }
+
+  noteUnknownNode(node: NodeId): void {
+    this.#unknownNode ??= node;
+  }
+
+  /**
+   * Why an empty disk that has started with an outdated file cannot recover, if that seems to be the case. It does not
+   * fetch the layout again, because an old disk could then draw a new bootstrap into its cluster.
+   */
+  get whyOutdated(): string | undefined {
+    if (this.#unknownNode === undefined || this.#layout) return undefined;
+    const { server } = this.#instruments;
+    const cause = `its file is outdated: the cluster's layout has ${this.#unknownNode}, and the file has not`;
+    return `${server} is waiting because ${cause}. Restart ${server} with the new file while its peers run`;
   }
 
   /** Makes the node go by a layout that the machine reports. The machine may report the same stage again. */

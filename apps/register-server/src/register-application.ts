@@ -67,6 +67,7 @@ export function registerApplication(options: RegisterServerOptions, instruments:
   return {
     fingerprint,
     onOtherFingerprint: () => current.fetchIfMissing(),
+    onUnknownNode: (node) => current.noteUnknownNode(node),
     mayHaveOtherId: (peer) => !current.isInGroup(peer),
     store: storeConfiguration(options.config),
     async beforeRecovery(access) {
@@ -220,7 +221,7 @@ async function progressOf(parts: NodeParts, responds: (member: NodeId) => boolea
   const waitsAsNewNode = members.disk?.waits && isNewNode(parts);
   return {
     hasMajority: replicaSetsOf(self, current.config).every(hasQuorum),
-    whyNotAdmitted: waitsAsNewNode ? `${self} is a new node, and ${waitsForLayout}` : undefined,
+    whyNotAdmitted: waitsAsNewNode ? `${self} is a new node, and ${waitsForLayout}` : current.whyOutdated,
     warning: layoutChange && warnings[layoutChange],
     layout: { number, isChanging: layoutChange !== undefined },
   };

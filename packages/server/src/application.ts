@@ -34,6 +34,8 @@ export interface Application<P extends ServedProtocol> {
   explainFingerprint?(theirs: string, peer: NodeId): string;
   /** @internal Called each time that a peer is refused because it has another fingerprint. */
   onOtherFingerprint?(): void;
+  /** @internal Called each time that a node with this server's fingerprint is refused because it is not a known peer. */
+  onUnknownNode?(node: NodeId): void;
   /**
    * @internal Whether a peer may have another cluster id, because it shares no data with this server and bootstraps
    * separately. A link with another id is still refused, but that is not reported as a fault.

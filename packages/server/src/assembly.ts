@@ -156,6 +156,7 @@ function linksOf<P extends ServedProtocol>(
     generation,
     explainFingerprint: application.explainFingerprint?.bind(application),
     onOtherFingerprint: () => application.onOtherFingerprint?.(),
+    onUnknownNode: (node) => application.onUnknownNode?.(node),
     mayHaveOtherId: (peer) => application.mayHaveOtherId?.(peer) ?? false,
     versions: {
       get min() {

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { historyRecord, RollbackDetector, rollbackDetectorKey, SynodError, type Storage } from '@synod/kernel';
 import { recognizeAcrossCopies } from '@synod/kernel/internal/copies';
-import { fieldsOf } from '@synod/kernel/internal/error-fields';
+import { fieldsOf, withFields } from '@synod/kernel/internal/error-fields';
 import { LevelStorage, type DiskIo, type StoreIdentity } from '@synod/storage';
 import { storeErrors } from '@synod/storage/internal/error-fields';
 import { ensureWritable } from './writable.js';
@@ -118,7 +118,10 @@ export function refusedByStore(error: unknown, directory: string, made: StoreCon
   return new DataDirectoryError(error.code, message, { cause: error });
 }
 
-/** Adds the store's location and advice to a `corrupt` or `disk_cut` error. Returns any other error unchanged. */
+/**
+ * Adds the store's location and advice to a `corrupt` or `disk_cut` error, and advice to that of a replaced disk. Returns
+ * any other error unchanged.
+ */
 export function explainDamage<E>(error: E, directory: string, { whenDamaged }: StoreConfiguration): E | SynodError {
   if (!(error instanceof SynodError)) return error;
   const location = storeIn(directory);
@@ -126,6 +129,13 @@ export function explainDamage<E>(error: E, directory: string, { whenDamaged }: S
     const what = fieldsOf(error).supersededAccordingTo === undefined ? 'was cut short' : 'is out of date';
     const message = `the store in ${location} ${what}: ${error.message}. ${whenDamaged}`;
     return new SynodError(error.code, message, { cause: error });
+  }
+  // The words are matched, because a peer sends this refusal only as text.
+  if (error.code === 'replaced' && error.message.includes(' was replaced by disk ')) {
+    const advice =
+      'If that disk is in service, leave this server stopped. If it is gone, start the server on an empty data directory ' +
+      'with --replacement, and run `synod cluster replace`';
+    return withFields(new SynodError(error.code, `${error.message}. ${advice}`, { cause: error }), fieldsOf(error));
   }
   if (error.code !== 'corrupt') return error;
   const what = storeErrors.of(error).store === undefined ? `the store in ${location} is damaged: ` : '';

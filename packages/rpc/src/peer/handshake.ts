@@ -18,6 +18,8 @@ export interface LinkIdentity {
   readonly explainFingerprint?: (theirs: string, peer: NodeId) => string;
   /** @internal Called each time that a peer is refused because it has another fingerprint. */
   readonly onOtherFingerprint?: () => void;
+  /** @internal Called each time that a node with this node's fingerprint is refused because it is not in the list of peers. */
+  readonly onUnknownNode?: (node: NodeId) => void;
   /** The link versions that it speaks. Default: all that this release knows. */
   readonly versions?: VersionRange;
 }

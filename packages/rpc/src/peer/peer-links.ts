@@ -97,6 +97,7 @@ export class PeerLinks<M> implements Transport<M> {
       isDynamic: dynamic !== undefined,
       own: () => this.#own,
       events: () => this.#started(),
+      hasStarted: () => this.#events !== undefined,
       keeps: (peer) => this.#keeps(peer),
       dropsFrom: (peer) => this.#dropFrom.has(peer),
       isHeld: () => this.#held,

@@ -24,6 +24,8 @@ interface Parts<M> {
   /** See `PeerLinksOptions.dynamic`. */
   readonly isDynamic: boolean;
   readonly own: () => LinkIdentity;
+  /** Whether the node has recovered from its store, which may hold a newer configuration than its file. */
+  readonly hasStarted: () => boolean;
   readonly events: () => TransportEvents<M>;
   /**
    * Whether the link to a peer is switched on. It is not before the links start, after they close, or while the
@@ -94,13 +96,17 @@ export class Reception<M> {
    * none.
    */
   #refusalOf(hello: Hello): Refusal | undefined {
-    const { links, guests, histories, maxGuests, own, keeps } = this.#parts;
+    const { links, guests, histories, maxGuests, own, hasStarted, keeps } = this.#parts;
+    if (!hasStarted()) return notNow(closedForNow);
     const { self } = own();
     const comparesGenerations = hello.history === undefined;
     const problem = whyNot(hello, own(), comparesGenerations);
     if (problem !== undefined) return mismatch(problem);
     const isKnown = links.has(hello.from);
-    if (!isKnown && !this.#mayBeGuest(hello)) return mismatch(`${self} knows no node '${hello.from}'`);
+    if (!isKnown && !this.#mayBeGuest(hello)) {
+      own().onUnknownNode?.(hello.from);
+      return mismatch(`${self} knows no node '${hello.from}'`);
+    }
     if (!keeps(hello.from) || histories.mustWait(hello)) return notNow(closedForNow);
     // The history is checked before the disk and the process. What this node knows about replacements and running
     // processes does not apply to a node with another cluster id.

@@ -86,11 +86,12 @@ export async function replaceServer(order: ReplaceOrder): Promise<ReplaceOutcome
     const whyNotCopied = await emptyPeersOf(address);
     if (whyNotCopied !== undefined) return whyNotCopied;
     const obstacles = await obstaclesTo(server, asked);
+    if (await isCopying(address, obstacles)) return [waitsForCopy(server), ...obstacles].join('; ');
     return [`waiting for a majority to accept the new ${server}`, ...obstacles].join('; ');
   };
   const replacing = untilReplaced(asked, { server, disk: next.disk, address }, left);
   const by = await explainWhile(replacing, whyNotReplaced, onWait);
-  const whyNotReady = async (): Promise<string> => `the new ${server} is accepted; waiting for it to copy the data`;
+  const whyNotReady = async (): Promise<string> => waitsForCopy(server);
   const takesPart = await explainWhile(untilReady(address, left), whyNotReady, onWait);
   const hasLedger = next.services.includes('synod.ledger.v1.LedgerService');
   return { answer: { server, address, disk: next.disk, by, takesPart }, hasLedger };
@@ -194,7 +195,7 @@ async function untilReplaced(
 }
 
 /**
- * Explains why no majority accepted the replacement in time. The last error alone may mislead: it often comes from a
+ * Explains why the replacement did not finish in time. The last error alone may mislead: it often comes from a
  * healthy server, which has only waited for the others.
  */
 async function whyTimeRanOut(
@@ -204,12 +205,40 @@ async function whyTimeRanOut(
 ): Promise<string> {
   const whyNotCopied = await emptyPeersOf(address);
   if (whyNotCopied !== undefined) return whyNotCopied;
-  const problem = `no majority has accepted the new ${server} in time`;
   const obstacles = await obstaclesTo(server, asked);
+  if (await isCopying(address, obstacles)) {
+    const finding = [`the new ${server} is accepted, and is still copying its keys`, ...obstacles].join('; ');
+    return `${finding}. Leave it running, and repeat the command to wait for the end`;
+  }
+  const problem = `no majority has accepted the new ${server} in time`;
   if (obstacles.length === 0) return `${problem}: ${last.message}`;
   const advice = 'Follow what `synod status` says of the other servers, and repeat the command';
   const lastResort = 'Only if half of the disks or more are lost, use `synod recover` (docs/operating/backups.md)';
   return `${problem}: ${obstacles.join('; ')}. ${advice}. ${lastResort}`;
+}
+
+function waitsForCopy(server: string): string {
+  return `the new ${server} is accepted; waiting for it to copy the data`;
+}
+
+/** Describes the server at this address if it serves registers, and a peer has accepted its disk. */
+async function acceptedRegisterServerAt(address: string): Promise<NodeDescription | undefined> {
+  const next = await describe(address, waitLimitMs).catch(() => undefined);
+  const isAccepted = next !== undefined && next.since > 0;
+  return isAccepted && next.services.includes('synod.register.v1.RegisterService') ? next : undefined;
+}
+
+/**
+ * Whether a new register server is copying its keys. Unlike a log's servers, its peers confirm the replacement only after
+ * that. One peer's acceptance does not show that enough others run, but keys that have arrived do.
+ */
+async function isCopying(address: string, obstacles: readonly string[]): Promise<boolean> {
+  if (!(await acceptedRegisterServerAt(address))) return false;
+  if (obstacles.length === 0) return true;
+  const report = await within(address, ({ registers }) => registers.status({ timeoutMs: waitLimitMs })).catch(
+    () => undefined,
+  );
+  return report !== undefined && report.cells > 0;
 }
 
 /**
@@ -217,9 +246,8 @@ async function whyTimeRanOut(
  * cluster id. Undefined if that is not so.
  */
 async function emptyPeersOf(address: string): Promise<string | undefined> {
-  const next = await describe(address, waitLimitMs).catch(() => undefined);
-  const isAccepted = next !== undefined && next.since > 0;
-  if (!isAccepted || !next.services.includes('synod.register.v1.RegisterService')) return undefined;
+  const next = await acceptedRegisterServerAt(address);
+  if (!next) return undefined;
   const { problem, peers = [] } = await statusOf(address);
   if (problem === undefined) return undefined;
   const others = next.servers.filter(({ id }) => peers.some(({ peer }) => peer === id));
