@@ -33,8 +33,8 @@ export const mutants = [
     name: 'a large payload that is resent by the timer alone',
     rule: 'a large payload is not sent again while it is in transit',
     file: 'src/transits.ts',
-    find: 'payload.bytes < largeBytes',
-    replace: 'payload.bytes < largeBytes * 1e6',
+    find: 'payload.bytes < largePayloadBytes',
+    replace: 'payload.bytes < largePayloadBytes * 1e6',
     killedBy: { file: slowLinks, test: 'not even for a new ballot' },
   },
   {

@@ -1,9 +1,7 @@
 import type { NodeId, Time } from '@synod/kernel';
+import { longestPartMs } from '@synod/kernel/internal/slow-link-figures';
 
 type PartialBytesFrom = ((peer: NodeId) => number) | undefined;
-
-/** A link reports a long message in parts of 256 KiB. At 1 Mbit/s, the next part comes within this time. */
-const partMs = 2_200;
 
 /** Tells whether a long message from a peer is arriving, so that no timeout takes that peer for silent. */
 export class LongMessages {
@@ -26,6 +24,6 @@ export class LongMessages {
     const seen = this.#seen.get(peer);
     const since = bytes === seen?.bytes ? seen.since : now;
     this.#seen.set(peer, { bytes, since });
-    return bytes > 0 && now - since < partMs;
+    return bytes > 0 && now - since < longestPartMs;
   }
 }

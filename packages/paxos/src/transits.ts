@@ -5,19 +5,12 @@
 // the message has arrived or is lost, however slow the link is. Safety does not depend on this, because a message that
 // is held back is like one that is lost.
 import type { NodeId, Time } from '@synod/kernel';
-import { transferMs } from '@synod/kernel/internal/transfer-time';
+import { largePayloadBytes, unconfirmedTransferMs } from '@synod/kernel/internal/slow-link-figures';
 import { compareBallots, type Ballot } from './ballot.js';
 import { sizeOfEntries, type Block, type ValueCodec } from './block.js';
 import type { PaxosMessage, Status } from './messages.js';
 import type { PaxosEffects } from './options.js';
 
-/** A smaller payload is simply sent again, because a needless copy costs little. */
-const largeBytes = 32 << 10;
-/**
- * Releases up to 0.3.0 answer no poll, nor does a replacement that waits for its admission. So a payload also counts as
- * delivered after this multiple of `transferMs`, which allows for 1 Mbit/s.
- */
-const slowdown = 10;
 /** The longest time for which earlier payloads on a link are assumed to delay a later one. */
 const mostBacklogMs = 60_000;
 /** The polls of a `ReadBarrier` stay far below this number, so an answer to one of these polls confirms no read. */
@@ -35,6 +28,7 @@ interface Transit {
   readonly sentAt: Time;
   /** The number of the poll that follows the message. */
   readonly poll: number;
+  /** When the payload counts as delivered, even if the poll is not answered. */
   readonly until: Time;
 }
 
@@ -58,7 +52,7 @@ export class Transits<T> {
   /** Sends a message to each of the servers to which its payload is not in transit already. */
   send(servers: Iterable<NodeId>, message: PaxosMessage<T>, effects: PaxosEffects<T>, now: Time): void {
     const payload = this.#payloadOf(message);
-    if (payload === undefined || payload.bytes < largeBytes) return effects.toAll(servers, message);
+    if (payload === undefined || payload.bytes < largePayloadBytes) return effects.toAll(servers, message);
     const all = [...servers];
     const recipients = all.filter((server) => !this.#pending(server, now).some(({ name }) => name === payload.name));
     effects.toAll(recipients, message);
@@ -93,7 +87,7 @@ export class Transits<T> {
     if (message.type !== 'promise' && message.type !== 'accept') return 0;
     if (compareBallots(message.ballot, promised) >= 0) return 0;
     const bytes = this.#payloadOf(message)?.bytes ?? 0;
-    return bytes < largeBytes ? 0 : Math.min(silentMs, slowdown * transferMs(bytes));
+    return bytes < largePayloadBytes ? 0 : Math.min(silentMs, unconfirmedTransferMs(bytes));
   }
 
   /** Forgets the payloads for a peer whose link has gone down or come up, because they are lost. */
@@ -109,7 +103,7 @@ export class Transits<T> {
   #add(peer: NodeId, type: Transit['type'], { name, bytes }: Payload, poll: number, now: Time): void {
     const pending = this.#pending(peer, now);
     const beginsAt = Math.min(pending.at(-1)?.until ?? now, now + mostBacklogMs);
-    const until = beginsAt + slowdown * transferMs(bytes);
+    const until = beginsAt + unconfirmedTransferMs(bytes);
     this.#byPeer.set(peer, [...pending, { name, type, sentAt: now, poll, until }]);
   }
 

@@ -6,14 +6,12 @@
 //
 // Safety does not depend on any of this, because a withheld message is like one that the network has lost or delayed.
 import type { Effects, NodeId, Time } from '@synod/kernel';
+import { largeValueBytes } from '@synod/kernel/internal/slow-link-figures';
 import type { Configuration } from './membership/configuration.js';
 import type { Incarnation } from './membership/incarnation.js';
 import type { AckMessage, ReadMessage, RegisterMessage, ValueItem, ValueMessage, WriteMessage } from './messages.js';
 import type { RegisterProtocol } from './protocol.js';
 import type { Cell } from './replica/cell.js';
-
-/** A smaller value is resent after a timeout, because a needless copy of it costs little. */
-export const largeBytes = 16 << 10;
 
 /** The most copies that are tracked for a peer that never answers. No link can queue so many. */
 const maxCopies = 10_000;
@@ -194,7 +192,7 @@ function forget(link: Link, copy: Copy): void {
 }
 
 export function isLarge({ cell }: { readonly cell: Cell | undefined }): boolean {
-  return (cell?.value?.length ?? 0) >= largeBytes;
+  return (cell?.value?.length ?? 0) >= largeValueBytes;
 }
 
 function hasLargeValue(message: RegisterMessage): boolean {

@@ -1,5 +1,5 @@
 import type { NodeId, Time } from '@synod/kernel';
-import { transferMs } from '@synod/kernel/internal/transfer-time';
+import { transferMs } from '@synod/kernel/internal/slow-link-figures';
 import type { LongMessages } from '../long-messages.js';
 
 /** How long a server waits for a page of blocks, at least, before it asks another peer. */

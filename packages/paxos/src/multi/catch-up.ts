@@ -1,5 +1,5 @@
 import type { NodeId, Time } from '@synod/kernel';
-import { transferMs } from '@synod/kernel/internal/transfer-time';
+import { slowChunkMs, transferMs } from '@synod/kernel/internal/slow-link-figures';
 import type { Context } from './context.js';
 import { sizeOf, type Block, type Manifest } from './model.js';
 import { notForElection, type Body } from './protocol.js';
@@ -7,8 +7,6 @@ import type { Draft } from './snapshots.js';
 
 /** The most times that a chunk is asked for before the download is given up. */
 const pullAttempts = 8;
-/** On a link that has proved slow, a chunk may take this many times `transferMs`, which allows for half a Mbit/s. */
-const slowdown = 16;
 /**
  * A page, which is the answer to one `fetch`, is not cut off for its size before it holds this many blocks. It holds
  * fewer if the log ends first. The leader commits one block in each round trip, and a server that is behind fetches one
@@ -236,6 +234,6 @@ export class CatchUp {
 
 /** How long a chunk may take to cross the link. */
 function chunkMs({ manifest, isLinkSlow }: Download): number {
-  const usualMs = transferMs(manifest.bytes / manifest.chunks);
-  return isLinkSlow ? slowdown * usualMs : usualMs;
+  const bytes = manifest.bytes / manifest.chunks;
+  return isLinkSlow ? slowChunkMs(bytes) : transferMs(bytes);
 }

@@ -4,13 +4,14 @@
 // from a partition does not depose a healthy one. Any voter that reaches a majority can win, however short its log is, because it
 // catches up before its promises count. Only the promises decide safety: every timeout here affects progress alone.
 import { invariant, type NodeId, type Time } from '@synod/kernel';
+import { largePayloadBytes } from '@synod/kernel/internal/slow-link-figures';
 import { checkTransition } from '@synod/kernel/internal/transitions';
 import { compareBallots, noBallot, sameBallot, type Ballot } from '../ballot.js';
 import { Backoff } from './backoff.js';
 import type { Context } from './context.js';
 import { successors, type Candidacy, type ElectionState, type PreVote, type Route } from './election-state.js';
 import { Leader } from './leader.js';
-import { isMajority, largeBytes, sizeOf } from './model.js';
+import { isMajority, sizeOf } from './model.js';
 import { notForElection, type Body, type Message, type Vote } from './protocol.js';
 
 /** Why a server has given up its leader. This is used only for log messages. */
@@ -310,7 +311,7 @@ export class Election {
       return this.#context.send(to, { type: 'probe', at: Math.floor(now) });
     }
     const { accepted } = log;
-    const isLarge = accepted !== undefined && sizeOf(accepted.block) >= largeBytes;
+    const isLarge = accepted !== undefined && sizeOf(accepted.block) >= largePayloadBytes;
     this.#promiseInTransit = isLarge ? { ballot, sentAt: now } : undefined;
     this.#context.send(to, { type: 'promise', ballot, accepted });
   }

@@ -142,12 +142,6 @@ export function advance(head: Head, { height, ballot, time, batches, members }: 
   return { height, ballot, index, time, hasIds, config, watermarks };
 }
 
-/**
- * A batch or block of this size is resent only on evidence that it was lost, because on a slow link a needless copy
- * delays everything behind it. For a smaller one, a plain timeout is enough.
- */
-export const largeBytes = 32 << 10;
-
 /** The estimated size of a block, in bytes: its commands, and 512 for the rest. */
 export function sizeOf({ batches }: Block): number {
   return batches.reduce((sum, { data }) => sum + data.length, 512);

@@ -1,11 +1,11 @@
 import { SynodError, type NodeId, type OperationId, type Time } from '@synod/kernel';
-import { transferMs } from '@synod/kernel/internal/transfer-time';
+import { largePayloadBytes, transferMs } from '@synod/kernel/internal/slow-link-figures';
 import { sameBallot, type Ballot } from '../ballot.js';
 import { membersAfter, unknownServer } from './changes.js';
 import type { Context } from './context.js';
 import type { Route } from './election-state.js';
 import type { Election } from './election.js';
-import { isSettled, largeBytes, memberOf, type Batch, type Config } from './model.js';
+import { isSettled, memberOf, type Batch, type Config } from './model.js';
 import { noPreviousBatch, type Body, type Change, type MultiProtocol } from './protocol.js';
 
 /** About how many bytes of each member's batches can wait at the leader. The replica sends no more at a time. */
@@ -272,5 +272,5 @@ export class Requests {
 }
 
 function isLarge({ data }: Batch): boolean {
-  return data.length >= largeBytes;
+  return data.length >= largePayloadBytes;
 }

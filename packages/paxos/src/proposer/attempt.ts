@@ -1,5 +1,5 @@
 import { invariant, Quorum, quorumSize, type NodeId, type Time } from '@synod/kernel';
-import { transferMs } from '@synod/kernel/internal/transfer-time';
+import { transferMs } from '@synod/kernel/internal/slow-link-figures';
 import { compareBallots, sameBallot, showBallot, type Ballot } from '../ballot.js';
 import { makeBlock, sizeOfEntries, type Block, type Change, type Entry, type ValueCodec } from '../block.js';
 import type { Chain } from '../log/chain.js';

@@ -1,10 +1,8 @@
 import { quorumSize, type NodeId, type Time } from '@synod/kernel';
+import { largeValueBytes, slowestTransferMs } from '@synod/kernel/internal/slow-link-figures';
 import type { ReplicaSet } from '../replica-set.js';
-import { largeBytes, type Transfers } from '../transfers.js';
+import type { Transfers } from '../transfers.js';
 import type { Phase } from './round.js';
-
-/** The slowest link on which a large value must get through: 1 Mbit/s. */
-const slowestBytesPerMs = 125;
 
 /**
  * A phase waits for at most this many times the silence that it tolerates. Without a limit, it could wait forever for a
@@ -35,8 +33,8 @@ export class Patience {
    * @param valueBytes - The size of the value that crosses a link in that phase.
    */
   expectsQuorum({ replicas }: ReplicaSet, phase: Phase | undefined, valueBytes: number, now: Time): boolean {
-    const isLarge = valueBytes >= largeBytes;
-    const silenceMs = this.#noQuorumMs + (isLarge ? valueBytes / slowestBytesPerMs : 0);
+    const isLarge = valueBytes >= largeValueBytes;
+    const silenceMs = this.#noQuorumMs + (isLarge ? slowestTransferMs(valueBytes) : 0);
     const waitedMs = phase ? now - phase.beganAt : 0;
     if (waitedMs >= maxSilences * silenceMs) return false;
     const isExpected = (replica: NodeId): boolean => {

@@ -1,4 +1,4 @@
-import { transferMs } from '@synod/kernel/internal/transfer-time';
+import { transferMs } from '@synod/kernel/internal/slow-link-figures';
 import type { Timing } from '../options.js';
 
 /**
