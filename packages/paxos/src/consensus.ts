@@ -87,6 +87,7 @@ export class Consensus<T> {
   readonly #backfill: Backfill<T>;
   readonly #pageTimeout: PageTimeout;
   readonly #transits: Transits<T>;
+  readonly #longMessages: LongMessages;
   readonly #membership: Membership<T>;
   readonly #registration: DiskRegistration<T>;
   readonly #linked = new Set<NodeId>();
@@ -104,8 +105,8 @@ export class Consensus<T> {
     this.limits = { ...defaultLimits, ...options.limits };
     this.#chain = new Chain(options.genesis, options.codec, reader);
     this.#log = new LocalLog(options.self, options.codec);
-    const longMessages = new LongMessages(options.partialBytesFrom);
-    this.#pageTimeout = new PageTimeout(this.#timing.statusMs, longMessages);
+    this.#longMessages = new LongMessages(options.partialBytesFrom);
+    this.#pageTimeout = new PageTimeout(this.#timing.statusMs, this.#longMessages);
     this.#transits = new Transits(options.self, options.codec, () => this.#responder.status());
     this.#catchUp = new CatchUp(this.#chain, this.#pageTimeout, () => this.disk.waits);
     this.#backfill = new Backfill(this.#chain, this.#pageTimeout, this.#timing, this.limits);
@@ -123,7 +124,7 @@ export class Consensus<T> {
       mayDate: () => options.application.mayDateBlocks?.() ?? false,
       linked: this.#linked,
       transits: this.#transits,
-      longMessages,
+      longMessages: this.#longMessages,
       ended: (end, effects, at) => this.#learner.ended(end, effects, at),
     });
     this.#durable = {
@@ -303,6 +304,7 @@ export class Consensus<T> {
     this.#transits.forget(peer);
     if (!up) {
       this.#linked.delete(peer);
+      this.#longMessages.linkDown(peer);
       this.#voter.linkDown(peer);
       this.#proposer.unlinked(peer, effects, now);
       return this.#catchUp.linkDown(peer);

@@ -1,5 +1,5 @@
 import type { Input, Machine, NodeId, SynodError, Time } from '@synod/kernel';
-import { Arrivals } from './arrivals.js';
+import { LongMessages } from '../long-messages.js';
 import { CatchUp } from './catch-up.js';
 import { Commands } from './commands.js';
 import type { Context } from './context.js';
@@ -28,7 +28,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
   readonly #presence: Presence;
   readonly #commands: Commands;
   readonly #inbox: Inbox;
-  readonly #arrivals: Arrivals;
+  readonly #longMessages: LongMessages;
   #hasBegun = false;
   /** Whether the end of this disk's membership has been written. */
   #isEndDurable = false;
@@ -46,7 +46,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     this.#founding = new Founding(context);
     this.#presence = new Presence(context);
     this.#follower = new Follower(context, this.#election, this.#presence);
-    this.#arrivals = new Arrivals(context, this.#election.backoff);
+    this.#longMessages = new LongMessages(context.options.partialBytesFrom);
     const parts = {
       election: this.#election,
       requests: this.#requests,
@@ -207,7 +207,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     } else {
       linked.delete(peer);
       peers.delete(peer);
-      this.#arrivals.linkDown(peer);
+      this.#longMessages.linkDown(peer);
       this.#catchUp.linkDown(peer);
       this.#follower.linkDown(peer);
     }
@@ -222,6 +222,21 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     if (now >= this.#tickAt) this.#tick();
   }
 
+  /** Takes a further part of a long message from a peer as a sign of life, for every timeout that waits for that peer. */
+  #noticeNewPart(peer: NodeId): void {
+    const { now, peers } = this.context;
+    const part = this.#longMessages.takeNewPart(peer, now);
+    if (!part) return;
+    // Nothing is heard from the peer between two parts, so the election timeout must allow for that time.
+    if (part.previousAt !== undefined) this.#election.backoff.measure(part.previousAt);
+    const known = peers.get(peer);
+    if (known) known.arrivingAt = now;
+    this.#follower.arriving(peer);
+    this.#election.arriving(peer);
+    this.#requests.arriving(peer);
+    this.#catchUp.arriving(peer);
+  }
+
   #tick(): void {
     const { context } = this;
     const { now, self, tuning, options } = context;
@@ -233,12 +248,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     this.#tickAt = now + (tuning.heartbeatMs * (1 + options.random())) / 2;
     context.identity.announce();
     this.#founding.tick();
-    for (const peer of this.#arrivals.tick()) {
-      this.#follower.arriving(peer);
-      this.#election.arriving(peer);
-      this.#requests.arriving(peer);
-      this.#catchUp.arriving(peer);
-    }
+    for (const peer of context.linked) this.#noticeNewPart(peer);
     this.#election.tick();
     const leader = this.#election.isDirect ? this.route?.via : undefined;
     context.roles.tick(leader);
