@@ -79,6 +79,22 @@ export const mutants = [
     killedBy: { file: majorityReads, test: 'fails without one' },
   },
   {
+    name: 'a round timeout that shrinks only with rounds',
+    rule: 'a wait that has grown expires',
+    file: '../paxos/src/proposer/round-timeout.ts',
+    find: 'if (this.#quietMs >= rememberedMs) this.#wait(0);',
+    replace: 'if (this.#quietMs >= 1e6 * rememberedMs) this.#wait(0);',
+    killedBy: { file: 'src/failover.slow.test.ts', test: 'a majority has paused' },
+  },
+  {
+    name: 'a late answer that is never forgotten',
+    rule: 'a wait that has grown expires',
+    file: '../paxos/src/proposer/peer-responsiveness.ts',
+    find: '?.get(now) ?? 0;',
+    replace: '?.get(Math.min(now, 0)) ?? 0;',
+    killedBy: { file: 'src/failover.slow.test.ts', test: 'a member with a long log has paused' },
+  },
+  {
     name: 'a poll that ignores accepted blocks',
     rule: 'a statement holds every transfer committed before the call, or warns',
     file: '../paxos/src/learner/read-barrier.ts',

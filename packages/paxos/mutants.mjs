@@ -65,8 +65,8 @@ export const mutants = [
     name: 'a slow round that is overtaken at every try',
     rule: 'a round that was overtaken for its size gets more time',
     file: 'src/consensus.ts',
-    find: 'this.#proposer.allowFor(overtakenMs);',
-    replace: 'this.#proposer.allowFor(0);',
+    find: 'this.#proposer.allowFor(overtakenMs, now);',
+    replace: 'this.#proposer.allowFor(0, now);',
     killedBy: { file: slowLinks, test: 'gets the time of that message at its next try' },
   },
   {

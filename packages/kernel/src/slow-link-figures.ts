@@ -56,3 +56,10 @@ export function unconfirmedTransferMs(bytes: number): number {
 export function slowChunkMs(bytes: number): number {
   return 16 * transferMs(bytes);
 }
+
+/**
+ * How long a wait remembers the delay that has lengthened it. A peer that was paused looks like a slow link, and must
+ * not slow every later failover: five minutes after the last fault, the waits are to be those of a new cluster. Two
+ * minutes leave room for the rounds that follow the fault, and outlast the 100 s for which the bank skips a late peer.
+ */
+export const rememberedMs = 120_000;

@@ -334,7 +334,7 @@ export class Consensus<T> {
     this.#pageTimeout.heard(from, now);
     // A round that was overtaken for its size would be overtaken at every try, unless its rivals wait longer.
     const overtakenMs = this.#transits.arrived(from, message, this.#acceptor.promised, now);
-    if (overtakenMs > this.#timing.roundTimeoutMs) this.#proposer.allowFor(overtakenMs);
+    if (overtakenMs > this.#timing.roundTimeoutMs) this.#proposer.allowFor(overtakenMs, now);
     if (isAnswer(message)) this.#responsiveness.heard(from, message.ballot, now);
     const { height } = this.#chain;
     if (message.type === 'acquainted') this.#acquainted(from, message, effects, now, unproven);
@@ -364,7 +364,7 @@ export class Consensus<T> {
       case 'withdraw':
         return this.#proposer.withdrawn(message, effects, now);
       case 'status':
-        this.#proposer.allowFor(this.#transits.heard(from, message, now));
+        this.#proposer.allowFor(this.#transits.heard(from, message, now), now);
         this.#barrier.heard(from, message, effects);
         return this.#responder.compare(from, message, effects, now);
       case 'fetch':
@@ -390,6 +390,7 @@ export class Consensus<T> {
       this.#statusAt = now + this.#timing.statusMs;
       this.#registration.introduce(this.#linked, effects);
       effects.toAll(this.#linked, this.#responder.status());
+      this.#proposer.countTime(now);
     }
     this.#voter.wake(effects, now);
     this.#proposer.wake(effects, now);

@@ -32,9 +32,14 @@ export class LongMessages {
     return this.#partialBytesFrom !== undefined;
   }
 
+  /** Whether only a part of a message has arrived from a peer, however long ago. */
+  isIncompleteFrom(peer: NodeId): boolean {
+    return this.#bytesFrom(peer) > 0;
+  }
+
   /** Looks at the link from a peer. Returns undefined unless an incomplete message has grown since the last look. */
   takeNewPart(peer: NodeId, now: Time): NewPart | undefined {
-    const bytes = this.#partialBytesFrom?.(peer) ?? 0;
+    const bytes = this.#bytesFrom(peer);
     if (bytes === 0) {
       this.#seen.delete(peer);
       return undefined;
@@ -55,5 +60,9 @@ export class LongMessages {
   /** Forgets the incomplete message of a peer, because it is lost with the link. */
   linkDown(peer: NodeId): void {
     this.#seen.delete(peer);
+  }
+
+  #bytesFrom(peer: NodeId): number {
+    return this.#partialBytesFrom?.(peer) ?? 0;
   }
 }

@@ -90,6 +90,11 @@ export class Transits<T> {
     return bytes < largePayloadBytes ? 0 : Math.min(silentMs, unconfirmedTransferMs(bytes));
   }
 
+  /** Whether a large payload may still be on its way to a peer. */
+  hasAnyTo(peer: NodeId, now: Time): boolean {
+    return this.#pending(peer, now).length > 0;
+  }
+
   /** Forgets the payloads for a peer whose link has gone down or come up, because they are lost. */
   forget(peer: NodeId): void {
     this.#byPeer.delete(peer);

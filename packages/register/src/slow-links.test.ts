@@ -156,3 +156,27 @@ test('after a stall what has arrived is looked at before it is judged who is lat
   lone.turn([...answers.map((message) => ({ kind: 'deliver', from: 'S2', message }) as const), { kind: 'wake' }]);
   expect(reads.map((id) => lone.answers.get(id)?.type)).toEqual(['value', 'value']);
 });
+
+test('five minutes after late answers, a lost request costs at most a fifth more than in a new cluster', () => {
+  const write = (simulation: Simulation<RegisterProtocol>): number => {
+    const beganAt = simulation.now;
+    let answer: RegisterResult | undefined;
+    simulation.invoke('S1', { type: 'write', key: 'a', value: Buffer.from('x') }, (result) => (answer = result));
+    simulation.runUntil(() => answer !== undefined, { within: 10_000 });
+    expect(answer?.type).toBe('written');
+    return simulation.now - beganAt;
+  };
+  const failoverMs = (simulation: Simulation<RegisterProtocol>): number => {
+    simulation.pause('S2');
+    simulation.setWeather({ loss: 1 });
+    // A read phase asks the remaining replicas after a tick or two. Lose those requests too.
+    simulation.after(150, () => simulation.clearWeather());
+    return write(simulation);
+  };
+  const simulation = start({});
+  simulation.setWeather({ delayMs: [400, 400] });
+  for (let count = 0; count < 3; count++) write(simulation);
+  simulation.calm();
+  simulation.run({ for: 300_000 });
+  expect(failoverMs(simulation)).toBeLessThanOrEqual(1.2 * failoverMs(start({})));
+});

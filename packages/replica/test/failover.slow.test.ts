@@ -65,3 +65,21 @@ test.each<[string, (s: Scenario) => void]>([
   s.run(120_000);
   expect(freeze(s)).toBeLessThan(750);
 });
+
+test.each<[string, (s: Scenario) => void]>([
+  ['messages took 3 s', (s) => s.simulation.setWeather({ delayMs: [3_000, 3_000] })],
+  ['writes took 1.5 s', (s) => slowDisks(s, s.roles, 300)],
+  ['both followers were paused', (s) => s.roles.slice(1).forEach((follower) => s.simulation.pause(follower))],
+])('five idle minutes after %s, failover takes at most a fifth longer than in a new cluster', (_, slowDown) => {
+  // The followers suspect a leader at random ticks, so a single failover of a new cluster is no measure.
+  const slowestNewMs = Math.max(...[1, 2, 3].map((seed) => freeze(new Scenario(3, { seed }))));
+  const s = new Scenario(3, { quorumTimeoutMs: 60_000 });
+  const servers = s.roles;
+  slowDown(s);
+  s.history.submit(s.cluster.replica(servers[0])!, 'first', undefined);
+  s.run(40_000);
+  s.simulation.calm();
+  slowDisks(s, servers, 1);
+  s.run(300_000);
+  expect(freeze(s)).toBeLessThanOrEqual(1.2 * slowestNewMs);
+});

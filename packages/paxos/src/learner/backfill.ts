@@ -58,7 +58,7 @@ export class Backfill<T> {
    */
   received(from: NodeId, { blocks }: History<T>, effects: PaxosEffects<T>, now: Time): void {
     if (this.#chain.fill(blocks, effects) === 0) return;
-    this.#timeout.arrived(now - (this.#firstAskedAt ?? now));
+    this.#timeout.arrived(now - (this.#firstAskedAt ?? now), now);
     this.#source = from;
     this.#asked = undefined;
     this.#pause(now);

@@ -67,7 +67,7 @@ export class CatchUp<T> {
    */
   received(from: NodeId, page: Blocks<T>, ballot: Ballot, effects: PaxosEffects<T>, now: Time): void {
     if (!this.#fetching || page.blocks[0]?.height !== this.#fetching.height) return;
-    this.#timeout.arrived(now - this.#fetching.firstAt);
+    this.#timeout.arrived(now - this.#fetching.firstAt, now);
     this.#fetching = undefined;
     if (page.height > this.#chain.height) this.fetch(from, page.height, ballot, effects, now);
   }

@@ -1,4 +1,5 @@
 import type { NodeId, Time } from '@synod/kernel';
+import { ExpiringValue } from '@synod/kernel/internal/expiring-value';
 import { transferMs } from '@synod/kernel/internal/slow-link-figures';
 import type { LongMessages } from '../long-messages.js';
 
@@ -21,7 +22,7 @@ export class PageTimeout {
   /** If the links report no parts, a silent peer must get the time for a large page. */
   readonly #leastSilenceMs: number;
   readonly #heardAt = new Map<NodeId, Time>();
-  #lastPageMs = 0;
+  readonly #lastPageMs = new ExpiringValue(0);
 
   constructor(statusMs: number, longMessages: LongMessages) {
     this.#statusMs = statusMs;
@@ -34,9 +35,9 @@ export class PageTimeout {
     this.#heardAt.set(peer, now);
   }
 
-  /** Notes how long a page has taken. A silent peer gets twice that time for the next one. */
-  arrived(tookMs: number): void {
-    this.#lastPageMs = tookMs;
+  /** Notes how long a page has taken. A silent peer gets twice that time for the next one, if that is requested soon. */
+  arrived(tookMs: number, now: Time): void {
+    this.#lastPageMs.set(tookMs, now);
   }
 
   /** Whether to give up the request that was sent to `peer` at `askedAt`. */
@@ -44,7 +45,9 @@ export class PageTimeout {
     const waitedMs = now - askedAt;
     if (waitedMs < fetchTimeoutMs || this.#longMessages.isArrivingFrom(peer, now)) return false;
     const isHeard = now - (this.#heardAt.get(peer) ?? -Infinity) <= this.#statusMs + statusLateMs;
-    const silenceMs = Math.min(Math.max(this.#leastSilenceMs, 2 * this.#lastPageMs), mostSilenceMs);
+    // Take the value from when the request was sent, so that it does not expire while the page is in flight.
+    const lastPageMs = this.#lastPageMs.get(askedAt);
+    const silenceMs = Math.min(Math.max(this.#leastSilenceMs, 2 * lastPageMs), mostSilenceMs);
     return isHeard || waitedMs >= silenceMs;
   }
 }

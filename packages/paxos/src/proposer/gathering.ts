@@ -60,7 +60,7 @@ export class Gathering {
   limit(attempt: Attempt<unknown>, now: Time): void {
     if (attempt.gatherUntil !== undefined || !attempt.heard.reached || this.#requests.waitsForNamed(attempt)) return;
     const { gatherMs, noQuorumMs } = this.#timing;
-    const timeoutMs = this.#responsiveness.timeoutMs(attempt.missing(this.responsive(now)));
+    const timeoutMs = this.#responsiveness.timeoutMs(attempt.missing(this.responsive(now)), now);
     attempt.quorumAt = now;
     // Slow peers can extend the wait to at most half the no-quorum timeout, which must not end a round that has a
     // quorum.

@@ -1,4 +1,5 @@
 import { quorumSize, type NodeId, type Time } from '@synod/kernel';
+import { ExpiringValue } from '@synod/kernel/internal/expiring-value';
 import { sameBallot, type Ballot } from '../ballot.js';
 import type { PaxosMessage } from '../messages.js';
 
@@ -27,8 +28,11 @@ export class PeerResponsiveness {
    * it.
    */
   readonly #questions = new Map<NodeId, { readonly ballot: Ballot; readonly at: Time }>();
-  /** The last delay of each peer that answered late. A long log on a slow link is late every time. */
-  readonly #lateMs = new Map<NodeId, Time>();
+  /**
+   * The last delay of each peer that answered late. A long log on a slow link is late every time. The delay expires,
+   * because the peer may only have been paused.
+   */
+  readonly #lateMs = new Map<NodeId, ExpiringValue>();
   /** When each peer was last marked as late, because a round went on without it or waited long for it. */
   readonly #missedAt = new Map<NodeId, Time>();
   /** The result of `quorum()`. It is computed when an answer arrives, because it is read far more often. */
@@ -58,7 +62,9 @@ export class PeerResponsiveness {
     this.#questions.delete(from);
     const tookMs = now - question.at;
     if (tookMs >= this.#inTimeMs) {
-      this.#lateMs.set(from, Math.min(tookMs, maxDelayFactor * this.#inTimeMs));
+      const lateMs = new ExpiringValue(0);
+      lateMs.set(Math.min(tookMs, maxDelayFactor * this.#inTimeMs), now);
+      this.#lateMs.set(from, lateMs);
       return;
     }
     this.#missedAt.delete(from);
@@ -103,12 +109,12 @@ export class PeerResponsiveness {
    */
   isLate(node: NodeId, now: Time): boolean {
     const at = this.#missedAt.get(node);
-    return at !== undefined && now - at < forgivenAfter * (this.#lateMs.get(node) ?? this.#inTimeMs);
+    return at !== undefined && now - at < forgivenAfter * Math.max(this.#lateMsOf(node, now), this.#inTimeMs);
   }
 
   /** How long to wait for those of `nodes` that were late last time; 0 if none was. */
-  timeoutMs(nodes: readonly NodeId[]): Time {
-    return Math.max(0, ...nodes.map((node) => 2 * (this.#lateMs.get(node) ?? 0)));
+  timeoutMs(nodes: readonly NodeId[], now: Time): Time {
+    return Math.max(0, ...nodes.map((node) => 2 * this.#lateMsOf(node, now)));
   }
 
   /** When `node` last answered; -Infinity if it has not since this process started. */
@@ -122,6 +128,10 @@ export class PeerResponsiveness {
    */
   quorum(): Time {
     return this.#quorum;
+  }
+
+  #lateMsOf(node: NodeId, now: Time): number {
+    return this.#lateMs.get(node)?.get(now) ?? 0;
   }
 
   #count(from: NodeId): void {

@@ -1,4 +1,5 @@
 import type { NodeId, Random, Time } from '@synod/kernel';
+import { ExpiringValue } from '@synod/kernel/internal/expiring-value';
 import { compareBallots, noBallot, sameBallot, type Ballot } from '../ballot.js';
 import type { Commit } from '../messages.js';
 import type { Timing } from '../options.js';
@@ -16,7 +17,8 @@ export class ProposerBackoff {
   #rival: { readonly ballot: Ballot; readonly height: number; readonly until: Time } | undefined;
   /** The ballot that was withdrawn last. A Nack that names it may still arrive, behind a large message. */
   #withdrawn: Ballot = noBallot;
-  #lostDuels = 0;
+  /** The losses since this proposer last won. They expire, because it may lead no round for a long time. */
+  readonly #lostDuels = new ExpiringValue(0);
 
   constructor({ self, timing, random }: { self: NodeId; timing: Timing; random: Random }) {
     this.#self = self;
@@ -29,19 +31,19 @@ export class ProposerBackoff {
    * up to `backoffMaxMs`.
    */
   randomTimeAfter(from: Time): Time {
-    return from + this.#random() * this.#longestMs;
+    return from + this.#random() * this.#longestMs(from);
   }
 
   /**
    * Ballot numbers to skip after repeated lost duels, assuming that rivals start one round per millisecond. Without the
    * skip, a proposer that cannot hear a rival would always pick a ballot that is too low.
    */
-  get missedRounds(): number {
-    return this.#lostDuels < 2 ? 0 : Math.ceil(this.#longestMs);
+  missedRounds(now: Time): number {
+    return this.#lostDuels.get(now) < 2 ? 0 : Math.ceil(this.#longestMs(now));
   }
 
-  get #longestMs(): number {
-    return Math.min(this.#timing.backoffMs * 2 ** this.#lostDuels, this.#timing.backoffMaxMs);
+  #longestMs(at: Time): number {
+    return Math.min(this.#timing.backoffMs * 2 ** this.#lostDuels.get(at), this.#timing.backoffMaxMs);
   }
 
   /**
@@ -66,6 +68,11 @@ export class ProposerBackoff {
   /** The server whose round this proposer has last yielded to, unless that round is known to be over. */
   get rival(): NodeId | undefined {
     return this.#rival?.ballot.server;
+  }
+
+  /** Whether another server's round, or turn to lead, has neither ended nor used up its time. */
+  isRivalAtWork(now: Time): boolean {
+    return this.#rival !== undefined && now < this.#rival.until;
   }
 
   /** Gives the rival's round another timeout, because it is visibly at work. */
@@ -109,11 +116,11 @@ export class ProposerBackoff {
     this.#rival = { ballot, height, until: now + this.#timing.turnMs };
   }
 
-  lost(): void {
-    this.#lostDuels++;
+  lost(now: Time): void {
+    this.#lostDuels.set(this.#lostDuels.get(now) + 1, now);
   }
 
   won(): void {
-    this.#lostDuels = 0;
+    this.#lostDuels.reset();
   }
 }

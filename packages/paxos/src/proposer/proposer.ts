@@ -144,7 +144,7 @@ export class Proposer<T> {
   /** Phase 1a: takes a new ballot, and asks all acceptors to promise it. */
   #sendPrepare(height: number, effects: PaxosEffects<T>, now: Time, gather?: readonly NodeId[]): Attempt<T> {
     const { timing, members } = this.#context;
-    const ballot = this.ballots.next(effects, this.#backoff.missedRounds);
+    const ballot = this.ballots.next(effects, this.#backoff.missedRounds(now));
     const attempt = new Attempt<T>({
       ballot,
       height,
@@ -257,7 +257,7 @@ export class Proposer<T> {
    * get it from a peer that has committed it (see `Learner.learn`).
    */
   abandonChosen(now: Time): void {
-    this.#backoff.lost();
+    this.#backoff.lost(now);
     this.#enter({ name: 'backingOff', until: this.#backoff.randomTimeAfter(now) });
   }
 
@@ -364,8 +364,8 @@ export class Proposer<T> {
   }
 
   /** A large message of a round has taken this long to cross its link, so the rounds of rivals need more time. */
-  allowFor(tookMs: number): void {
-    this.#roundTimeout.allowFor(tookMs);
+  allowFor(tookMs: number, now: Time): void {
+    this.#roundTimeout.allowFor(tookMs, now);
   }
 
   /** A Nack ends the attempt. If it has brought the block for the attempt's height, `advanced` has done that already. */
@@ -381,7 +381,7 @@ export class Proposer<T> {
     if (hasRival) {
       // A rival whose link is down cannot report the end of its round, so it is not waited for.
       if (this.#context.linked.has(message.promised.server)) this.yieldTo(message.promised, message.promisedFor, now);
-      this.#backoff.lost();
+      this.#backoff.lost(now);
       until = this.#backoff.randomTimeAfter(now);
     }
     // The peer has committed blocks that this server lacks, and would refuse again. Leave time for them to arrive.
@@ -395,6 +395,9 @@ export class Proposer<T> {
    */
   withdrawn({ ballot, height, survey: reported }: Withdraw, effects: PaxosEffects<T>, now: Time): void {
     const wasAwaited = this.#backoff.withdrawn(ballot);
+    // A rival's round that has found nothing to commit counts as quiet time. Such rounds can follow each other without a
+    // gap, and no block would then shorten the waits either.
+    if (reported && !this.#attempt) this.#countTimeWithoutRound(now);
     if (this.#attempt || !this.#requests.exists) return;
     if (wasAwaited) {
       // Back off at random, because other servers have waited for the withdrawn round too, and must not all start at
@@ -426,6 +429,20 @@ export class Proposer<T> {
     const wasAwaited = this.#backoff.unlinked(peer);
     // End the backoff: a deadline of 0 lies in the past, so the server is woken at once.
     if (wasAwaited && this.#state.name === 'backingOff') this.#enter({ name: 'backingOff', until: 0 });
+  }
+
+  /** Lets the waits that have grown expire with time. Called at regular intervals. */
+  countTime(now: Time): void {
+    const isRoundInFlight = this.#requests.exists || this.#backoff.isRivalAtWork(now);
+    if (isRoundInFlight) this.#roundTimeout.countTime('busy', now);
+    else this.#countTimeWithoutRound(now);
+  }
+
+  #countTimeWithoutRound(now: Time): void {
+    const { linked, transits, longMessages } = this.#context;
+    const isBusy = (peer: NodeId): boolean => transits.hasAnyTo(peer, now) || longMessages.isIncompleteFrom(peer);
+    const isLargeMessageInFlight = [...linked].some(isBusy);
+    this.#roundTimeout.countTime(isLargeMessageInFlight ? 'busy' : 'quiet', now);
   }
 
   get wakeAt(): Time | undefined {

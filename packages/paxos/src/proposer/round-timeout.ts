@@ -1,4 +1,5 @@
 import { Quorum, type NodeId, type Time } from '@synod/kernel';
+import { rememberedMs } from '@synod/kernel/internal/slow-link-figures';
 import { sameBallot, type Ballot } from '../ballot.js';
 import type { PaxosMessage } from '../messages.js';
 import type { Timing } from '../options.js';
@@ -27,6 +28,10 @@ const mostLateMs = 20_000;
  * further, until no round ends at all. So the waits grow by twice what a quorum took to answer, if that was long. The
  * extra time halves each time that a quorum answers quickly. (Karn and Partridge, *Improving Round-Trip Time Estimates
  * in Reliable Transport Protocols*, 1987.)
+ *
+ * A peer that was paused causes the same delays as a slow link, and a bank may then run no round for hours. So the extra
+ * time also ends after `rememberedMs` of *quiet time*, in which no round or large message is in flight. Other time does
+ * not count, because the waits would then shrink in the middle of the slow round that needs them.
  */
 export class RoundTimeout {
   /** The current timeouts. The object is updated in place. */
@@ -35,6 +40,10 @@ export class RoundTimeout {
   readonly #members: readonly NodeId[];
   readonly #questions: Question[] = [];
   #lateMs = 0;
+  /** The quiet time since a delay has last set `#lateMs`. */
+  #quietMs = 0;
+  /** Up to when the time has been counted as quiet or busy. */
+  #countedUntil: Time = 0;
 
   constructor(usual: Timing, members: readonly NodeId[]) {
     this.timing = { ...usual };
@@ -60,25 +69,35 @@ export class RoundTimeout {
     question.heard.add(from);
     if (!question.heard.reached) return;
     this.#questions.splice(place, 1);
-    const lateMs = 2 * (now - question.at);
-    this.#wait(Math.max(lateMs < this.#usual.resendMs ? 0 : lateMs, Math.floor(this.#lateMs / 2)));
+    this.relax();
+    this.allowFor(now - question.at, now);
   }
 
   /**
    * Lengthens the waits for a message that has taken this long. Without this, a server that never gets a quorum's answers,
    * because it is outvoted each time, would go on interrupting the slow rounds of its rivals.
    */
-  allowFor(tookMs: number): void {
+  allowFor(tookMs: number, now: Time): void {
     const lateMs = 2 * tookMs;
-    if (lateMs >= this.#usual.resendMs && lateMs > this.#lateMs) this.#wait(lateMs);
+    if (lateMs < this.#usual.resendMs || lateMs < this.#lateMs) return;
+    this.#wait(lateMs);
+    this.#quietMs = 0;
+    this.#countedUntil = now;
   }
 
   /**
-   * Halves the extra time, because another server has committed a block. Otherwise a server that leads no round would keep
-   * its long waits for ever, and be slow to replace a frozen leader.
+   * Halves the extra time, because a quorum has answered or another server has committed a block. Without the latter, a
+   * server that leads no round would keep its long waits in a busy bank, and be slow to replace a frozen leader.
    */
   relax(): void {
     this.#wait(Math.floor(this.#lateMs / 2));
+  }
+
+  /** Counts the time since the last call, if it was quiet. Ends the extra time once enough quiet time has passed. */
+  countTime(activity: 'quiet' | 'busy', now: Time): void {
+    if (activity === 'quiet') this.#quietMs += now - this.#countedUntil;
+    this.#countedUntil = now;
+    if (this.#quietMs >= rememberedMs) this.#wait(0);
   }
 
   /** Resets the timeouts when too few servers are reachable, because waiting longer would not help. */

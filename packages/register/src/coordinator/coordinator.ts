@@ -282,7 +282,7 @@ export abstract class Coordinator<O extends Operation> {
     if (!heard.add(from)) return;
     if (!imposed) round.learn(cell);
     if (!heard.reached) return;
-    if (!isRepeated) this.#timeoutFor(phase).answered(now - sentAt);
+    if (!isRepeated) this.#timeoutFor(phase).answered(now - sentAt, now);
     if (imposed) this.imposed(round, effects);
     else this.consulted(round, effects, now);
   }
@@ -297,8 +297,8 @@ export abstract class Coordinator<O extends Operation> {
     if (asked !== set.replicas) return waitedMs >= this.parts.timing.tickMs;
     const timeout = this.#timeoutFor(phase);
     // Most phases are younger than the base timeout, which saves looking up the size of their value.
-    if (waitedMs < timeout.ms) return false;
-    return waitedMs >= timeout.msFor(this.#valueBytesIn(phase, key));
+    if (waitedMs < timeout.ms(now)) return false;
+    return waitedMs >= timeout.msFor(this.#valueBytesIn(phase, key), now);
   }
 
   /** The size of the value that crosses a link in this phase. */
@@ -315,7 +315,7 @@ export abstract class Coordinator<O extends Operation> {
     const phase = round.phase!;
     const missing = replicas.filter((replica) => !phase.heard.has(replica));
     if (phase.asked === replicas) {
-      this.#timeoutFor(phase).exceeded(now - phase.sentAt);
+      this.#timeoutFor(phase).exceeded(now - phase.sentAt, now);
       this.#ask(this.parts.questions.group(missing), round);
     } else {
       const { asked } = phase;
