@@ -1,7 +1,7 @@
 // Three key-value servers on loopback, and what can stand between them and a client.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { machine, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -59,8 +59,9 @@ export class Deployment {
    *
    * @param {string} program
    * @param {string[]} servers
+   * @param {string} directives further ones for its `server` block
    */
-  async startNginx(program, servers) {
+  async startNginx(program, servers, directives = '') {
     const [address = ''] = await freeAddresses(1);
     const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${name};`);
     const config = `
@@ -75,6 +76,7 @@ export class Deployment {
         server {
           listen ${address} http2;
           location / { grpc_pass store; }
+          ${directives}
         }
       }`;
     writeFileSync(join(this.#folder, 'nginx.conf'), config);
@@ -110,6 +112,46 @@ export class Deployment {
   }
 
   /**
+   * Balances over all servers. `restart` kills the proxy and starts it without routes, so that it answers 404 until
+   * `loadRoutes`. Traefik does so after every start, but only for a moment.
+   *
+   * @param {string} program
+   * @param {string[]} servers
+   */
+  async startTraefik(program, servers) {
+    const [address = ''] = await freeAddresses(1);
+    const routesFolder = join(this.#folder, 'routes');
+    const routesFile = join(routesFolder, 'store.yml');
+    const routers = { all: { rule: 'PathPrefix(`/`)', service: 'store' } };
+    const services = { store: { loadBalancer: { servers: servers.map((server) => ({ url: `h2c://${server}` })) } } };
+    const flags = [
+      '--global.checknewversion=false',
+      '--global.sendanonymoususage=false',
+      `--entrypoints.grpc.address=${address}`,
+      `--providers.file.directory=${routesFolder}`,
+    ];
+    const start = async () => {
+      const child = this.#start(program, flags);
+      await untilListening(address);
+      return child;
+    };
+    const loadRoutes = async () => {
+      writeFileSync(routesFile, JSON.stringify({ http: { routers, services } }));
+      const isRouted = async () => (await fetch(`http://${address}/version`)).status !== 404;
+      await until(isRouted, 'Traefik has loaded its routes', { timeoutMs: startMs });
+    };
+    mkdirSync(routesFolder);
+    let traefik = await start();
+    await loadRoutes();
+    const restart = async () => {
+      await this.#kill(traefik);
+      rmSync(routesFile);
+      traefik = await start();
+    };
+    return { address, restart, loadRoutes };
+  }
+
+  /**
    * @param {string} server its client address
    * @param {NodeJS.Signals} signal
    */
@@ -123,7 +165,11 @@ export class Deployment {
    * @param {string} server its client address
    */
   async kill(server) {
-    const child = this.#servers.get(server);
+    await this.#kill(this.#servers.get(server));
+  }
+
+  /** @param {ChildProcess | undefined} child */
+  async #kill(child) {
     this.#children = this.#children.filter((other) => other !== child);
     if (child?.kill('SIGKILL')) await once(child, 'exit');
   }

@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
 import { openKv } from '@synod/kv';
+import { condaPrograms, hasMicromamba } from '../support/conda.mjs';
 import { debianPackages, unpack } from '../support/debian.mjs';
 import { Deployment } from '../proxies/deployment.mjs';
 import { repository } from '../../tools/build/shipped.mjs';
@@ -54,6 +55,8 @@ async function connect(endpoints) {
 class Counter {
   succeeded = 0;
   unknown = 0;
+  /** @type {string[]} */
+  errors = [];
 
   /**
    * @param {import('@synod/kv').Kv} kv
@@ -69,6 +72,7 @@ class Counter {
       await this.kv.increment(this.key, 1);
       this.succeeded++;
     } catch (error) {
+      this.errors.push(String(error));
       if (!(/** @type {{ definite?: boolean }} */ (error).definite)) this.unknown++;
     }
   }
@@ -90,6 +94,42 @@ async function expectNoProblems(endpoints, { seconds = 25, isOrdered }) {
   const args = [workload, endpoints.join(), String(seconds), isOrdered ? 'ordered' : 'unordered'];
   const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: timeoutMs });
   expect({ problems: JSON.parse(stdout), crashed: deployment.crashed }).toEqual({ problems: [], crashed: [] });
+}
+
+/**
+ * Kills the leader while it has increments that it cannot answer, and returns the messages of those that have failed.
+ *
+ * @param {string} address of a proxy that prefers the leader
+ * @param {string} victim the leader
+ * @param {string[]} peers
+ */
+async function expectRightCountsAfterKill(address, victim, peers) {
+  const quiet = new Counter(await connect(address), 'quiet');
+  const keys = Array.from({ length: 8 }, (_, i) => `steady/${i}`);
+  const steady = await Promise.all(keys.map(async (key) => new Counter(await connect(address), key)));
+  for (let count = 0; count < 3; count++) await quiet.increment();
+  let isRunning = true;
+  const loops = steady.map(async (counter) => {
+    while (isRunning) await counter.increment();
+  });
+  try {
+    await sleep(3_000); // the quiet caller's stream is retired after two seconds
+    // While its peers are paused, the leader passes writes on, and cannot answer them.
+    for (const peer of peers) deployment.signal(peer, 'SIGSTOP');
+    loops.push(quiet.increment());
+    await sleep(400);
+    await deployment.kill(victim);
+    for (const peer of peers) deployment.signal(peer, 'SIGCONT');
+    const counts = steady.map(({ succeeded }) => succeeded);
+    const haveResumed = () => steady.every(({ succeeded }, i) => succeeded > (counts[i] ?? 0) + 10);
+    await until(haveResumed, 'increments succeed again', { timeoutMs: 120_000 });
+  } finally {
+    isRunning = false;
+  }
+  await Promise.all(loops);
+  for (const counter of [quiet, ...steady]) await counter.expectRightCount();
+  expect(deployment.crashed).toEqual([]);
+  return [quiet, ...steady].flatMap(({ errors }) => errors);
 }
 
 describe.each(/** @type {const} */ (['Synod', 'etcd']))('locks, watches and writes work on %s', (store) => {
@@ -153,30 +193,60 @@ describe.each(/** @type {const} */ (['Synod', 'etcd']))('each write takes effect
       const servers = await deployment.startStore(store, 0);
       const [victim = '', ...peers] = servers.toReversed();
       const address = await deployment.startHaproxy(programOf('haproxy', haproxyPackages), mode, [victim, ...peers]);
-      const quiet = new Counter(await connect(address), 'quiet');
-      const keys = Array.from({ length: 8 }, (_, i) => `steady/${i}`);
-      const steady = await Promise.all(keys.map(async (key) => new Counter(await connect(address), key)));
-      for (let count = 0; count < 3; count++) await quiet.increment();
-      let isRunning = true;
-      const loops = steady.map(async (counter) => {
-        while (isRunning) await counter.increment();
-      });
-      try {
-        await sleep(3_000); // the quiet caller's stream is retired after two seconds
-        // While its peers are paused, the leader passes writes on, and cannot answer them.
-        for (const peer of peers) deployment.signal(peer, 'SIGSTOP');
-        loops.push(quiet.increment());
-        await sleep(400);
-        await deployment.kill(victim);
-        for (const peer of peers) deployment.signal(peer, 'SIGCONT');
-        const counts = steady.map(({ succeeded }) => succeeded);
-        const haveResumed = () => steady.every(({ succeeded }, i) => succeeded > (counts[i] ?? 0) + 10);
-        await until(haveResumed, 'increments succeed again', { timeoutMs: 120_000 });
-      } finally {
-        isRunning = false;
+      await expectRightCountsAfterKill(address, victim, peers);
+    },
+    timeoutMs,
+  );
+
+  // The test is skipped where the store is not installed or apt-get cannot fetch nginx.
+  (hasStore && nginxPackages ? test : test.skip)(
+    'if a server is killed under increments, and nginx answers 404 because its error page is missing (needs apt-get)',
+    async () => {
+      const servers = await deployment.startStore(store, 0);
+      const [victim = '', ...peers] = servers.toReversed();
+      const upstream = [victim, ...peers.map((peer) => `${peer} backup`)];
+      const errorPage = 'error_page 502 /50x.html; location = /50x.html { root missing; }';
+      const address = await deployment.startNginx(programOf('nginx', nginxPackages), upstream, errorPage);
+      const errors = await expectRightCountsAfterKill(address, victim, peers);
+      expect(errors).toContainEqual(expect.stringContaining('HTTP status code 404'));
+    },
+    timeoutMs,
+  );
+});
+
+describe.each(/** @type {const} */ (['Synod', 'etcd']))('behind Traefik, on %s (needs micromamba)', (store) => {
+  const hasStore = store === 'Synod' || hasEtcd;
+  const startTraefik = async () =>
+    deployment.startTraefik(join(condaPrograms('traefik'), 'traefik'), await deployment.startStore(store, 0));
+
+  (hasStore && hasMicromamba ? test : test.skip)(
+    'locks, watches and writes work',
+    async () => {
+      const { address } = await startTraefik();
+      await expectNoProblems([address], { seconds: 10, isOrdered: store === 'Synod' });
+    },
+    timeoutMs,
+  );
+
+  (hasStore && hasMicromamba ? test : test.skip)(
+    'a watch and a read outlast restarts, and each increment takes effect once',
+    async () => {
+      const traefik = await startTraefik();
+      const kv = await connect(traefik.address);
+      const counter = new Counter(kv, 'counter');
+      const watch = kv.watch('watched');
+      for (const value of ['first', 'second', 'third']) {
+        const event = watch.next();
+        await counter.increment();
+        await traefik.restart();
+        const calls = Promise.all([kv.get('counter'), counter.increment()]);
+        await sleep(1_000); // the outage, in which the client replaces its connection
+        await traefik.loadRoutes();
+        await calls;
+        await kv.put('watched', value);
+        expect((await event).value?.entry?.value).toBe(value);
       }
-      await Promise.all(loops);
-      for (const counter of [quiet, ...steady]) await counter.expectRightCount();
+      await counter.expectRightCount();
       expect(deployment.crashed).toEqual([]);
     },
     timeoutMs,

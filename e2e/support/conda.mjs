@@ -1,4 +1,4 @@
-// Programs from conda-forge for the long tier: the newest Node, Node for Windows, Kubernetes, actionlint.
+// Programs from conda-forge for the long tier: the newest Node, Node for Windows, Kubernetes, actionlint, Traefik.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

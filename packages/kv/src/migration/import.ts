@@ -2,6 +2,7 @@
 // store/import-steps.ts implements. A target without that call, such as etcd, gets ordinary writes
 // (import-into-etcd.ts).
 import { SynodError } from '@synod/kernel';
+import { restate } from '@synod/kernel/internal/error-fields';
 import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { PortBackend } from '../client/remote/port-backend.js';
 import { rangeOf } from '../protocol/requests.js';
@@ -31,7 +32,10 @@ export { unfinishedKey } from './import-into-etcd.js';
 /** A source that the caller has opened. The import closes it. */
 export type OpenSource = Pick<Backend, 'call' | 'close'>;
 
-/** The target lacks Synod's call for imports, and nothing was written. */
+/**
+ * The target lacks Synod's call for imports, and nothing was written. Unless the error is definite, that is only likely:
+ * a proxy's 404 may also hide a server that has begun the import.
+ */
 class TakesNoImports extends SynodError {}
 
 /**
@@ -70,7 +74,10 @@ export async function importInto(
     try {
       return await new Importer(source, target, listener.progress, timeoutMs).run();
     } catch (error) {
-      if (error instanceof TakesNoImports) return new ImportIntoEtcd(source, target, listener, timeoutMs).run();
+      if (error instanceof TakesNoImports) {
+        const byWrites = new ImportIntoEtcd(source, target, listener, timeoutMs).run();
+        return error.definite ? byWrites : byWrites.catch(withUnknownOutcome);
+      }
       const hasOldMember = error instanceof EtcdError && error.refusal === 'oldMember';
       if (hasOldMember && waitsLeft > 0) {
         waitsLeft--;
@@ -83,6 +90,10 @@ export async function importInto(
       }
     }
   }
+}
+
+function withUnknownOutcome(error: unknown): never {
+  throw error instanceof SynodError ? restate(error, error.code, { definite: false, cause: error }) : error;
 }
 
 async function backendOf(store: RemoteOptions | AttachOptions): Promise<Backend> {
@@ -227,7 +238,8 @@ export class Importer {
       }
       if (connectionErrors.of(cause).unservedService === 'kv') {
         const reason = 'the target takes no imports: name client ports of Synod, and upgrade all servers';
-        throw request.step === 0 ? new TakesNoImports(cause.code, reason, { cause }) : this.#failure(reason, cause);
+        if (request.step > 0) throw this.#failure(reason, cause);
+        throw new TakesNoImports(cause.code, reason, { definite: cause.definite, cause });
       }
       const reason = `cannot write to the store: ${reasonOf(cause)}`;
       // Decide whether the target's state is unknown. The last step, which has `totals`, may have completed the import

@@ -1,5 +1,6 @@
 import type { TlsOptions, TlsSource } from '../tls/tls-source.js';
 import type { LocalSocket } from './local-socket.js';
+import type { ServedMethods } from './served-methods.js';
 
 /** The timeout and cancellation of a call. */
 export interface CallOptions {
@@ -33,6 +34,8 @@ export interface ConnectionOptions {
   readonly unreachable?: () => void;
   /** @internal If the connection's address is that of this socket, it follows the socket's path, and has no TLS. */
   readonly localSocket?: LocalSocket | undefined;
+  /** @internal What the client's other connections have learned. Default: only what this one learns. */
+  readonly served?: ServedMethods | undefined;
 }
 
 /** Whether a connection with these options follows the proxy variables. */

@@ -1,3 +1,4 @@
+import type { EventEmitter } from 'node:events';
 import {
   Client,
   connectivityState,
@@ -26,6 +27,7 @@ import { GiveUp } from './give-up.js';
 import { LocalCredentials } from './local-credentials.js';
 import type { LocalSocket } from './local-socket.js';
 import { resolveAgain, resolveEveryMs } from './resolve-again.js';
+import { ServedMethods } from './served-methods.js';
 import { clusterKey, serverKey, writeMeant } from './meant.js';
 import { defaultTimeoutMs, tlsOf, usesProxy, type CallOptions, type ConnectionOptions } from './call-options.js';
 
@@ -98,6 +100,7 @@ export class Connection {
   readonly #connectTimeoutMs: number;
   readonly #tls: TlsSource | undefined;
   readonly #credentials: TlsCredentials | undefined;
+  readonly #served: ServedMethods;
   readonly #streams = new Set<object>();
   #server: string | undefined;
 
@@ -106,6 +109,7 @@ export class Connection {
     const { cluster, lifeSignMs = 15_000, unreachable = () => {} } = options;
     this.address = address;
     this.#unreachable = unreachable;
+    this.#served = options.served ?? new ServedMethods();
     this.#connectTimeoutMs = options.connectTimeoutMs ?? Infinity;
     this.#localSocket = options.localSocket?.address === address ? options.localSocket : undefined;
     const tls = this.#localSocket ? undefined : tlsOf(options, address);
@@ -154,7 +158,7 @@ export class Connection {
         const mayRepeat = isUnread || (delivery.wasRefused && (readOnly || isIdempotent));
         if (!mayRepeat || attempts === maxAttempts) {
           this.#ended(error);
-          throw fromServiceError(error, { readOnly, cancelled: giveUp.wished, isUnread });
+          throw fromServiceError(error, { readOnly, cancelled: giveUp.wished, isUnread, hasServed: this.hasServed });
         }
         if (!isUnread && !readOnly) mayHaveHadEffect = true;
       }
@@ -200,7 +204,7 @@ export class Connection {
         metadata,
         { deadline },
       );
-      const delivery = new Delivery(call);
+      const delivery = this.follow(call, method.path);
       const forget = giveUp.on(() => call.cancel());
       const cancelTimer = enforceLongTimeout(call, timeoutMs);
       // Cancelling the call emits an error, which would be unhandled once the loop below has ended.
@@ -214,7 +218,12 @@ export class Connection {
         const isUnread = delivery.isUnread(error);
         if ((isUnread || delivery.wasRefused) && attempts < maxAttempts) continue;
         this.#ended(error);
-        throw fromServiceError(error, { readOnly: true, cancelled: giveUp.wished, isUnread });
+        throw fromServiceError(error, {
+          readOnly: true,
+          cancelled: giveUp.wished,
+          isUnread,
+          hasServed: this.hasServed,
+        });
       } finally {
         forget();
         cancelTimer();
@@ -246,6 +255,16 @@ export class Connection {
       this.#ended(end);
     });
     return call;
+  }
+
+  /** @internal Follows a call that was made in this turn of the event loop, such as a stream of `duplex`. */
+  follow(call: EventEmitter, path: string): Delivery {
+    return new Delivery(call, () => this.#served.add(this.address, path));
+  }
+
+  /** @internal Whether this address has ever answered the client in gRPC. */
+  get hasServed(): boolean {
+    return this.#served.hasAny(this.address);
   }
 
   /**
@@ -295,7 +314,7 @@ export class Connection {
           resolve(error ? { error, delivery } : { response: response! });
         },
       );
-      const delivery = new Delivery(call);
+      const delivery = this.follow(call, method.path);
       const cancelTimer = enforceLongTimeout(call, timeoutMs);
       if (onBegin) call.once('metadata', () => onBegin());
       const forget = giveUp.on(() => call.cancel());

@@ -4,10 +4,12 @@
 // sends it when its connection to a server closes before a response, although that server may have run the request. So
 // a call counts as unread only if it never left this process, or if its stream's id is above the last id of a GOAWAY.
 import type { EventEmitter } from 'node:events';
-import { constants, type Http2Session, type Http2Stream } from 'node:http2';
+import { constants, type Http2Session, type Http2Stream, type IncomingHttpHeaders } from 'node:http2';
 import type { StatusObject } from '@grpc/grpc-js';
 import { realTime } from '@synod/kernel/internal/real-time';
-import { http2StreamOf } from '../stream/layers.js';
+import { httpAnswerDetails, isHttpAnswer } from '../errors/http-answers.js';
+import { status } from '../grpc/status.js';
+import { http2StreamOf, lowestLayerOf } from '../stream/layers.js';
 
 /** The type of the HTTP/2 frame that opens a stream. */
 const headersFrame = 1;
@@ -20,16 +22,23 @@ const lastStreamIds = new WeakMap<Http2Session, number>();
 /**
  * Follows one call on its way to the server. Create it in the turn of the event loop in which the call was made. If the
  * private fields of grpc-js that lead to the call's stream are gone, no call that was sent counts as unread.
+ *
+ * It also ends the call at the headers of an HTTP answer. grpc-js would read an error page as a message, and report
+ * that as too large, or wait for its rest.
  */
 export class Delivery {
   readonly #call: EventEmitter;
+  readonly #onServed: () => void;
   /** The call's connection. It is kept here, because a stream forgets it when it closes. */
   #session: Http2Session | undefined;
   #wasHeldBack = false;
   #hasResponse = false;
+  #hasHttpAnswer = false;
 
-  constructor(call: EventEmitter) {
+  /** `onServed` is called if a response begins that is gRPC. */
+  constructor(call: EventEmitter, onServed: () => void) {
     this.#call = call;
+    this.#onServed = onServed;
     call.once('metadata', () => (this.#hasResponse = true));
     // grpc-js opens the stream in a chain of microtasks. A tick that a microtask queues runs after all of them, and
     // before the connection is read again.
@@ -50,6 +59,11 @@ export class Delivery {
     return !this.#hasResponse && http2StreamOf(this.#call)?.rstCode === constants.NGHTTP2_REFUSED_STREAM;
   }
 
+  /** Whether the response is not gRPC. The call still emits its headers as `metadata`, and then fails. */
+  get hasHttpAnswer(): boolean {
+    return this.#hasHttpAnswer;
+  }
+
   #isBeyondGoaway({ id }: Http2Stream): boolean {
     const lastId = this.#session && lastStreamIds.get(this.#session);
     return id !== undefined && lastId !== undefined && id > lastId;
@@ -64,6 +78,15 @@ export class Delivery {
     stream.on('frameError', (frameType: number) => {
       if (frameType === headersFrame) this.#wasHeldBack = true;
     });
+    // This listener comes before that of grpc-js, which emits `metadata`.
+    stream.prependListener('response', (headers: IncomingHttpHeaders) => this.#responded(headers));
+  }
+
+  #responded(headers: IncomingHttpHeaders): void {
+    this.#hasResponse = true;
+    this.#hasHttpAnswer = isHttpAnswer(headers);
+    if (!this.#hasHttpAnswer) return this.#onServed();
+    lowestLayerOf(this.#call).cancelWithStatus?.(status.UNAVAILABLE, httpAnswerDetails(headers));
   }
 }
 

@@ -4,6 +4,7 @@ import { outcomes, withFields, type ErrorFields } from '@synod/kernel/internal/e
 import { grpc } from '../grpc/library.js';
 import { status } from '../grpc/status.js';
 import { connectionErrors, type ConnectionErrorFields } from '../error-fields.js';
+import { httpAnswerError } from './http-answers.js';
 
 /** Trailing metadata that carries a `SynodError` unchanged beside the gRPC status. */
 const codeKey = 'synod-code';
@@ -103,10 +104,14 @@ export interface Failed {
   readonly cancelled: boolean;
   /** @internal It is certain that no server has read the call; see `Delivery`. */
   readonly isUnread?: boolean;
+  /** @internal The address has answered this client in gRPC before; see `ServedMethods`. */
+  readonly hasServed?: boolean;
 }
 
 /** Converts the gRPC error of a call that was sent into a `SynodError`. */
 export function fromServiceError(error: ServiceError, failed: Failed): SynodError {
+  const ofHttpAnswer = httpAnswerError(error, failed.readOnly, failed.hasServed ?? false);
+  if (ofHttpAnswer) return ofHttpAnswer;
   const converted = convert(error, failed);
   const service = unservedService(error);
   if (service !== undefined) connectionErrors.with(converted, { unservedService: service });

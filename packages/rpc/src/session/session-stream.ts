@@ -3,7 +3,6 @@ import { SequenceMap, SynodError } from '@synod/kernel';
 import { alreadyEncoded, unencodable } from '../encoding/encode-request.js';
 import { inPages } from '../encoding/pages.js';
 import type { Connection } from '../connection/connection.js';
-import { Delivery } from '../connection/delivery.js';
 import { asSynodError, fromServiceError } from '../errors/wire-errors.js';
 import { readFast, writeFast } from '../stream/fast-path.js';
 import type { SessionResponse, SessionWire } from './session-wire.js';
@@ -90,8 +89,9 @@ export class SessionStream<Command, Result, Request, Answer> implements Session<
 
   #listen(call: ClientDuplexStream<Buffer, SessionResponse<Answer>>): void {
     this.#call = call;
-    const delivery = new Delivery(call);
+    const delivery = this.#connection.follow(call, this.#wire.method.path);
     call.on('metadata', () => {
+      if (delivery.hasHttpAnswer) return;
       readFast(call, this.#wire.method.responseDeserialize);
       writeFast(call, alreadyEncoded);
       this.#open = true;
@@ -104,7 +104,10 @@ export class SessionStream<Command, Result, Request, Answer> implements Session<
     });
     call.on('error', (error: ServiceError) => {
       const isUnread = delivery.isUnread(error);
-      this.#finish(fromServiceError(error, { readOnly: false, cancelled: this.#connection.closed, isUnread }));
+      const failure = fromServiceError(error, { readOnly: false, cancelled: this.#connection.closed, isUnread });
+      // An HTTP answer says nothing about the commands, none of which was sent. They may go to another server.
+      if (delivery.hasHttpAnswer) this.#finish(new SynodError('unavailable', failure.message, { cause: error }));
+      else this.#finish(failure);
     });
     call.on('end', () => this.#finish(new SynodError('unavailable', 'the server ended the session')));
   }

@@ -1,4 +1,5 @@
 import type { Http2Stream } from 'node:http2';
+import type { status } from '@grpc/grpc-js';
 
 /** The private fields that link the layers of a call, in the version of grpc-js that package.json names. */
 interface Layer {
@@ -10,6 +11,8 @@ interface Layer {
   readonly http2Stream?: Http2Stream;
   /** Set in the lowest layer of a client. It writes a message with its prefix, and ends the call if that fails. */
   sendMessageWithContext?(context: { readonly callback: (() => void) | undefined }, message: Buffer): void;
+  /** Set in the lowest layer of a client. It ends the call, unless that has a status already. */
+  cancelWithStatus?(code: status, details: string): void;
   /** Set in the lowest layer of a server. */
   readonly stream?: Http2Stream;
 }

@@ -1,5 +1,6 @@
 // The client's end of Synod's batches (proto/synod/kv/v1/batch_service.proto).
 import { ChurnMap, type SynodError } from '@synod/kernel';
+import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { status } from '@synod/rpc/internal/grpc/status';
 import { after, type KvClock } from '../../common/clock.js';
 import { pb } from '../../protocol/protocol.js';
@@ -209,7 +210,9 @@ export class BatchStream extends ClientStream {
     const isTooLarge = error.code === 'invalid_argument' && calls.length > 0 && isLarge(calls[0]!);
     const wasInUse = !this.#isRetired || calls.some((call) => !call.hasEnded);
     // Once the offer is confirmed, only a refusal of the method speaks against it. Any other failure is an outage.
-    const mayLackBatches = this.lacksAnswer && (isRefused || !this.#offer.isConfirmed);
+    // A proxy's own answer is always an outage: the waiting writes would get it too, and have an unknown outcome.
+    const isOfProxy = connectionErrors.of(error).isHttpAnswer === true;
+    const mayLackBatches = this.lacksAnswer && !isOfProxy && (isRefused || !this.#offer.isConfirmed);
     this.#isRetired = true;
     this.#cancelRetirement();
     if (mayLackBatches) {

@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { status, type Metadata, type ServiceError } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import type { LocalSocket } from '@synod/rpc/internal/connection/local-socket';
-import { Connection } from '@synod/rpc/internal/etcd-connection';
+import { Connection, ServedMethods } from '@synod/rpc/internal/etcd-connection';
 import { isEtcdSnapshot } from '@synod/server/internal/backup-file';
 import { sleepUnless } from '../../common/signals.js';
 import { needsLeader } from './grpc-transport.js';
@@ -23,6 +23,8 @@ export interface DownloadOptions {
   /** The socket of a shared store, if its address is among them. */
   readonly localSocket?: LocalSocket;
   readonly tls?: RemoteOptions['tls'];
+  /** What the client's earlier connections have learned about these addresses. */
+  readonly served?: ServedMethods;
   /** How long a server may be silent, and for how long the servers are tried again. */
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
@@ -35,14 +37,14 @@ export interface DownloadOptions {
  * with `SynodError`, or with what `node:fs` throws.
  */
 export async function downloadBackup(file: string, options: DownloadOptions): Promise<void> {
-  const { addresses, timeoutMs, signal } = options;
+  const { addresses, timeoutMs, signal, served = new ServedMethods() } = options;
   const deadline = realClock.now() + timeoutMs;
   for (;;) {
     const failures: SynodError[] = [];
     for (const address of addresses) {
       await options.beforeAttempt?.();
       try {
-        return await writeFile(file, partsFrom(address, options));
+        return await writeFile(file, partsFrom(address, { ...options, served }));
       } catch (error) {
         if (!(error instanceof SynodError) || signal?.aborted) throw error;
         failures.push(withAddress(error, address));
@@ -59,8 +61,8 @@ export async function downloadBackup(file: string, options: DownloadOptions): Pr
  * not wait behind it.
  */
 async function* partsFrom(address: string, options: DownloadOptions): AsyncGenerator<Buffer> {
-  const { localSocket, tls, timeoutMs, signal } = options;
-  const connection = new Connection(address, { localSocket, tls, connectTimeoutMs: connectMs });
+  const { localSocket, tls, served, timeoutMs, signal } = options;
+  const connection = new Connection(address, { localSocket, tls, served, connectTimeoutMs: connectMs });
   let isSilent = false;
   const giveUp = (): void => {
     isSilent = true;

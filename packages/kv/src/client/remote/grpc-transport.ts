@@ -1,7 +1,8 @@
 import { Metadata, status, type StatusObject } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import type { LocalSocket } from '@synod/rpc/internal/connection/local-socket';
-import { Connection, Delivery, takeFastPath } from '@synod/rpc/internal/etcd-connection';
+import { connectionErrors } from '@synod/rpc/internal/error-fields';
+import { Connection, ServedMethods, takeFastPath } from '@synod/rpc/internal/etcd-connection';
 import { wireOf } from '../../protocol/wire.js';
 import { realClock } from '../../common/clock.js';
 import type { RemoteOptions } from '../../protocol/options.js';
@@ -23,12 +24,19 @@ needsLeader.set('hasleader', 'true');
 export class GrpcTransport implements Transport {
   readonly #connection: Connection;
   readonly #login: Login | undefined;
+  readonly #served: ServedMethods;
 
   /** Throws `SynodError` `config` if the certificates cannot be used. */
-  constructor(server: string | LocalSocket, tls: RemoteOptions['tls'], credentials?: Credentials) {
+  constructor(
+    server: string | LocalSocket,
+    tls: RemoteOptions['tls'],
+    credentials?: Credentials,
+    served: ServedMethods = new ServedMethods(),
+  ) {
+    this.#served = served;
     // Accept responses of any size. A limit on the response would report a write that has happened as refused.
     const maxResponseBytes = 2 ** 31 - 1;
-    const options = { tls, connectTimeoutMs: connectMs, lifeSignMs, maxResponseBytes };
+    const options = { tls, connectTimeoutMs: connectMs, lifeSignMs, maxResponseBytes, served };
     this.#connection =
       typeof server === 'string'
         ? new Connection(server, options)
@@ -56,7 +64,7 @@ export class GrpcTransport implements Transport {
     if (login && path === pb.WatchService.watch.path)
       listener = checking(listener, (message) => login.watchExpiry(message, metadata));
     if (path === pb.BatchService.batch.path) takeFastPath(stream);
-    const delivery = new Delivery(stream);
+    const delivery = this.#connection.follow(stream, path);
     stream.on('error', () => {}); // the `status` event below reports the failure
     stream.on('data', (message: Buffer) => listener.received(message));
     stream.once('status', (end: StatusObject) => {
@@ -64,7 +72,11 @@ export class GrpcTransport implements Transport {
       const expiry = login?.expiry(end.details, metadata);
       if (expiry) return listener.ended(expiry);
       if (end.code === status.OK) return listener.ended(undefined);
-      listener.ended(errorOf(end, false, { cancelled: this.#connection.closed, isUnread: delivery.isUnread(end) }));
+      const { address, closed, hasServed } = this.#connection;
+      const error = errorOf(end, false, { cancelled: closed, isUnread: delivery.isUnread(end), hasServed });
+      const mayLackRoute = path === pb.BatchService.batch.path && !this.#served.has(address, path);
+      if (!delivery.hasHttpAnswer || !mayLackRoute) return listener.ended(error);
+      void this.#passesEtcdMethods(metadata).then((passes) => listener.ended(passes ? batchesNotRouted() : error));
     });
     return stream;
   }
@@ -85,6 +97,20 @@ export class GrpcTransport implements Transport {
     this.#connection.close();
   }
 
+  /**
+   * Whether a read gets past a proxy that has answered a stream of batches by itself. If so, the proxy may route only
+   * etcd's own methods. The read names no key, so any server refuses it without work.
+   */
+  async #passesEtcdMethods(metadata: Metadata): Promise<boolean> {
+    const options = { readOnly: true, metadata, timeoutMs: connectMs };
+    try {
+      await this.#connection.unary(pb.KVService.range, pb.RangeRequest.create(), options);
+      return true;
+    } catch (error) {
+      return !connectionErrors.of(error).isHttpAnswer;
+    }
+  }
+
   /** Makes a call with the token, if there is a login. */
   #signed<T>(
     base: Metadata | undefined,
@@ -100,6 +126,11 @@ export class GrpcTransport implements Transport {
       }),
     );
   }
+}
+
+/** Ends a stream of batches in a way that makes the client use etcd's methods for a while. */
+function batchesNotRouted(): SynodError {
+  return new SynodError('unavailable', 'a proxy does not pass batches on');
 }
 
 /** Passes messages on in their order, and ends the stream at the first for which `check` finds an error. */

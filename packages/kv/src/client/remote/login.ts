@@ -2,6 +2,7 @@ import { Metadata, status, type ServiceError } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { restate } from '@synod/kernel/internal/error-fields';
 import type { Connection } from '@synod/rpc/client';
+import { connectionErrors } from '@synod/rpc/internal/error-fields';
 import { after, realClock } from '../../common/clock.js';
 import { pb } from '../../protocol/protocol.js';
 import { follow } from '../../common/signals.js';
@@ -83,6 +84,8 @@ export class Login {
       return (this.#token = token);
     } catch (cause) {
       const error = cause as SynodError;
+      // A proxy's own answer does not tell whether the server has authentication, so the next call logs in again.
+      if (connectionErrors.of(error).isHttpAnswer) throw error;
       const { code, details } = (error.cause ?? {}) as Partial<ServiceError>;
       if (code === status.UNIMPLEMENTED || details === 'etcdserver: authentication is not enabled')
         return (this.#token = '');

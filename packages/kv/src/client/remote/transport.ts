@@ -3,8 +3,7 @@ import type { Metadata, ServiceError, StatusObject } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { restate } from '@synod/kernel/internal/error-fields';
 import { connectionErrors } from '@synod/rpc/internal/error-fields';
-import { fromServiceError } from '@synod/rpc/internal/errors/wire-errors';
-import { status } from '@synod/rpc/internal/grpc/status';
+import { fromServiceError, type Failed } from '@synod/rpc/internal/errors/wire-errors';
 import { catchingUp, errorIn, EtcdError } from '../../protocol/errors.js';
 import type { Method, Request, Response } from '../../protocol/protocol.js';
 
@@ -52,7 +51,7 @@ export interface Transport {
 export function errorOf(
   end: Pick<StatusObject, 'code' | 'details'>,
   readOnly: boolean,
-  stream = { cancelled: false, isUnread: false },
+  stream: Omit<Failed, 'readOnly'> = { cancelled: false },
 ): SynodError {
   const error = Object.assign(new Error(end.details), { metadata: noMetadata as Metadata }, end);
   return translated(fromServiceError(error, { readOnly, ...stream }));
@@ -70,15 +69,17 @@ function isRequestTooLarge(details: string, sizeOfRequest?: () => number): boole
 
 /** Turns a generic gRPC error into the error that its status and text mean in etcd's protocol. */
 export function translated(error: SynodError, sizeOfRequest?: () => number): SynodError {
-  const { code, details = '' } = (error.cause ?? {}) as Partial<ServiceError>;
+  const { details = '' } = (error.cause ?? {}) as Partial<ServiceError>;
   // gRPC's libraries report both a too large request and a reset stream as RESOURCE_EXHAUSTED. Only their texts
   // distinguish the cases.
   if (isRequestTooLarge(details, sizeOfRequest)) return new EtcdError('tooLarge', 'unknown');
   if (details === catchingUp.message)
     return new SynodError('unavailable', details, { definite: error.definite, cause: error });
-  if (code === status.UNIMPLEMENTED) {
+  const { isUnknownMethod, isHttpAnswer } = connectionErrors.of(error);
+  if (isUnknownMethod) {
     const message = `this is not the client port of a key-value server: ${details}`;
-    return connectionErrors.with(new SynodError('refused', message, { cause: error }), { unservedService: 'kv' });
+    const refusal = new SynodError('refused', message, { definite: error.definite, cause: error });
+    return connectionErrors.with(refusal, { unservedService: 'kv', ...(isHttpAnswer && { isHttpAnswer }) });
   }
   // A reset stream, a proposal that etcd has dropped and a response that could not be sent have no status of their own.
   const isLost = error.code === 'internal' || (error.code === 'resource_exhausted' && !error.definite);
