@@ -1257,6 +1257,7 @@ export const mutants = [
   bySearch('an id from the disks of the peers alone', 'with the sets AB/BC/CD'),
   byChance('an id from the disks of the peers alone', 'starts in stages'),
   byChance('a large write that is resent in transit', '3 nodes'),
+  byChance('request ids that a restart repeats', 'old messages after restarts'),
   byChance('a deletion that is always refused', '3 nodes'),
   byChance('a read phase that never asks beyond its first quorum', '3 nodes'),
   byChance('calls without a quorum that are never answered', '3 nodes'),

@@ -43,8 +43,9 @@ describe('synod simulate', () => {
     ['register', 2],
     ['ledger', 1],
   ])('%s: a violation ends with 1, leaves its schedule, and that replays it', async (system, faults) => {
-    const { code, stdout } = await runMain('simulate', system, ...losing, '--trace', 'found.json');
+    const { code, stdout, stderr } = await runMain('simulate', system, ...losing, '--trace', 'found.json');
     expect(code).toBe(exitCodes.failed);
+    expect(stderr).toMatch(/^seed \d+ fails: .*\nshrinking its schedule/m);
     expect(stdout).toMatch(/^VIOLATED in seed \d+, at \d+\.\d{3} ms: /m);
     expect(stdout).toMatch(new RegExp(`^${faults} faults and [1-6] operations lead to it, on S1, S2, S3:$`, 'm'));
     expect(stdout).toMatch(/ {"kind":"lost-write",/);

@@ -41,6 +41,12 @@ test('whole schedules on five nodes read nothing stale', () => {
   }
 });
 
+test('old messages after restarts make no read stale (200 seeds) (large)', () => {
+  for (let seed = 1; seed <= 200; seed++) {
+    expect(() => execute(registerSystem, registerSystem.plan(seed))).not.toThrow();
+  }
+}, 600_000);
+
 test('a removed node that waits on an empty disk becomes ready when a later layout adds it again', () => {
   const operations = [
     { at: 1958.8335242183873, type: 'replace', node: 'S1', by: 'S2', former: 'gone' },

@@ -18,6 +18,11 @@ test(
   60_000 + seeds * 2000,
 );
 
+test('a prepare of the first election that leaves a slow disk late is no violation', () => {
+  const schedule = { ...replicaSystem.plan(57_570_497), forMs: 1_000, faults: [], operations: [] };
+  expect(() => execute(replicaSystem, schedule)).not.toThrow();
+});
+
 test('a command that spoils a state changes its outcome, also if the wrong state would refuse it', () => {
   expect(() => execute(replicaSystem, replicaSystem.plan(333_900_262))).not.toThrow();
 }, 60_000);

@@ -21,6 +21,7 @@ export type Timed<T> = T & { readonly at: Time };
  * | `majority` | `nodes`, a majority, reach each other; all others are isolated. |
  * | `ring` | Each node reaches only its neighbours. With three or fewer, the ends are not neighbours. |
  * | `loss`, `duplication`, `reordering` | Each message is affected with `probability`. |
+ * | `duplication`, besides | Old messages arrive again, also from before a restart. |
  * | `delay` | Messages take `delayMs`. |
  * | `slow-disk` | Writes take `times` as long. |
  * | `full-disk` | The next write fails and ends the node, which restarts once there is space. |

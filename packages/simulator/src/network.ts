@@ -9,6 +9,7 @@ import {
   type TransportEvents,
 } from '@synod/kernel';
 import type { Flight } from './flight.js';
+import { OldMessages } from './old-messages.js';
 import type { Process } from './process.js';
 import { drawFrom, type Range } from './random.js';
 import type { Recorder } from './recorder.js';
@@ -29,6 +30,8 @@ export interface NetworkConditions {
   readonly detectionMs: Range;
   /** @internal The bandwidth of each direction, for a system that has `SlowLinks`. Default: unlimited. */
   readonly bytesPerMs?: number;
+  /** @internal The probability that a message makes an old one of the opposite direction arrive again. Default: 0. */
+  readonly revival?: number;
 }
 
 export const defaultNetwork: NetworkConditions = {
@@ -97,7 +100,7 @@ interface Sender {
 }
 
 /** One way between two nodes. */
-interface Direction {
+interface Direction<M> {
   cut: boolean;
   /** How often a connection over it broke, which identifies the current connection. */
   breaks: number;
@@ -107,6 +110,7 @@ interface Direction {
   /** The latest incarnation of the sender that the receiver has judged, and all that it welcomed. */
   judged: bigint;
   readonly welcomed: Set<bigint>;
+  readonly old: OldMessages<{ readonly message: M; readonly sender: Sender }>;
 }
 
 /** The network's end in one process. */
@@ -131,9 +135,10 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
   readonly #timeline: Timeline;
   readonly #random: Random;
   readonly #announcing: Random;
+  readonly #reviving: Random;
   readonly #recorder: Recorder;
   readonly #nodes: readonly NodeId[];
-  readonly #directions: ReadonlyMap<NodeId, ReadonlyMap<NodeId, Direction>>;
+  readonly #directions: ReadonlyMap<NodeId, ReadonlyMap<NodeId, Direction<M>>>;
   readonly #transitMs: (message: M) => Time;
   readonly #topology: Topology | undefined;
   readonly #endpoints = new Map<NodeId, Endpoint<M>>();
@@ -149,6 +154,7 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
     recorder: Recorder,
     conditions: NetworkConditions,
     announcing: Random,
+    reviving: Random,
     transitMs: (message: M) => Time = () => 0,
     topology?: Topology,
   ) {
@@ -156,11 +162,12 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
     this.#timeline = timeline;
     this.#random = random;
     this.#announcing = announcing;
+    this.#reviving = reviving;
     this.#recorder = recorder;
     this.conditions = conditions;
     this.#transitMs = transitMs;
-    const directionsOf = (from: NodeId): Map<NodeId, Direction> =>
-      new Map(nodes.filter((to) => to !== from).map((to) => [to, newDirection()]));
+    const directionsOf = (from: NodeId): Map<NodeId, Direction<M>> =>
+      new Map(nodes.filter((to) => to !== from).map((to) => [to, newDirection(reviving)]));
     this.#directions = new Map(nodes.map((from) => [from, directionsOf(from)]));
     this.#topology = topology;
     topology?.start(this);
@@ -206,7 +213,7 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
     for (const { to, message } of messages) {
       this.#recorder.event('send', from, to, message);
       const direction = this.#directions.get(from)?.get(to);
-      const { loss, duplication } = this.conditions;
+      const { loss, duplication, revival = 0 } = this.conditions;
       if (!direction || direction.cut || this.#random() < loss) {
         this.#lose({ from, to, message, arrival: this.#timeline.now }, direction?.cut ? 'cut' : 'dropped');
         continue;
@@ -217,6 +224,9 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
         this.#recorder.incident('duplicate', from, to, message);
         this.#carry(from, to, message, direction, sender);
       }
+      direction.old.add({ message, sender });
+      // An old message does most harm where it can pass for the answer to a new one.
+      if (this.#reviving() < revival) this.#revive(to, from);
     }
   }
 
@@ -285,7 +295,16 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
     this.#launch({ ...flight, arrival: flight.arrival + laterMs }, sender, flight);
   }
 
-  #carry(from: NodeId, to: NodeId, message: M, direction: Direction, sender: Sender): void {
+  /** Delivers a message again that was sent at any earlier time, perhaps by or to an earlier incarnation. */
+  #revive(from: NodeId, to: NodeId): void {
+    const old = this.#direction(from, to).old.draw();
+    if (!old) return;
+    const arrival = this.#timeline.now + drawFrom(this.#reviving, this.conditions.delayMs);
+    this.#recorder.incident('duplicate', from, to, old.message);
+    this.#launch({ from, to, message: old.message, arrival }, old.sender);
+  }
+
+  #carry(from: NodeId, to: NodeId, message: M, direction: Direction<M>, sender: Sender): void {
     const transitMs = this.slowLinks?.transitMs(message) ?? this.#transitMs(message);
     direction.busyUntil = Math.max(direction.busyUntil, this.#timeline.now) + transitMs;
     let arrival = direction.busyUntil + drawFrom(this.#random, this.conditions.delayMs);
@@ -451,7 +470,7 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
     return endpoint;
   }
 
-  #direction(from: NodeId, to: NodeId): Direction {
+  #direction(from: NodeId, to: NodeId): Direction<M> {
     const direction = this.#directions.get(from)?.get(to);
     invariant(direction, `${from} and ${to} are two nodes of the simulation`);
     return direction;
@@ -462,6 +481,14 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
   }
 }
 
-function newDirection(): Direction {
-  return { cut: false, breaks: 0, lastArrival: 0, busyUntil: 0, judged: 0n, welcomed: new Set() };
+function newDirection<M>(reviving: Random): Direction<M> {
+  return {
+    cut: false,
+    breaks: 0,
+    lastArrival: 0,
+    busyUntil: 0,
+    judged: 0n,
+    welcomed: new Set(),
+    old: new OldMessages(reviving),
+  };
 }

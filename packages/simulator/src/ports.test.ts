@@ -58,6 +58,7 @@ transportSuite({
       recorder,
       defaultNetwork,
       seededRandom(2),
+      seededRandom(3),
     );
     return {
       transport: (node: NodeId): Transport<string> => ({

@@ -106,6 +106,18 @@ describe('the network', () => {
     simulation.run({ for: 100 });
     expect(delivered(simulation, 'S2')).toEqual(kind === 'loss' ? ['after'] : ['during', 'during', 'after']);
   });
+
+  test('duplication: also of a message from before a restart of its receiver', () => {
+    const simulation = startPost();
+    simulation.after(10, () => simulation.invoke('S1', { post: 'S2', text: 'old' }));
+    simulation.after(5_050, () => simulation.invoke('S2', { post: 'S1', text: 'new' }));
+    const faults = [
+      { at: 100, kind: 'crash', node: 'S2', forMs: 100 },
+      { at: 5_000, kind: 'duplication', probability: 1, forMs: 100 },
+    ] as const;
+    runUnderFaults(simulation, faults, { forMs: 6_000 });
+    expect(delivered(simulation, 'S2')).toEqual(['old', 'old']);
+  });
 });
 
 describe('the disk', () => {

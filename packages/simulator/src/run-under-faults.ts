@@ -211,6 +211,7 @@ class Injector {
     for (const fault of this.#active.keys()) {
       if (fault.kind === 'delay') weather = { ...weather, delayMs: fault.delayMs };
       else if ('probability' in fault) weather = { ...weather, [fault.kind]: fault.probability };
+      if (fault.kind === 'duplication') weather = { ...weather, revival: fault.probability };
     }
     this.#simulation.setWeather(weather);
   }

@@ -10,6 +10,8 @@ import { Violation } from './violation.js';
 export interface SimulateOptions extends PlanOptions {
   /** The minimum that each run must do. Default: 30,000 virtual ms, 200 operations and 5 faults. */
   readonly least?: Partial<Least>;
+  /** @internal Called before the schedule of a violation is shrunk, which can take minutes. */
+  readonly onShrink?: (violation: Violation) => void;
 }
 
 interface SeedRange {
@@ -77,7 +79,7 @@ export function simulateSeedAsync<O>(
 function* simulating<O>(
   system: System<O>,
   seed: number,
-  { least: wanted, ...options }: SimulateOptions,
+  { least: wanted, onShrink, ...options }: SimulateOptions,
   coverage: Coverage,
 ): Steps<void> {
   try {
@@ -86,6 +88,9 @@ function* simulating<O>(
     if (complaint) throw new Error(`seed ${seed} has too little coverage: ${complaint}`);
     cover(coverage, evidence);
   } catch (error) {
-    throw error instanceof Violation ? (yield* shrinking(system, error)).violation : error;
+    if (!(error instanceof Violation)) throw error;
+    onShrink?.(error);
+    const shrunk = yield* shrinking(system, error);
+    throw shrunk.violation;
   }
 }

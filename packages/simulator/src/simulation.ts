@@ -140,6 +140,7 @@ export class Simulation<P extends Protocol> {
       this.#recorder,
       this.#weather,
       this.random('announcements'),
+      this.random('old messages'),
       transitMs,
       options.topology,
     );

@@ -4,7 +4,7 @@ import { faultKinds } from './fault.js';
 import { withSlowLinks } from './slow-link-plan.js';
 import { SlowLinks, type Payload } from './slow-links.js';
 
-type Message = { readonly payload?: Payload; readonly isElection?: boolean };
+type Message = { readonly payload?: Payload; readonly round?: number };
 
 /** Links of so many Mbit/s, on which a message arrives when its last byte has left. */
 function setUp(mbit: number, faultAt = 25_000) {
@@ -16,15 +16,16 @@ function setUp(mbit: number, faultAt = 25_000) {
     { network: { bytesPerMs: mbit * 125 }, faults },
     {
       payloadsOf: ({ payload }) => (payload ? [payload] : []),
-      isElection: ({ isElection }) => isElection === true,
+      electionRoundOf: ({ round }) => round,
       onCongested: (until) => congestions.push(until),
     },
   )!;
-  links.begin(host);
   const send = (message: Message, to = 'S2') => {
     const arrival = host.now + links.transitMs(message);
     links.carried({ from: 'S1', to, message, arrival }, arrival);
   };
+  send({ round: 1 });
+  links.begin(host);
   return { host, links, send, problems, congestions };
 }
 
@@ -55,6 +56,12 @@ test('only a message that occupies its link for long is reported as congestion',
   expect(congestions).toEqual([1_000]);
 });
 
+test('a late request for votes in the round of the first election is no second election', () => {
+  const { send, problems } = setUp(8);
+  send({ round: 1 });
+  expect(problems).toEqual([]);
+});
+
 describe('a second copy of a large payload, and an election', () => {
   function problemsOf(mbit: number, at: number, faultAt?: number) {
     const { host, send, problems } = setUp(mbit, faultAt);
@@ -62,7 +69,7 @@ describe('a second copy of a large payload, and an election', () => {
     send(large);
     send(large, 'S3');
     send(large);
-    send({ isElection: true });
+    send({ round: 2 });
     return problems;
   }
 

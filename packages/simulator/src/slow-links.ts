@@ -31,8 +31,8 @@ export interface Payload {
 /** What a system knows about its own messages. */
 export interface Traffic<M> {
   payloadsOf(message: M): readonly Payload[];
-  /** Whether the message shows that a server tries to replace the leader. */
-  isElection?(message: M): boolean;
+  /** The round of the election for which the message asks a vote, or undefined if it asks for none. */
+  electionRoundOf?(message: M): number | undefined;
   /** Reports that messages are delayed until this time, which may make a call fail. */
   onCongested?(until: Time): void;
 }
@@ -60,6 +60,11 @@ export class SlowLinks<M> {
   readonly #sent = new Map<string, { readonly request: string | undefined; readonly arrival: Time }>();
   #host: Host | undefined;
   #checkedUntil: Time = -Infinity;
+  /**
+   * The last round of the first election. A loser's request for votes may leave its slow disk only in the calm period.
+   * A second election has a higher round, because its candidate learns the leader's round in the pre-vote.
+   */
+  #firstElectionRound = 0;
 
   /** Returns undefined if the schedule does not limit the bandwidth. */
   static of<M>(
@@ -104,7 +109,10 @@ export class SlowLinks<M> {
   /** Called by the network for each message that it carries. The message occupies its link until `busyUntil`. */
   carried(flight: Flight<M>, busyUntil: Time): void {
     const host = this.#host;
-    if (!host) return;
+    if (!host) {
+      this.#firstElectionRound = Math.max(this.#firstElectionRound, this.#electionRoundOf(flight.message));
+      return;
+    }
     const bytes = this.#bytesOf(flight.message);
     if (bytes > partBytes) this.#transfersOf(flight.from, flight.to).push({ flight, bytes });
     if (busyUntil - host.now > congestionMs) this.#traffic.onCongested?.(flight.arrival);
@@ -128,7 +136,7 @@ export class SlowLinks<M> {
   }
 
   #check({ from, to, message, arrival }: Flight<M>, host: Host): void {
-    if (this.#traffic.isElection?.(message))
+    if (this.#electionRoundOf(message) > this.#firstElectionRound)
       host.violation(`${from} calls an election, although no fault has occurred`);
     for (const { name, bytes, request } of this.#traffic.payloadsOf(message)) {
       if (bytes < largeBytes) continue;
@@ -138,6 +146,10 @@ export class SlowLinks<M> {
       if (isNeedless) host.violation(`${from} sends ${name} to ${to} again, although nothing was lost`);
       this.#sent.set(key, { request, arrival });
     }
+  }
+
+  #electionRoundOf(message: M): number {
+    return this.#traffic.electionRoundOf?.(message) ?? 0;
   }
 
   #bytesOf(message: M): number {

@@ -71,7 +71,11 @@ async function simulate(name: string, choices: SimulateChoices): Promise<ExitCod
     if (output !== undefined) await (await openWritable('--trace', output)).close(); // fail early
     const began = performance.now();
     const progress = (coverage: Coverage): void => printProgress(coverage, range, began);
-    const result = await simulateSeeds(name, range, options, { interrupted: untilSignal(), progress });
+    const result = await simulateSeeds(name, range, options, {
+      interrupted: untilSignal(),
+      progress,
+      shrinking: printShrinking,
+    });
     clearProgress();
     return reportOf(name, choices, options, result, (performance.now() - began) / 1000, output);
   });
@@ -107,6 +111,11 @@ function printProgress({ seeds }: Coverage, { from, to }: SeedRange, began: numb
   process.stderr.write(
     `\r\u001b[K${grouped(seeds)} of ${grouped(to - from + 1)} seeds, ${grouped(perSecond)} per second`,
   );
+}
+
+function printShrinking({ seed, what }: { readonly seed: number; readonly what: string }): void {
+  clearProgress();
+  process.stderr.write(`seed ${seed} fails: ${what}\nshrinking its schedule, which can take minutes\n`);
 }
 
 function clearProgress(): void {

@@ -2,6 +2,7 @@ import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import { addCoverage, noCoverage, type Coverage, type PlanOptions } from '@synod/simulator';
+import type { ShrinkNotice } from './seed-report.js';
 import type { FoundViolation, SeedReport, SeedTask } from './seed-worker.js';
 
 /** The compiled worker, even when the parent runs from source, because threads load plain JavaScript. */
@@ -22,6 +23,12 @@ export interface SeedsResult {
   readonly violation: FoundViolation | undefined;
 }
 
+interface Observer {
+  readonly interrupted: Promise<never>;
+  readonly progress: (coverage: Coverage) => void;
+  readonly shrinking: (notice: ShrinkNotice) => void;
+}
+
 /**
  * Runs seeds on all cores. After the first violation it finishes the tasks in flight, and reports the lowest violating
  * seed. Rejects if a run did too little to be meaningful, or if `interrupted` rejects.
@@ -30,7 +37,7 @@ export async function simulateSeeds(
   system: string,
   { from, to }: SeedRange,
   options: PlanOptions,
-  { interrupted, progress }: { readonly interrupted: Promise<never>; readonly progress: (coverage: Coverage) => void },
+  { interrupted, progress, shrinking }: Observer,
 ): Promise<SeedsResult> {
   const coverage = noCoverage();
   const violations: FoundViolation[] = [];
@@ -49,7 +56,7 @@ export async function simulateSeeds(
   const count = Math.min(availableParallelism(), Math.ceil((to - from + 1) / seedsPerTask));
   const workers = Array.from({ length: count }, () => new Worker(workerFile));
   try {
-    const work = Promise.all(workers.map((worker) => workOff(worker, nextTask, take)));
+    const work = Promise.all(workers.map((worker) => workOff(worker, nextTask, take, shrinking)));
     await Promise.race([interrupted, work]);
   } finally {
     await Promise.all(workers.map((worker) => worker.terminate()));
@@ -62,6 +69,7 @@ function workOff(
   worker: Worker,
   nextTask: () => SeedTask | undefined,
   take: (report: Finished) => void,
+  shrinking: Observer['shrinking'],
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     const give = (): void => {
@@ -70,7 +78,8 @@ function workOff(
       else resolve();
     };
     worker.on('error', reject);
-    worker.on('message', (report: SeedReport) => {
+    worker.on('message', (report: SeedReport | ShrinkNotice) => {
+      if (report.kind === 'shrinking') return shrinking(report);
       if (report.kind === 'failed') return reject(new Error(report.message));
       take(report);
       give();

@@ -6,6 +6,13 @@ export type SeedReport =
   | { readonly kind: 'violated'; readonly coverage: Coverage; readonly violation: FoundViolation }
   | { readonly kind: 'failed'; readonly message: string };
 
+/** What a thread sends when it has found a violation, and begins to shrink its schedule. The report follows. */
+export interface ShrinkNotice {
+  readonly kind: 'shrinking';
+  readonly seed: number;
+  readonly what: string;
+}
+
 /** A violation as data. */
 export interface FoundViolation {
   readonly seed: number;

@@ -1,6 +1,12 @@
 import { parentPort } from 'node:worker_threads';
-import { noCoverage, simulateSeedAsync, type PlanOptions } from '@synod/simulator';
-import { reportOfFailure, type SeedReport } from './seed-report.js';
+import {
+  noCoverage,
+  simulateSeedAsync,
+  type PlanOptions,
+  type SimulateOptions,
+  type Violation,
+} from '@synod/simulator';
+import { reportOfFailure, type SeedReport, type ShrinkNotice } from './seed-report.js';
 import { systemNamed } from './systems.js';
 
 export type { FoundViolation, SeedReport } from './seed-report.js';
@@ -25,4 +31,15 @@ export async function runSeeds({ system: name, from, to, options }: SeedTask): P
   }
 }
 
-parentPort?.on('message', (task: SeedTask) => void runSeeds(task).then((report) => parentPort?.postMessage(report)));
+function announceShrinking({ seed, what }: Violation): void {
+  const notice: ShrinkNotice = { kind: 'shrinking', seed, what };
+  parentPort?.postMessage(notice);
+}
+
+async function serve(task: SeedTask): Promise<void> {
+  const options: SimulateOptions = { ...task.options, onShrink: announceShrinking };
+  const report = await runSeeds({ ...task, options });
+  parentPort?.postMessage(report);
+}
+
+parentPort?.on('message', (task: SeedTask) => void serve(task));

@@ -15,7 +15,7 @@ import type {
 import { SlowLinks, withSlowLinks, type DrawLarge } from '@synod/simulator/internal/slow-links';
 import { Operator, spareOf } from './operator.js';
 import { SimulatedCluster, type SimulatedClusterOptions } from './simulated-cluster.js';
-import { isElection, payloadsOf } from './traffic.js';
+import { electionRoundOf, payloadsOf } from './traffic.js';
 
 /** An action of the simulated operator: adding, removing, replacing or restarting a server. */
 type MembershipOperation =
@@ -87,7 +87,7 @@ export class OperatedCluster<Command> {
       this.servers.disturbances.congested(until);
       application.onCongested?.(until);
     };
-    const slowLinks = SlowLinks.of(schedule, { payloadsOf, isElection, onCongested });
+    const slowLinks = SlowLinks.of(schedule, { payloadsOf, electionRoundOf, onCongested });
     this.servers = new SimulatedCluster({
       ...{ seed, nodes, network, disk, probe },
       slowLinks,

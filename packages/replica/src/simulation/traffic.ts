@@ -20,8 +20,8 @@ export function payloadsOf(message: Message): Payload[] {
   }
 }
 
-export function isElection({ type }: Message): boolean {
-  return type === 'prepare';
+export function electionRoundOf(message: Message): number | undefined {
+  return message.type === 'prepare' ? message.ballot.round : undefined;
 }
 
 function payloadsIn({ batches }: Block): Payload[] {
