@@ -41,11 +41,13 @@ test('whole schedules on five nodes read nothing stale', () => {
   }
 });
 
-test('old messages after restarts make no read stale (200 seeds) (large)', () => {
-  for (let seed = 1; seed <= 200; seed++) {
-    expect(() => execute(registerSystem, registerSystem.plan(seed))).not.toThrow();
+// Of the first 200 seeds, these bring back a reply from before a restart at a moment when it would do harm.
+test('old messages after restarts make no read wrong', () => {
+  for (const seed of [153, 163, 187]) {
+    const { answers } = execute(registerSystem, registerSystem.plan(seed));
+    expect(answers['read']).toBeGreaterThan(0);
   }
-}, 600_000);
+});
 
 test('a removed node that waits on an empty disk becomes ready when a later layout adds it again', () => {
   const operations = [

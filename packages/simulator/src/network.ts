@@ -30,7 +30,7 @@ export interface NetworkConditions {
   readonly detectionMs: Range;
   /** @internal The bandwidth of each direction, for a system that has `SlowLinks`. Default: unlimited. */
   readonly bytesPerMs?: number;
-  /** @internal The probability that a message makes an old one of the opposite direction arrive again. Default: 0. */
+  /** @internal The probability that a message makes old ones of the opposite direction arrive again. Default: 0. */
   readonly revival?: number;
 }
 
@@ -44,6 +44,8 @@ export const defaultNetwork: NetworkConditions = {
 
 /** How soon a node asks again for a link that was refused because of its history. */
 const redialMs = 1_000;
+/** The least time between two revivals on a link. Otherwise the answers to old messages would multiply without end. */
+const revivalPauseMs = 250;
 
 /** What a {@link Topology} may ask of the network. */
 type NetworkAccess = Pick<SimulatedNetwork<unknown>, 'reviewLinks' | 'travelMs' | 'linkedTo' | 'claimOf'>;
@@ -111,6 +113,8 @@ interface Direction<M> {
   judged: bigint;
   readonly welcomed: Set<bigint>;
   readonly old: OldMessages<{ readonly message: M; readonly sender: Sender }>;
+  /** When old messages were last brought back. */
+  revivedAt: Time;
 }
 
 /** The network's end in one process. */
@@ -295,13 +299,23 @@ export class SimulatedNetwork<M> implements FlightControls<M> {
     this.#launch({ ...flight, arrival: flight.arrival + laterMs }, sender, flight);
   }
 
-  /** Delivers a message again that was sent at any earlier time, perhaps by or to an earlier incarnation. */
+  /**
+   * Delivers messages again that were sent at any earlier time, perhaps by or to an earlier incarnation. It takes many,
+   * because few old messages happen to fit a request that is open now.
+   */
   #revive(from: NodeId, to: NodeId): void {
-    const old = this.#direction(from, to).old.draw();
-    if (!old) return;
-    const arrival = this.#timeline.now + drawFrom(this.#reviving, this.conditions.delayMs);
-    this.#recorder.incident('duplicate', from, to, old.message);
-    this.#launch({ from, to, message: old.message, arrival }, old.sender);
+    // The answers to so many old requests for large values would block a slow link for minutes after the fault's end.
+    if (this.slowLinks) return;
+    const { now } = this.#timeline;
+    const direction = this.#direction(from, to);
+    const lastAt = Math.max(direction.revivedAt, this.#direction(to, from).revivedAt);
+    if (now - lastAt < revivalPauseMs) return;
+    direction.revivedAt = now;
+    const arrival = now + drawFrom(this.#reviving, this.conditions.delayMs);
+    for (const { message, sender } of direction.old.sample) {
+      this.#recorder.incident('duplicate', from, to, message);
+      this.#launch({ from, to, message, arrival }, sender);
+    }
   }
 
   #carry(from: NodeId, to: NodeId, message: M, direction: Direction<M>, sender: Sender): void {
@@ -490,5 +504,6 @@ function newDirection<M>(reviving: Random): Direction<M> {
     judged: 0n,
     welcomed: new Set(),
     old: new OldMessages(reviving),
+    revivedAt: -Infinity,
   };
 }

@@ -23,8 +23,7 @@ export class OldMessages<T> {
     if (place < sampleSize) this.#sample[place] = message;
   }
 
-  /** One of the messages, or undefined if there are none yet. */
-  draw(): T | undefined {
-    return this.#sample[drawIndex(this.#random, this.#sample.length)];
+  get sample(): readonly T[] {
+    return this.#sample;
   }
 }
