@@ -7,13 +7,12 @@
 
 // What applications use.
 export { ByteReader, ByteWriter } from './encoding/bytes.js';
+export type { Admission, ClusterView } from './disk/disk-contract.js';
 export { SynodError, type ErrorCode, type SynodErrorOptions } from './errors.js';
 export { invariant } from './invariant.js';
 export { NodeLoop, type NodeLoopOptions } from './loop.js';
 export {
   Effects,
-  type Admission,
-  type ClusterView,
   type Completion,
   type Input,
   type Machine,

@@ -5,51 +5,10 @@
  * its own, performs no IO and awaits nothing, so that the server, the embedded mode and the simulator run the very
  * same code. (The shape follows etcd-io/raft's `Ready`: effects whose fields state their obligations.)
  */
+import type { DiskMembers, SenderDisk } from './disk/disk-contract.js';
+import type { NodeId } from './node-id.js';
 
-/** A member's name, unique in its cluster: `S1`, or an access point such as `127.0.0.20:8000`. */
-export type NodeId = string;
-
-/** A disk's claim that peers have admitted it, that is, recorded it as the disk that votes under its node's name. */
-export interface Admission {
-  /** The disk's identity in the protocol. */
-  readonly identity: string;
-  /** The peers that admitted it. */
-  readonly by: readonly NodeId[];
-  /**
-   * Peers with which it may serve although they have not admitted it, because a configuration names it. They count its
-   * messages as those of this disk, but never refuse it for good: they may only have missed its admission.
-   */
-  readonly namedTo?: readonly NodeId[];
-  /** The identities by which it knows the disks of peers. Another disk of such a peer may have missed its admission. */
-  readonly peerDisks?: ReadonlyMap<NodeId, string>;
-}
-
-/** What a machine knows about its cluster. The loop needs it to keep the histories of a cluster name apart. */
-export interface ClusterView {
-  /**
-   * What this disk is. An `empty founder` would vote once its peers have recorded it, and an `empty joiner` only after a
-   * change of membership. A `sole founder` has founded its cluster alone, and nobody has joined it.
-   */
-  readonly role: 'empty founder' | 'empty joiner' | 'sole founder' | 'voter' | 'other';
-  readonly members: readonly NodeId[];
-  readonly voters: readonly NodeId[];
-  /** @internal Further servers of its configuration. They are not its members, but what they claim must not be forgotten. */
-  readonly listed?: readonly NodeId[];
-  /** @internal The servers that must come to have one cluster id, if they may be more than its members. */
-  readonly group?: ReadonlySet<NodeId> | undefined;
-  /** The founders of which this node knows no disk, so that it would record the first one that it meets. */
-  readonly vacant: readonly NodeId[];
-  /** The name of the history that this node has just founded, if the founders have agreed on one. */
-  readonly founding?: readonly string[];
-}
-
-/** @internal Tells a machine whose view has a `group` what its present step may do. See `disk/group-bootstrap.ts`. */
-export interface ClusterIdSource {
-  /** Whether the disk has a cluster id, or would get a safe one if this step gave the machine a history. */
-  isIdAvailable(isReplacing?: boolean): boolean;
-  /** Whether the sender of this step's message is known to have the id of this disk's group. */
-  readonly isSenderOfGroup: boolean;
-}
+export type { NodeId };
 
 /** Milliseconds on the node's monotonic clock. Only differences are meaningful. */
 export type Time = number;
@@ -91,21 +50,14 @@ export interface Completion<R> {
  * An event that a machine handles in one step.
  *
  * - `invoke`: a local caller submitted a command.
- * - `deliver`: a message arrived. `disk` is set if the sender claims that this node admitted its disk under that
- *   identity. `unproven` names peers on empty disks, whose word must neither admit this disk nor end an admitted one.
+ * - `deliver`: a message arrived.
  * - `link`: the connection to a peer came up or went down. This hints at liveness, never at what the peer knows.
  * - `wake`: the time in {@link Machine.wakeAt} has come.
  * - `turn`: the last input of a turn, for a machine that set {@link Machine.hasGathered}.
  */
 export type Input<P extends Protocol> =
   | { readonly kind: 'invoke'; readonly id: OperationId; readonly command: P['command'] }
-  | {
-      readonly kind: 'deliver';
-      readonly from: NodeId;
-      readonly message: P['message'];
-      readonly disk?: string;
-      readonly unproven?: readonly NodeId[];
-    }
+  | ({ readonly kind: 'deliver'; readonly from: NodeId; readonly message: P['message'] } & SenderDisk)
   | { readonly kind: 'link'; readonly peer: NodeId; readonly up: boolean }
   | { readonly kind: 'wake' }
   | { readonly kind: 'turn' };
@@ -122,7 +74,8 @@ export interface Output<P extends Protocol> {
 
 /**
  * One node's instance of a protocol: a deterministic state machine that turns inputs into effects. It reads no clock,
- * performs no IO and awaits nothing, so servers and the simulator run the same code.
+ * performs no IO and awaits nothing, so servers and the simulator run the same code. Its inherited members are optional,
+ * and matter only if the protocol replaces lost disks.
  *
  * @example A counter that answers only once its new value is durable.
  * ```ts
@@ -146,7 +99,7 @@ export interface Output<P extends Protocol> {
  * }
  * ```
  */
-export interface Machine<P extends Protocol> {
+export interface Machine<P extends Protocol> extends DiskMembers {
   /**
    * Handles one input. It must be synchronous, and may depend only on the machine's state, `input`, `now`, the records
    * that it reads, and the functions that its options have given it, such as `random`. A run replays exactly if those
@@ -163,26 +116,6 @@ export interface Machine<P extends Protocol> {
    * other inputs. The `turn` step is the last of its group, so its output may depend on all of them.
    */
   readonly hasGathered?: boolean;
-  /**
-   * The peers that have admitted this disk, for protocols in which a new disk can replace a lost one. The loop sends it
-   * in every handshake, so that a superseded disk cannot pass for a new one.
-   */
-  readonly admission?: Admission | undefined;
-  /**
-   * Whether this node has admitted another disk of `peer` after the one with this identity. The loop then refuses the link.
-   *
-   * @param knownAs - The identity by which that disk knows this node's, if it says so.
-   */
-  isSuperseded?(peer: NodeId, identity: string, knownAs?: string): boolean;
-  /**
-   * Whether this disk belongs to one history of its cluster: it was admitted, or has taken data from a peer. From then on
-   * the loop passes on no message with another cluster id. It needs `clusterView`.
-   */
-  readonly hasHistory?: boolean;
-  /** What it knows about its cluster, and which peers have recorded this disk as a founder's. */
-  clusterView?(): ClusterView & { readonly admittedBy: readonly NodeId[] };
-  /** @internal Is called once, before the first step. */
-  useIdSource?(source: ClusterIdSource): void;
 }
 
 /** The shared empty list, which is never modified. It is not frozen, because that would slow down iteration. */

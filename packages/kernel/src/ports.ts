@@ -1,5 +1,6 @@
 import type { ByteWriter } from './encoding/bytes.js';
-import type { ClusterView, Machine, NodeId, Outgoing, Output, Input, Protocol, Put, Time } from './machine.js';
+import type { ClusterView } from './disk/disk-contract.js';
+import type { Machine, NodeId, Outgoing, Output, Input, Protocol, Put, Time } from './machine.js';
 import type { DiskEpoch, DiskState } from './disk/disk-state.js';
 
 /**

@@ -1,4 +1,4 @@
-import type { Admission } from '../machine.js';
+import type { Admission } from './disk-contract.js';
 
 /** The time in which one process has a disk open. */
 export interface DiskEpoch {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { SynodError } from '../errors.js';
-import type { ClusterView } from '../machine.js';
+import type { ClusterView } from './disk-contract.js';
 import type { HistoryClaim, StorageWrite } from '../ports.js';
 import { ClusterGuard } from './history.js';
 import { PeerDisks } from './peer-disks.js';

@@ -10,7 +10,8 @@
 // 3. The id is stored in the same write as that first data (`addTo`), so a restart finds both or neither.
 // 4. A message that the machine has prepared while the disk was blank is not sent under that id (`NodeLoop`).
 import { SynodError } from '../errors.js';
-import type { ClusterIdSource, Input, Machine, NodeId, Protocol, Time } from '../machine.js';
+import type { ClusterIdSource } from './disk-contract.js';
+import type { Input, Machine, NodeId, Protocol, Time } from '../machine.js';
 import type { Clock, HistoryClaim, HistoryGate, Storage, StorageWrite } from '../ports.js';
 import { quorumSize } from '../quorum.js';
 import { checkTransition } from '../transitions.js';

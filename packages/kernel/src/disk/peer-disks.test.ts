@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import type { Admission } from '../machine.js';
+import type { Admission } from './disk-contract.js';
 import type { Clock } from '../ports.js';
 import { PeerDisks } from './peer-disks.js';
 import { RollbackDetector } from './rollback-detector.js';
