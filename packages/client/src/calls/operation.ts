@@ -2,6 +2,7 @@ import { SynodError, cachedNow, type NodeId } from '@synod/kernel';
 import { Backoff } from './backoff.js';
 import { choose, type Chooser } from '../routing/choose.js';
 import { isSilent } from './hedging.js';
+import type { Effect, OperationState } from './operation-state.js';
 import { isOfServer } from '../routing/reconnecting-session.js';
 import { isMisdirected, mayTryAgain } from './retry.js';
 import type { Routes } from '../routing/routes.js';
@@ -20,11 +21,13 @@ const connectMs = 1_000;
 const refusalMs = 4_000;
 
 const noReplicas: readonly NodeId[] = [];
+const trying: OperationState = { name: 'trying' };
+const settled: OperationState = { name: 'settled' };
 
 /**
  * Routes and retries one register or token operation until it completes or times out. Reads are retried freely, even
- * while another try is in flight. A change is retried only if it certainly did not happen. Times are those of
- * `performance.now()`.
+ * while another try is in flight. A change is retried if it certainly did not happen, and with `retryIndefinite` also if
+ * its outcome is unknown. `OperationState` has the states and their transitions. Times are those of `performance.now()`.
  */
 export class Operation<Command, Outcome> implements Timed, Chooser {
   due = 0;
@@ -35,6 +38,8 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   readonly #command: Command;
   readonly #number: number;
   readonly #isRead: boolean;
+  #state: OperationState = trying;
+  #effect: Effect = 'none';
   #tries: Tries = noTries;
   /** The index among the eligible servers where the next try starts; undefined before the first. */
   #place: number | undefined;
@@ -43,17 +48,10 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   #failures = 0;
   #redirects = 0;
   #backoff: Backoff | undefined;
-  /** When to try again, or 0 if no retry is planned. */
-  #againAt = 0;
-  /** When to check whether the try in flight takes too long, or 0 if no check is planned. */
-  #lookAt = 0;
+  /** When to check whether a try in flight takes too long, if such a check is planned. */
+  #lookAt: number | undefined;
   /** The retryable error to report if the operation times out. */
   #problem: SynodError | undefined;
-  /** A change was sent and its answer is lost. */
-  #mayHaveHappened = false;
-  /** A server has refused this change with `no_quorum` or `not_ready`, so a later try may succeed. */
-  #wasRefused = false;
-  #settled = false;
 
   /** `number` is the operation's index within its call. */
   constructor(call: OperationContext<Command, Outcome>, command: Command, number: number) {
@@ -70,17 +68,17 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
 
   /** Ends the operation with `cancelled`. */
   giveUp(why: string): void {
-    if (this.#withdrawAll()) this.#mayHaveHappened = true;
+    if (this.#withdrawAll()) this.#effect = 'unknown';
     this.#settle(new SynodError('cancelled', why, { definite: this.#isDefinite }));
   }
 
   onDue(): void {
     const now = performance.now();
     if (now >= this.#call.deadline.end) return this.#timeUp(now);
-    if (this.#againAt > 0 && now >= this.#againAt) {
-      this.#againAt = 0;
+    if (this.#state.name === 'backingOff' && now >= this.#state.until) {
+      this.#enter(trying);
       this.#attempt(now);
-    } else if (this.#lookAt > 0 && now >= this.#lookAt) {
+    } else if (this.#lookAt !== undefined && now >= this.#lookAt) {
       if (this.#isRead) this.#lookAtRead(now);
       else this.#lookAtChange(now);
     }
@@ -140,11 +138,12 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
 
   #send(link: ServerLink, candidates: number, now: number, isCheck: boolean): void {
     const { core, traffic, deadline } = this.#call;
-    if (this.#wasRefused && !this.#mayHaveHappened && !deadline.allowsRetry(now)) return;
+    if (this.#effect === 'refused' && !deadline.allowsRetry(now)) return this.#enter({ name: 'outOfTime' });
+    this.#enter(trying);
     this.#tries = begin(this.#tries, link, now, core.hedging);
     const sent = this.#tries.at(-1)!;
     if (this.#isRead) this.#lookAt = now + this.#lookMs;
-    else this.#lookAt = candidates > 1 ? now + connectMs : 0;
+    else this.#lookAt = candidates > 1 ? now + connectMs : undefined;
     sent.isCheck = isCheck;
     const command = isCheck ? traffic.asRead(this.#command) : this.#command;
     sent.submission = traffic.session(link).submit(command, (result) => this.#answered(sent, result, candidates));
@@ -161,7 +160,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     else if (!(result instanceof SynodError)) return this.#settle(result);
     else if (isMisdirected(result)) this.#redirect(result, maxRedirects, link);
     else {
-      if (!this.#isRead && isRefusal(result)) this.#wasRefused = true;
+      if (!this.#isRead && this.#effect === 'none' && isRefusal(result)) this.#effect = 'refused';
       this.#failed(result, candidates, now);
     }
     this.#arm();
@@ -173,13 +172,13 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
       const code = isRefusal(result) ? result.code : 'unavailable';
       return this.#failed(new SynodError(code, result.message, { cause: result }), candidates, now);
     }
-    if (!this.#wasRefused) this.#problem = undefined;
+    if (this.#effect === 'none') this.#problem = undefined;
     this.#send(link, candidates, now, false);
   }
 
   #failed(error: SynodError, candidates: number, now: number): void {
-    if (this.#settled) return;
-    if (!error.definite) this.#mayHaveHappened = true;
+    if (this.#isSettled) return;
+    if (!error.definite) this.#effect = 'unknown';
     const asked = { isRead: this.#isRead, repeatable: this.#call.retryIndefinite };
     if (!mayTryAgain(error, asked)) return this.#settle(error);
     // `no_quorum` is more informative than a later `unavailable` from another server.
@@ -193,7 +192,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
       this.#backoff = new Backoff();
       this.#backoff.next();
     }
-    this.#againAt = now + this.#backoff.next();
+    this.#enter({ name: 'backingOff', until: now + this.#backoff.next() });
   }
 
   /** Refreshes the layout and retries, because the server was the wrong one or none is known. */
@@ -206,10 +205,12 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   }
 
   #renewLayout(refusedBy?: ServerLink): void {
+    this.#enter({ name: 'awaitingLayout' });
     this.#call.core.layout.renew(
       this.#routes,
       (problem) => {
-        if (this.#settled) return;
+        if (this.#isSettled) return;
+        this.#enter(trying);
         const now = performance.now();
         if (problem === undefined) this.#attempt(now);
         else if (problem instanceof SynodError) this.#failed(problem, 1, now);
@@ -276,7 +277,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
 
   /** Handles a change that has waited for `connectMs`. If its session is not open yet, it can go to another server. */
   #lookAtChange(now: number): void {
-    this.#lookAt = 0;
+    this.#lookAt = undefined;
     const waiting = this.#tries[0];
     if (!waiting || this.#call.traffic.session(waiting.link).isOpen) return;
     const definite = !this.#withdraw(waiting);
@@ -290,7 +291,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     for (const { link } of this.#tries) link.health.failed(now);
     this.#call.core.layout.refresh(now);
     const sent = this.#withdrawAll();
-    if (sent) this.#mayHaveHappened = true;
+    if (sent) this.#effect = 'unknown';
     const { traffic, deadline } = this.#call;
     const what = traffic.describe(this.#command);
     const { timeoutMs } = deadline;
@@ -298,8 +299,8 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   }
 
   #settle(result: Outcome | SynodError): void {
-    if (this.#settled) return;
-    this.#settled = true;
+    if (this.#isSettled) return;
+    this.#enter(settled);
     this.#call.core.wheel.clear(this);
     this.#withdrawAll();
     this.#call.settled(this.#number, result instanceof SynodError ? this.#withCertainty(result) : result);
@@ -322,7 +323,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
    * A read changes nothing. A change that was sent and not answered may have happened, whatever a later try returned.
    */
   get #isDefinite(): boolean {
-    return this.#isRead || !this.#mayHaveHappened;
+    return this.#isRead || this.#effect !== 'unknown';
   }
 
   #withCertainty(error: SynodError): SynodError {
@@ -332,11 +333,20 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     return new SynodError(error.code, `${error.message}${before}`, { definite, cause: error });
   }
 
+  get #isSettled(): boolean {
+    return this.#state.name === 'settled';
+  }
+
+  /** `settled` is final, so that no callback that comes late can answer the caller again. */
+  #enter(next: OperationState): void {
+    if (!this.#isSettled) this.#state = next;
+  }
+
   #arm(): void {
-    if (this.#settled) return;
+    if (this.#isSettled) return;
     let at = this.#call.deadline.end;
-    if (this.#againAt > 0) at = Math.min(at, this.#againAt);
-    if (this.#lookAt > 0) at = Math.min(at, this.#lookAt);
+    if (this.#state.name === 'backingOff') at = Math.min(at, this.#state.until);
+    if (this.#lookAt !== undefined) at = Math.min(at, this.#lookAt);
     this.#call.core.wheel.set(this, at);
   }
 }
