@@ -1,3 +1,33 @@
+// The registers, for a reader of *Introduction to Reliable and Secure Distributed Programming* by Cachin, Guerraoui and
+// Rodrigues. Its algorithm Read-Impose Write-Majority implements a (1,N) atomic register: one writer, and any number of
+// readers. A timestamp with its value is a cell here. One node runs all three roles: writer, reader and replica.
+//
+// Where the steps of the algorithm are:
+//
+// - The writer takes the next timestamp, and sends the cell to all: `Writer.#issue`, then `Coordinator.impose`.
+// - A replica keeps the cell if its timestamp is higher, and acknowledges in any case: `Replica.write`.
+// - The write returns once a majority has acknowledged: `Coordinator.#hear`, then `Writer.imposed`.
+// - The reader asks for the replicas' cells: `Coordinator.consult`. `Replica.read` answers.
+// - It takes the highest cell of a majority (`Round.learn`), and imposes it like a write: `Reader.consulted`.
+// - The read returns once a majority has acknowledged that: `Reader.imposed`.
+// - A reply counts only for the request that it answers: `Coordinator.values` and `Coordinator.acks` look up its number.
+//
+// Where Synod departs from the algorithm, and why that is safe:
+//
+// - A node may restart, whereas a process of the book stays down. So a replica stores a cell before it acknowledges or
+//   shows it. The kernel's loop sees to that. Each start draws an incarnation, which is a part of every timestamp and
+//   request id, so that neither is used twice.
+// - The writer consults a majority before its first write after a start, to learn the highest timestamp. With many
+//   writers it does so for every write, which is the book's algorithm for (N,N) registers (`Writer.#mustConsult`).
+// - A read skips the write-back if all replies of its majority carry the same timestamp, because a majority then holds
+//   that cell already.
+// - A read phase asks only a majority at first, and the others if that is slow. Any majority will do.
+// - Links may lose messages, so a phase is sent again until it ends. A replica may handle a request twice without harm.
+// - Operations on one key share a round that begins after all of them have arrived, so it lies within each of them.
+// - An operation without a majority fails after a time, instead of waiting for ever. A failed write may still take effect,
+//   like that of a crashed writer in the book, and its error says so.
+// - A node may lose its disk (`Membership`), and keys may move to other replicas (`LayoutKeeper`). A disk counts for a
+//   majority only once it has copied the cells that it could have missed.
 import {
   Effects,
   type Admission,
