@@ -116,8 +116,8 @@ export const mutants = [
     name: 'a lost stream that withdraws a confirmed offer of batches',
     rule: 'only a refusal of the method withdraws a confirmed offer',
     file: 'src/client/remote/batch-stream.ts',
-    find: 'this.lacksAnswer && (isRefused || !this.#offer.isConfirmed)',
-    replace: 'this.lacksAnswer',
+    find: '!isOfProxy && (isRefused || !this.#offer.isConfirmed)',
+    replace: '!isOfProxy',
     killedBy: newStreams('leave a confirmed offer of batches standing'),
   },
   {

@@ -475,8 +475,8 @@ export const mutants = [
     name: 'catch-up only when there are transfers',
     rule: 'also without transfers: … a background exchange closes gaps',
     file: 'src/consensus.ts',
-    find: '      effects.toAll(this.#linked, this.#responder.status());\n    }\n    this.#voter.wake',
-    replace: '    }\n    this.#voter.wake',
+    find: '      effects.toAll(this.#linked, this.#responder.status());\n      this.#proposer.countTime',
+    replace: '      this.#proposer.countTime',
     killedBy: { file: scenarios, test: '08-catch-up' },
   },
   {
