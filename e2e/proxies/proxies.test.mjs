@@ -55,8 +55,6 @@ async function connect(endpoints) {
 class Counter {
   succeeded = 0;
   unknown = 0;
-  /** @type {string[]} */
-  errors = [];
 
   /**
    * @param {import('@synod/kv').Kv} kv
@@ -72,7 +70,6 @@ class Counter {
       await this.kv.increment(this.key, 1);
       this.succeeded++;
     } catch (error) {
-      this.errors.push(String(error));
       if (!(/** @type {{ definite?: boolean }} */ (error).definite)) this.unknown++;
     }
   }
@@ -97,17 +94,19 @@ async function expectNoProblems(endpoints, { seconds = 25, isOrdered }) {
 }
 
 /**
- * Kills the leader while it has increments that it cannot answer, and returns the messages of those that have failed.
+ * Kills the leader while it has increments that it cannot answer.
  *
  * @param {string} address of a proxy that prefers the leader
  * @param {string} victim the leader
  * @param {string[]} peers
+ * @param {() => Promise<unknown>} [furtherCall] is made just before the kill, and its result is returned
  */
-async function expectRightCountsAfterKill(address, victim, peers) {
+async function expectRightCountsAfterKill(address, victim, peers, furtherCall) {
   const quiet = new Counter(await connect(address), 'quiet');
   const keys = Array.from({ length: 8 }, (_, i) => `steady/${i}`);
   const steady = await Promise.all(keys.map(async (key) => new Counter(await connect(address), key)));
   for (let count = 0; count < 3; count++) await quiet.increment();
+  let furtherResult;
   let isRunning = true;
   const loops = steady.map(async (counter) => {
     while (isRunning) await counter.increment();
@@ -117,6 +116,7 @@ async function expectRightCountsAfterKill(address, victim, peers) {
     // While its peers are paused, the leader passes writes on, and cannot answer them.
     for (const peer of peers) deployment.signal(peer, 'SIGSTOP');
     loops.push(quiet.increment());
+    furtherResult = furtherCall?.();
     await sleep(400);
     await deployment.kill(victim);
     for (const peer of peers) deployment.signal(peer, 'SIGCONT');
@@ -129,7 +129,7 @@ async function expectRightCountsAfterKill(address, victim, peers) {
   await Promise.all(loops);
   for (const counter of [quiet, ...steady]) await counter.expectRightCount();
   expect(deployment.crashed).toEqual([]);
-  return [quiet, ...steady].flatMap(({ errors }) => errors);
+  return furtherResult;
 }
 
 describe.each(/** @type {const} */ (['Synod', 'etcd']))('locks, watches and writes work on %s', (store) => {
@@ -207,8 +207,13 @@ describe.each(/** @type {const} */ (['Synod', 'etcd']))('each write takes effect
       const upstream = [victim, ...peers.map((peer) => `${peer} backup`)];
       const errorPage = 'error_page 502 /50x.html; location = /50x.html { root missing; }';
       const address = await deployment.startNginx(programOf('nginx', nginxPackages), upstream, errorPage);
-      const errors = await expectRightCountsAfterKill(address, victim, peers);
-      expect(errors).toContainEqual(expect.stringContaining('HTTP status code 404'));
+      const kv = await connect(address);
+      await kv.get('large');
+      // A stream that has begun is reset instead, so the 404 needs a write that is too large for a batch.
+      const put = () => kv.put('large', 'x'.repeat(1_000_001)).catch((/** @type {unknown} */ error) => error);
+      const error = await expectRightCountsAfterKill(address, victim, peers, put);
+      expect(error).toMatchObject({ definite: false, message: expect.stringContaining('HTTP status code 404') });
+      expect((await kv.get('large'))?.version ?? 0).toBeLessThanOrEqual(1);
     },
     timeoutMs,
   );
