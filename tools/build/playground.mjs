@@ -3,43 +3,12 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { build } from 'esbuild';
+import { bundleScript, sources } from './playground-script.mjs';
 import { repository } from './shipped.mjs';
 
-const sources = join(repository, 'apps', 'playground', 'src');
 const target = join(repository, 'apps', 'playground', 'dist', 'playground.html');
-const standIns = ['buffer', 'crypto', 'util'];
 
-/**
- * Other modules of Node, and the libraries that need them, are imported only by code that the page does not use.
- *
- * @type {import('esbuild').Plugin}
- */
-const withoutNode = {
-  name: 'without-node',
-  setup(bundler) {
-    bundler.onResolve({ filter: /^(node:|tinypool$|@synod\/cluster)/ }, ({ path }) => {
-      const name = path.replace('node:', '');
-      if (standIns.includes(name)) return { path: join(sources, 'stand-ins', `${name}.ts`) };
-      return { path, external: true, sideEffects: false };
-    });
-  },
-};
-
-const script = await build({
-  entryPoints: [join(sources, 'main.tsx')],
-  absWorkingDir: repository,
-  bundle: true,
-  minify: true,
-  format: 'esm',
-  target: 'es2023',
-  conditions: ['@synod/source'],
-  define: { 'process.env.NODE_ENV': '"production"' },
-  inject: [join(sources, 'stand-ins', 'buffer.ts')],
-  plugins: [withoutNode],
-  legalComments: 'none',
-  metafile: true,
-  write: false,
-});
+const script = await bundleScript(join(sources, 'main.tsx'));
 const style = await build({
   stdin: {
     contents: '@import "./page.css"; @import "./drawings.css";',

@@ -4,7 +4,6 @@ import { createRequire } from 'node:module';
 import { describe, expect } from '@jest/globals';
 import type Axe from 'axe-core';
 import type { Page } from 'playwright-core';
-import { recordLesson } from '../src/lessons/lesson.js';
 import { course, lessons, placeOf } from '../src/lessons/lessons.js';
 import {
   beginRun,
@@ -17,8 +16,10 @@ import {
   playStops,
   press,
   settled,
+  sharedAddress,
   useBrowser,
 } from '../test/browser.js';
+import { playLesson } from '../test/patched.js';
 
 const open = useBrowser();
 const projector = { width: 1024, height: 768 };
@@ -30,7 +31,7 @@ const shows = (page: Page, text: string) => page.getByText(text).first().waitFor
 
 /** A page at a stop of the lesson with this number in addresses. */
 async function atStop(number: number, stop: number, options = {}) {
-  const { moments } = await recordLesson(lessons[number - 1]!);
+  const { moments } = await playLesson(number);
   return open(`#lesson=${number}&at=${moments.at(stop < 0 ? stop : stop - 1)!.time}`, {
     viewport: projector,
     ...options,
@@ -69,7 +70,7 @@ describe.each([projector, { width: 1280, height: 720 }, { width: 1920, height: 1
     browserTest.each(course)(
       'PageDown plays each stop of the lesson at #lesson=%i, and all of it fits',
       async (number) => {
-        const { moments } = await recordLesson(lessons[number - 1]!);
+        const { moments } = await playLesson(number);
         const page = await open('', { viewport });
         await choose(page, 'Lesson', `${placeOf(number)}. ${lessons[number - 1]!.title}`);
         await choose(page, 'Speed', '32×');
@@ -175,6 +176,55 @@ describe('a beginner', () => {
     await press(page, 'Back to the lesson');
     expect(await page.locator('.page').innerText()).toBe(before);
   });
+});
+
+describe('a rule', () => {
+  const warning = (page: Page) => page.locator('.rule-warning').allInnerTexts();
+
+  browserTest('is kept in the first run of its lesson, and turns an invariant red in the second', async () => {
+    const page = await atStop(14, -1);
+    expect([await warning(page), await page.locator('.invariants .broken').count()]).toEqual([[], 0]);
+    await press(page, 'Now without the rule');
+    await choose(page, 'Speed', '32×');
+    await playStops(page, '7b', 7);
+    expect(await warning(page)).toEqual(['This is no longer Synod’s protocol: an acceptor ignores its promise.']);
+    expect(await page.locator('.invariants .broken').innerText()).toContain('All chains agree');
+    await page.getByRole('button', { name: 'Promised', exact: true }).hover();
+    expect(await page.getByRole('tooltip').innerText()).toContain('in this run it accepts lower ones too');
+  });
+
+  browserTest('is switched off in a run of one’s own, which can be shared and leads to the lesson', async () => {
+    const page = await ownRun('Bank');
+    await press(page, 'Rules');
+    for (const rule of ['A promise is not written to disk', 'An acceptor ignores its promise']) {
+      await page.getByLabel(rule).click();
+      await page.locator('.rule-warning', { hasText: rule }).waitFor();
+    }
+    await press(page, 'Close');
+    await pay(page, 'S2', 'S1', '60');
+    await pay(page, 'S1', 'S2', '150');
+    await settled(page);
+    await cellShows(page, 'S3 Chain', '#1');
+    await cellShows(page, 'S3 Promised', '–');
+    await shows(page, 'A random run rarely shows any harm');
+    expect(await overflowing(page)).toEqual([]);
+
+    const shared = await open(await sharedAddress(page), { viewport: projector });
+    expect(await shared.locator('main').innerText()).toBe(await page.locator('main').innerText());
+    await press(shared, 'Lesson 8a');
+    await shows(shared, 'The rule: write a promise to disk');
+    await press(page, 'Tokens');
+    expect([await warning(page), await warning(shared)]).toEqual([[], []]);
+  });
+});
+
+browserTest('the circles show the value and the tag of the token that was last asked for', async () => {
+  const page = await atStop(10, -1);
+  await page.getByRole('button', { name: 'S3 "blue" (2, S1)', exact: true }).waitFor();
+  await choose(page, 'Token', '102');
+  await press(page, 'Read');
+  await page.locator('.ring').getByText('Token 102').waitFor();
+  expect(await page.locator('.ring .copy').count()).toBe(0);
 });
 
 describe('the diagram', () => {
@@ -322,6 +372,8 @@ describe('in a lecture hall', () => {
         [6, -1],
         [7, 4],
         [8, -1],
+        [10, 6],
+        [19, -1],
       ] as const)
         expect([lesson, stop, await axeFindings(await atStop(lesson, stop, { colorScheme }))]).toEqual([
           lesson,
@@ -337,7 +389,7 @@ describe('in a lecture hall', () => {
       await settled(page);
       await page.getByRole('button', { name: 'Chain', exact: true }).hover();
       expect(await axeFindings(page)).toEqual([]);
-      for (const dialog of ['Help', 'Share', 'Split …', 'Show all of S1']) {
+      for (const dialog of ['Rules', 'Help', 'Share', 'Split …', 'Show all of S1']) {
         await press(page, dialog);
         expect([dialog, await axeFindings(page)]).toEqual([dialog, []]);
         await press(page, 'Close');

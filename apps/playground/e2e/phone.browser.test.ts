@@ -1,12 +1,12 @@
-// The table of disks on a phone, where a lesson must not speak of a server that is out of sight.
+// The table of disks on a phone, where a lesson must not speak of a server or a row that is out of sight.
 import { expect } from '@jest/globals';
 import type { Page, ViewportSize } from 'playwright-core';
-import { recordLesson } from '../src/lessons/lesson.js';
 import { course, lessons } from '../src/lessons/lessons.js';
 import { beginRun, browserTest, choose, pay, settled, useBrowser } from '../test/browser.js';
+import { playLesson } from '../test/patched.js';
 
 const open = useBrowser();
-const phone: ViewportSize = { width: 390, height: 844 };
+const phone: ViewportSize = { width: 375, height: 667 };
 
 /** The texts in the table of disks that reach beyond the window, or are cut off. */
 function hiddenTexts(page: Page): Promise<(string | null)[]> {
@@ -20,11 +20,19 @@ function hiddenTexts(page: Page): Promise<(string | null)[]> {
   });
 }
 
+/** The guide and the table, if they do not lie wholly on the first screen. */
+function belowTheFold(page: Page): Promise<string[]> {
+  return page.locator('.guide, .rule-warning, .disks').evaluateAll((panels: Element[]) => {
+    const below = panels.filter((panel) => panel.getBoundingClientRect().bottom + scrollY > innerHeight);
+    return below.map(({ className }) => className);
+  });
+}
+
 browserTest.each(course)(
-  'a phone shows the disks of all servers at each stop of the lesson at #lesson=%i',
+  'a phone shows the text and the disks of all servers without scrolling at each stop of the lesson at #lesson=%i',
   async (number) => {
     const lesson = lessons[number - 1]!;
-    const { moments } = await recordLesson(lesson);
+    const { moments } = await playLesson(number);
     const page = await open(`#lesson=${number}`, { viewport: phone });
     await choose(page, 'Speed', '32×');
     for (const [index, { title }] of moments.entries()) {
@@ -32,6 +40,7 @@ browserTest.each(course)(
       await page.getByRole('heading', { name: title, exact: true }).waitFor();
       await settled(page);
       expect({ title, hidden: await hiddenTexts(page) }).toEqual({ title, hidden: [] });
+      expect({ title, below: await belowTheFold(page) }).toEqual({ title, below: [] });
     }
     expect(await page.locator('.disks thead button').count()).toBe(lesson.setup.servers);
   },

@@ -60,7 +60,7 @@ export async function press(page: Page, name: string): Promise<void> {
 }
 
 /** Goes from the first stop of the lesson that is shown to a later one. */
-export async function playStops(page: Page, lesson: number, last: number): Promise<void> {
+export async function playStops(page: Page, lesson: number | string, last: number): Promise<void> {
   for (let stop = 2; stop <= last; stop++) {
     await press(page, 'Next');
     await page.getByText(`Lesson ${lesson}, stop ${stop} of`).waitFor();

@@ -1,24 +1,25 @@
 import { SynodError } from '@synod/kernel';
 import { drawIndex, nodesUpTo, seededRandom } from '@synod/simulator';
 import { Run } from '../src/run/run.js';
-import { serverCounts, type Action, type SystemName } from '../src/run/script.js';
+import { serverCounts, type Action, type Setup, type SystemName } from '../src/run/script.js';
 import { lastFrame } from './reading.js';
 
 interface Options {
   /** How many actions are tried. Those that are refused leave no trace. */
   readonly actions?: number;
   readonly mayLie?: boolean;
+  readonly rulesOff?: Setup['rulesOff'];
 }
 
 /** A run in which a person tries every kind of action at random. */
 export async function randomRun(
   system: SystemName,
   seed: number,
-  { actions = 60, mayLie = false }: Options = {},
+  { actions = 60, mayLie = false, rulesOff }: Options = {},
 ): Promise<Run> {
   const random = seededRandom(seed, 'person');
   const pick = <T>(items: readonly T[]): T => items[drawIndex(random, items.length)]!;
-  const run = new Run({ system, servers: pick(serverCounts), seed });
+  const run = new Run({ system, servers: pick(serverCounts), seed, ...(rulesOff && { rulesOff }) });
   const servers = nodesUpTo(run.setup.servers);
   const request = (server: string): Action => {
     const text = pick(['abc', 'é €', '<b>😀</b>', 'x = 1']);

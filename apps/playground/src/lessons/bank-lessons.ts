@@ -8,6 +8,7 @@ export function transfer(from: string, to: string, amount: number): Action {
 export const shortage: Lesson = {
   title: 'A shortage starts a round',
   setup: { system: 'bank', servers: 3, seed: 1 },
+  rows: ['Promised', 'Accepted', 'Chain', 'Local log', 'Balances'],
   async direct(director) {
     director.stop(
       'Three servers, three accounts',
@@ -61,6 +62,7 @@ export const shortage: Lesson = {
 export const duel: Lesson = {
   title: 'Two proposers duel',
   setup: { system: 'bank', servers: 3, seed: 1 },
+  rows: ['Promised', 'Accepted', 'Chain', 'Local log'],
   async direct(director) {
     director.stop(
       'Any server may lead a round',
@@ -104,6 +106,7 @@ export const duel: Lesson = {
 export const dyingProposer: Lesson = {
   title: 'The proposer dies after one accept',
   setup: { system: 'bank', servers: 3, seed: 1 },
+  rows: ['Promised', 'Accepted', 'Chain', 'Local log'],
   async direct(director) {
     director.stop(
       'A round may stop halfway',
@@ -158,6 +161,7 @@ export const dyingProposer: Lesson = {
 export const minority: Lesson = {
   title: 'A minority cannot commit',
   setup: { system: 'bank', servers: 5, seed: 1 },
+  rows: ['Chain', 'Local log', 'Pending'],
   async direct(director) {
     director.stop(
       'A block needs three of five',
@@ -205,6 +209,7 @@ export const minority: Lesson = {
 export const lyingDisk: Lesson = {
   title: 'A disk that lies breaks an invariant',
   setup: { system: 'bank', servers: 3, seed: 1 },
+  rows: ['Chain', 'Local log', 'Client'],
   async direct(director) {
     director.stop(
       'Everything rests on the disks',

@@ -1,14 +1,14 @@
 import { expect, test } from '@jest/globals';
+import { playLesson } from '../../test/patched.js';
 import { randomRun } from '../../test/random-run.js';
 import { systemNames } from '../run/script.js';
 import { definitionOfRow, messageDefinitions, phrasesOf, terms } from './definitions.js';
-import { recordLesson } from './lesson.js';
-import { lessons } from './lessons.js';
+import { course } from './lessons.js';
 
 const oneSentence = expect.stringMatching(/^[A-Z][^.]+\.$/);
 
 test('the phrases of each stop add up to its text, and each term is one sentence that some lesson needs', async () => {
-  const recorded = await Promise.all(lessons.map(recordLesson));
+  const recorded = await Promise.all(course.map(playLesson));
   const texts = recorded.flatMap(({ moments }) => moments.map(({ text }) => text));
   for (const text of texts)
     expect(
@@ -32,6 +32,6 @@ test.each(systemNames)('each row and each type of message of %s has a definition
   const { recording } = await randomRun(system, 1);
   for (const row of [...Object.keys(recording.frames[0]!.servers[0]!.disk.fields), 'Next timer', 'Client'])
     expect([row, definitionOfRow(row)]).toEqual([row, oneSentence]);
-  for (const type of new Set(recording.messages.map((message) => message.type)))
+  for (const type of new Set(recording.messages.map((message) => message.name)))
     expect([type, messageDefinitions[type]]).toEqual([type, oneSentence]);
 });

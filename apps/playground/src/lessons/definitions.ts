@@ -18,6 +18,7 @@ export const terms: readonly Term[] = [
     'accepts?|accepted',
     'A server accepts a proposed block by writing it to its disk, which is its vote for that block.',
   ),
+  term('acceptor', 'acceptors?', 'An acceptor is a server that answers a proposer, with a promise or with a vote.'),
   term(
     'acknowledgement',
     'acknowledgements?',
@@ -158,6 +159,11 @@ export const terms: readonly Term[] = [
   ),
   term('token', 'tokens?(?! was dropped)', 'A token is a named value of which every server keeps a copy.'),
   term('vote', 'votes?|voted', 'A server votes for a block by accepting it, and for a leader by promising its ballot.'),
+  term(
+    'write-back',
+    'write-backs?',
+    'With a write-back, a read stores the newest value that it has found on a majority before it returns it.',
+  ),
 ];
 
 /** A piece of a text, which is a term if it has a definition. */
@@ -225,6 +231,7 @@ export const messageDefinitions: Readonly<Record<string, string>> = {
   read: 'A server asks for the value of a token, and its tag.',
   value: 'A server answers a read with the value and the tag that it holds.',
   write: 'A server asks the others to store a value, unless they hold a newer one.',
+  impose: 'A read writes back the newest value that it has found, before it returns it.',
   ack: 'A server confirms a write, or a leader’s heartbeat.',
   heartbeat: 'The leader says that it is alive, and which block it has last committed.',
   status: 'A server says that it is alive, and how long its chain is.',

@@ -1,7 +1,7 @@
 import type { NodeId, Time } from '@synod/kernel';
 import type { CallView, Message, ServerView } from '../run/records.js';
 import { Run } from '../run/run.js';
-import type { Action, Setup } from '../run/script.js';
+import type { Action, RuleName, Setup } from '../run/script.js';
 
 /** A lesson that waits longer than this for something has lost its thread. */
 const patienceMs = 5_000;
@@ -10,6 +10,10 @@ const patienceMs = 5_000;
 export interface Lesson {
   readonly title: string;
   readonly setup: Setup;
+  /** The rule that it is about, if it is one of the two runs that show why a rule exists. */
+  readonly rule?: RuleName;
+  /** The rows of the table that its stops discuss. A phone has room for only these. */
+  readonly rows: readonly string[];
   /** Acts, waits for what the servers do, and names the moments. The first moment is the start of the run. */
   readonly direct: (director: Director) => Promise<void>;
 }
@@ -22,6 +26,8 @@ export interface Stage {
   /** Groups of servers that the ring outlines, to show where they overlap. */
   readonly majorities: readonly Majority[];
 }
+
+const ringAlone: Stage = { rows: [], showsDiagram: false, majorities: [] };
 
 export interface Majority {
   readonly label: string;
@@ -69,6 +75,11 @@ export class Director implements RecordedLesson {
 
   constructor(run: Run) {
     this.run = run;
+  }
+
+  /** Changes what the following stops show. The first call starts from the ring alone. */
+  show(changes: Partial<Stage>): void {
+    this.stage = { ...ringAlone, ...this.stage, ...changes };
   }
 
   stop(title: string, text: string, message?: Message): void {

@@ -1,14 +1,16 @@
 // What each lesson says at a stop must be what the run shows there.
 import { expect, test } from '@jest/globals';
+import { patched, playLesson } from '../../test/patched.js';
 import { answerAt, heights, lastFrame, messagesOf, perform, row } from '../../test/reading.js';
 import { Run } from '../run/run.js';
+import type { RuleName } from '../run/script.js';
 import { traceOf } from '../run/trace.js';
 import { payableTransfer } from '../ui/advice.js';
-import { Director, recordLesson } from './lesson.js';
-import { course, lessons } from './lessons.js';
+import { Director } from './lesson.js';
+import { course, lessonOn, lessons, placeOf } from './lessons.js';
 
 async function lesson(number: number) {
-  const { run, moments } = await recordLesson(lessons[number - 1]!);
+  const { run, moments } = await playLesson(number);
   const stop = (title: string) => {
     const { time, message } = moments.find((moment) => moment.title === title)!;
     return { ...run.recording.frameAt(time), time, message: run.recording.message(message ?? 0)! };
@@ -19,12 +21,12 @@ async function lesson(number: number) {
 test.each(lessons.map(({ title }, index): [number, string] => [index + 1, title]))(
   'lesson %i, "%s", has its stops in order, and its script replays it',
   async (number) => {
-    const { run, moments } = await recordLesson(lessons[number - 1]!);
+    const { run, moments } = await playLesson(number);
     const times = moments.map(({ time }) => time);
     expect(times).toEqual([...new Set(times)].sort((a, b) => a - b));
     expect(times.length).toBeGreaterThanOrEqual(3);
-    expect(run.violation !== undefined).toBe(number === 8);
-    expect(traceOf(await Run.replay(run.script))).toBe(traceOf(run));
+    expect(run.violation !== undefined).toBe(number === 8 || run.setup.rulesOff !== undefined);
+    expect(traceOf(await patched.Run.replay(run.script))).toBe(traceOf(run));
   },
 );
 
@@ -48,7 +50,8 @@ test.each([
 });
 
 test('the course has each lesson once, and begins with the one for beginners', () => {
-  expect(course).toEqual([9, 1, 2, 3, 4, 5, 6, 7, 8]);
+  expect(course).toEqual([9, 1, 2, 3, 4, 12, 13, 14, 15, 16, 17, 10, 5, 6, 18, 19, 7, 11, 8]);
+  expect(course.map(placeOf).join(' ')).toBe('1 2 3 4 5 6a 6b 7a 7b 8a 8b 9 10 11 12a 12b 13 14 15');
 });
 
 test('the first lesson commits its first block with two of three servers', async () => {
@@ -270,4 +273,84 @@ test('a disk that lies loses a confirmed payment, and the audit finds that at th
     server: 'S1',
     what: expect.stringContaining('was acknowledged, and is in no block'),
   });
+});
+
+test('the first lesson on tokens repairs an old copy by a read, whose write-back is called impose', async () => {
+  const { run, stop, moments } = await lesson(10);
+  const copiesAt = (title: string) => stop(title).servers.map(({ disk }) => disk.copies!.get('101'));
+  const red = { name: '"red"', tag: '(1, S1)' };
+  const blue = { name: '"blue"', tag: '(2, S1)' };
+  expect(copiesAt('A write goes to all servers')).toEqual([red, undefined, undefined]);
+  expect(copiesAt('Each value has a tag')).toEqual([red, red, red]);
+  expect(copiesAt('One copy is out of date')).toEqual([blue, blue, red]);
+  expect(copiesAt('The read writes back')).toEqual([blue, blue, blue]);
+  expect(answerAt(stop('The read writes back'), 'S3')).toBe('waits for the answer');
+  expect(answerAt(stop('The client gets "blue"'), 'S3')).toMatch(/^"blue"/);
+  const names = new Set(messagesOf(run, 'write').map(({ from, name }) => `${from} ${name}`));
+  expect(names).toEqual(new Set(['S1 write', 'S3 impose']));
+  expect(moments.filter(({ text }) => text.split(/\s+/).length > 60)).toEqual([]);
+});
+
+test('a leader in a minority commits nothing, and its command follows that of the new leader', async () => {
+  const { stop } = await lesson(11);
+  const leadersAt = (title: string) => stop(title).servers.flatMap(({ id, role }) => (role === 'leader' ? id : []));
+  const [first = ''] = leadersAt('The cluster splits');
+  const outvoted = stop('Two votes commit nothing');
+  expect([row(outvoted, 'Accepted').filter(Boolean).length, leadersAt('Two votes commit nothing')]).toEqual([2, []]);
+  const split = stop('Only the majority commits');
+  expect(row(split, 'Commands').toSorted()).toEqual(['', '', 'x = 2', 'x = 2', 'x = 2']);
+  expect([row(split, 'Accepted').filter(Boolean).length, answerAt(split, first)]).toEqual([2, 'waits for the answer']);
+  const end = stop('The old leader follows the new one');
+  expect([row(end, 'Commands'), answerAt(end, first)]).toEqual([Array(5).fill('x = 2, x = 1'), 'committed by block 2']);
+});
+
+/** The two runs of the lesson on a rule, after a check that they differ in nothing but the switch. */
+async function bothRuns(rule: RuleName) {
+  const kept = await lesson(lessonOn(rule));
+  const broken = await lesson(lessonOn(rule) + 1);
+  expect(broken.run.setup).toEqual({ ...kept.run.setup, rulesOff: [rule] });
+  const kindsOf = ({ script }: Run) => script.actions.map(({ action }) => ({ ...action, message: undefined }));
+  const faults = kindsOf(broken.run);
+  expect(kindsOf(kept.run).slice(0, faults.length)).toEqual(faults);
+  return { kept, broken };
+}
+
+test.each([
+  ['adopt-block', '#1 S1 → S2: 10'],
+  ['keep-promise', '#1 S3 → S2: 20'],
+  ['store-promise', '#1 S3 → S2: 20'],
+] as const)('the chains agree with the rule %s, and without it the lesson names both blocks', async (rule, agreed) => {
+  const { kept, broken } = await bothRuns(rule);
+  const [atS1, , atS3] = row(kept.stop('The chains agree, and the invariants hold'), 'Chain');
+  expect([atS1, atS3, kept.run.violation]).toEqual([agreed, agreed, undefined]);
+  const fork = broken.stop('Two different blocks are committed');
+  expect(row(fork, 'Chain')).toEqual(['#1 S1 → S2: 10', '', '#1 S3 → S2: 20']);
+  expect(fork.violation).toMatchObject({ time: fork.time, check: expect.stringMatching(/^All chains agree/) });
+  expect(fork.violation!.what).toMatch(/S3 → S2: 20.*S1 → S2: 10/s);
+  expect(broken.moments.at(-1)!.text).toContain('“S1 → S2: 10” at S1, but “S3 → S2: 20” at S3');
+});
+
+test.each(['keep-promise', 'store-promise'] as const)(
+  'S2 refuses the block of (1, S1) after promising (2, S3) only with the rule %s',
+  async (rule) => {
+    const { kept, broken } = await bothRuns(rule);
+    for (const { stop } of [kept, broken]) {
+      const votes = row(stop('S2 promises a higher ballot'), 'Accepted');
+      expect(votes).toEqual(['block 1 under (1, S1)', '', 'block 1 under (2, S3)']);
+    }
+    const refusal = kept.stop('S2 refuses the older block');
+    expect([row(refusal, 'Promised')[1], heights(refusal)]).toEqual(['(2, S3)', [0, 0, 0]]);
+    const breach = broken.stop('S2 accepts the older block');
+    expect([row(breach, 'Accepted')[1], heights(breach)]).toEqual(['block 1 under (1, S1)', [1, 0, 0]]);
+  },
+);
+
+test('a later read returns "new" too with the write-back, and "old" without it', async () => {
+  const { kept, broken } = await bothRuns('write-back');
+  const answersIn = ({ run }: typeof kept) => ['S1', 'S3'].map((id) => answerAt(lastFrame(run), id)!.slice(0, 5));
+  expect([answersIn(kept), kept.run.violation]).toEqual([['"new"', '"new"'], undefined]);
+  expect(answersIn(broken)).toEqual(['"new"', '"old"']);
+  expect(broken.run.violation!.check).toBe('All reads and writes are linearizable');
+  expect(row(broken.stop('A first read returns "new"'), 'Tag of 101')).toEqual(['(2, S1)', '(1, S1)', '(1, S1)']);
+  expect(broken.moments.at(-1)!.text).toContain('returned "new", but this later one returns "old"');
 });

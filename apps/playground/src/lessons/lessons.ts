@@ -1,10 +1,13 @@
+import type { RuleName } from '../run/script.js';
 import { duel, dyingProposer, lyingDisk, minority, shortage } from './bank-lessons.js';
 import { firstRound } from './first-lesson.js';
+import { firstToken } from './first-token-lesson.js';
 import type { Lesson } from './lesson.js';
-import { failover } from './multi-paxos-lessons.js';
+import { failover, isolatedLeader } from './multi-paxos-lessons.js';
+import { adoptedBlock, keptPromise, storedPromise, writtenBack } from './rule-lessons.js';
 import { imposingRead, silentNode } from './token-lessons.js';
 
-/** Addresses name a lesson by its number, from 1, so a new one goes at the end. */
+/** Addresses name a lesson by its number, from 1, so a new one goes at the end. A lesson on a rule has one for each run. */
 export const lessons: readonly Lesson[] = [
   shortage,
   duel,
@@ -15,16 +18,47 @@ export const lessons: readonly Lesson[] = [
   failover,
   lyingDisk,
   firstRound,
+  firstToken,
+  isolatedLeader,
+  ...adoptedBlock,
+  ...keptPromise,
+  ...storedPromise,
+  ...writtenBack,
 ];
 
-/** The numbers of the lessons, in the order in which they are taught. The page counts them by their place in this list. */
-export const course: readonly number[] = [firstRound, ...lessons.filter((lesson) => lesson !== firstRound)].map(
-  (lesson) => lessons.indexOf(lesson) + 1,
-);
+/** The order in which the lessons are taught. */
+const syllabus: readonly (readonly Lesson[])[] = [
+  [firstRound],
+  [shortage],
+  [duel],
+  [dyingProposer],
+  [minority],
+  adoptedBlock,
+  keptPromise,
+  storedPromise,
+  [firstToken],
+  [silentNode],
+  [imposingRead],
+  writtenBack,
+  [failover],
+  [isolatedLeader],
+  [lyingDisk],
+];
 
-/** What the page calls a lesson: 1 for the first that is taught. */
-export function placeOf(number: number): number {
-  return course.indexOf(number) + 1;
+/** The numbers of the lessons, in the order in which they are taught. */
+export const course: readonly number[] = syllabus.flat().map((lesson) => lessons.indexOf(lesson) + 1);
+
+/** What the page calls a lesson: `1` for the first that is taught, and `6a` and `6b` for the two runs on a rule. */
+export function placeOf(number: number): string {
+  const lesson = lessons[number - 1]!;
+  const place = syllabus.findIndex((runs) => runs.includes(lesson)) + 1;
+  if (!lesson.rule) return String(place);
+  return lesson.setup.rulesOff ? `${place}b` : `${place}a`;
+}
+
+/** The number of the first run of the lesson on a rule. */
+export function lessonOn(rule: RuleName): number {
+  return lessons.findIndex((lesson) => lesson.rule === rule) + 1;
 }
 
 /** The number of the lesson that is taught after this one, or with a `step` of -1 before it. */

@@ -8,6 +8,7 @@ function leaderIn({ servers }: Director): NodeId {
 export const failover: Lesson = {
   title: 'A leader fails, and another takes over',
   setup: { system: 'multi-paxos', servers: 3, seed: 1 },
+  rows: ['Promised', 'Accepted', 'Chain', 'Commands', 'Client'],
   async direct(director) {
     const all = director.servers.map(({ id }) => id);
     const first = leaderIn(director);
@@ -61,6 +62,56 @@ export const failover: Lesson = {
     director.stop(
       'The old leader returns as a follower',
       `${first} has restarted and asked for votes, but got none, because ${second} leads. It has learnt from ${second} that block 2 is committed, so all three chains are equal.`,
+    );
+  },
+};
+
+export const isolatedLeader: Lesson = {
+  title: 'A leader is cut off in a minority',
+  setup: { system: 'multi-paxos', servers: 5, seed: 1 },
+  rows: ['Accepted', 'Commands', 'Client'],
+  async direct(director) {
+    const all = director.servers.map(({ id }) => id);
+    const first = leaderIn(director);
+    const [companion = first, ...majority] = all.filter((server) => server !== first);
+    director.stop(
+      `${first} leads five servers`,
+      'When a leader is cut off, the others elect a new one. Both may propose a block for the same height. This lesson shows why only one of those blocks can be committed.',
+    );
+    await director.act({ type: 'split', group: [first, companion] });
+    await director.act({ type: 'submit', server: first, command: 'x = 1' });
+    const [accept] = await director.sent({ type: 'accept', to: companion });
+    await director.linger();
+    director.stop(
+      'The cluster splits',
+      `${first} now reaches only ${companion}, but has not noticed yet. A client has sent it "x = 1", which it proposes as block 1.`,
+      accept,
+    );
+    const vote = await director.ended({ type: 'accepted', from: companion });
+    director.stop(
+      'Two votes commit nothing',
+      `${first} and ${companion} have accepted "x = 1". A block needs three votes, so the client gets no answer. ${first} has noticed that it reaches no majority, and no longer leads.`,
+      vote,
+    );
+    const promise = await director.ended({ type: 'promise', says: 'became the leader' });
+    const second = promise.to;
+    director.stop(
+      `The majority elects ${second}`,
+      `${majority.join(', ')} have lost their leader, and have elected ${second} with a higher ballot. None of them has accepted "x = 1", so it cannot be chosen, and block 1 is still free.`,
+      promise,
+    );
+    await director.act({ type: 'submit', server: second, command: 'x = 2' });
+    await director.stored('block 1', majority);
+    director.stop(
+      'Only the majority commits',
+      `${second} has committed "x = 2" as block 1. The minority still holds its two votes for "x = 1", but can neither commit nor elect a leader. The client at ${first} still waits.`,
+    );
+    await director.act({ type: 'heal' });
+    await director.answered(first, 'done');
+    await director.stored('block 2', all);
+    director.stop(
+      'The old leader follows the new one',
+      `The links are back. ${first} and ${companion} have given up their own block 1 for the committed one. ${first} has passed "x = 1" on to ${second}, so it is block 2. No answer had to be taken back.`,
     );
   },
 };

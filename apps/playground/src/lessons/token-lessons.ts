@@ -1,17 +1,18 @@
 import type { Action } from '../run/script.js';
 import type { Lesson } from './lesson.js';
 
-function write(name: string): Action {
+export function write(name: string): Action {
   return { type: 'write', server: 'S1', token: '101', name, low: '1', mid: '5', high: '25' };
 }
 
-function read(server: string): Action {
+export function read(server: string): Action {
   return { type: 'read', server, token: '101' };
 }
 
 export const silentNode: Lesson = {
   title: 'A silent node does not stop a read',
   setup: { system: 'tokens', servers: 3, seed: 1 },
+  rows: ['Tag of 101', 'Value of 101', 'Client'],
   async direct(director) {
     director.stop(
       'Three copies, and no leader',
@@ -58,6 +59,7 @@ export const silentNode: Lesson = {
 export const imposingRead: Lesson = {
   title: 'A read imposes what it has found',
   setup: { system: 'tokens', servers: 5, seed: 1 },
+  rows: ['Tag of 101', 'Client'],
   async direct(director) {
     director.stop(
       'Reads must not go back in time',

@@ -6,7 +6,8 @@ import { limits, refusal, scriptSchema, showCount, type Script } from './script.
 
 /** A script within the other limits is shorter than this, even if JSON must escape every character of its file. */
 const mostScriptBytes = 4 * 2 ** 20;
-const format = 1;
+/** An earlier page would replay a run with all rules on. So a run with a rule off has a format that such a page refuses. */
+const formats = { plain: 1, withRulesOff: 2 };
 
 const sharedSchema = z.object({ format: z.number(), script: scriptSchema, fingerprint: z.number() });
 
@@ -26,7 +27,10 @@ export async function writeAddress({ source, cursor, showsHeartbeats, message }:
   if (showsHeartbeats) fields.set('heartbeats', '1');
   if (message !== undefined) fields.set('message', String(message));
   // The run comes last, so that its checksum shows whether the end of an address was cut off.
-  if ('script' in source) fields.set('run', await pack(JSON.stringify({ format, ...source })));
+  if ('script' in source) {
+    const format = source.script.setup.rulesOff ? formats.withRulesOff : formats.plain;
+    fields.set('run', await pack(JSON.stringify({ format, ...source })));
+  }
   return `#${fields.toString()}`;
 }
 
@@ -55,7 +59,8 @@ function numberIn(fields: URLSearchParams, name: string): number | undefined {
 
 function readShared(json: unknown): { script: Script; fingerprint: number } {
   const header = z.object({ format: z.number() }).safeParse(json);
-  if (header.success && header.data.format > format) throw refusal('It was made by a later version of Synod.');
+  if (header.success && header.data.format > formats.withRulesOff)
+    throw refusal('It was made by a later version of Synod.');
   const { data, error } = sharedSchema.safeParse(json);
   if (error) throw refusal(`Its run is not valid at "${error.issues[0]!.path.join('.')}".`);
   const { script, fingerprint } = data;

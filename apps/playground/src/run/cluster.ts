@@ -3,10 +3,12 @@ import type { Machine, MachineDefinition, NodeId, Observer, Output, Protocol, Ti
 import { nodesUpTo, Simulation } from '@synod/simulator';
 import { Checks } from './checks.js';
 import { Clients } from './clients.js';
+import { corrected } from './corrections.js';
 import { Faults } from './faults.js';
 import { MessageLog } from './message-log.js';
 import { Recording } from './recording.js';
 import type { DiskView, Frame, Incident, ServerView } from './records.js';
+import { withRulesOff } from './rules.js';
 import { isInterference, isRequest, startTime, type Action, type Setup } from './script.js';
 import type { Host, Process, System } from './system.js';
 import { Tasks } from './tasks.js';
@@ -70,6 +72,8 @@ export class Cluster<P extends Protocol> implements Host<P> {
         const process = this.#system.start(server, random, clock);
         this.#processes.set(server, process);
         return observed(process.definition, (machine, now) => {
+          const step = machine.step.bind(machine);
+          machine.step = (input, time) => withRulesOff(setup.rulesOff ?? [], () => step(input, time));
           this.#machines.set(server, { machine, clockBehindMs: this.now - now });
         });
       },
@@ -167,7 +171,8 @@ export class Cluster<P extends Protocol> implements Host<P> {
       stepped: (input, output, now) => {
         this.checks.evaluate(assertionsCheck, server, () => {}); // the step has returned, so its assertions held
         if (output.persist.length > 0) this.#writing.set(server, output);
-        const sentence = process().narrator.follow(input, output);
+        const narration = process().narrator.follow(input, output);
+        const sentence = narration && corrected(narration, this.setup.rulesOff);
         if (input.kind === 'deliver') this.#messages.handled(server, input.message, sentence);
         this.#recordTimer(server);
         process().observer?.stepped?.(input, output, now);

@@ -1,4 +1,5 @@
 import type { NodeId, Time } from '@synod/kernel';
+import { writeBackPrefix } from '@synod/kernel/internal/narrator';
 import type { Flight } from '@synod/simulator';
 import type { FlightControls, LossCause, Wiretap } from '@synod/simulator/internal/wiretap';
 import type { Recording } from './recording.js';
@@ -93,11 +94,14 @@ export class MessageLog implements Wiretap {
     const sentAt = now();
     const isHidden = original?.isHeartbeat ?? isHeartbeat(flight);
     if (sentAt <= startTime) return undefined;
+    const { type } = flight.message as { readonly type: string };
+    const isWriteBack = type === 'write' && contentsOf(flight)[0]?.startsWith(writeBackPrefix);
     const message: Message = {
       id: this.#recording.messages.length + 1,
       from: flight.from,
       to: flight.to,
-      type: (flight.message as { readonly type: string }).type,
+      type,
+      name: original?.name ?? (isWriteBack ? 'impose' : type),
       isHeartbeat: isHidden,
       copyOf: original?.id,
       sentAt,

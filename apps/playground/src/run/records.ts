@@ -15,7 +15,10 @@ export interface Message {
   readonly id: number;
   readonly from: NodeId;
   readonly to: NodeId;
+  /** As on the wire. A run's fingerprint depends on it. */
   readonly type: string;
+  /** What the page calls it, as the terminal does. That is its type, but `impose` for the write by which a read writes back. */
+  readonly name: string;
   /** Whether it is periodic and brings no news, which hides it until heartbeats are asked for. */
   readonly isHeartbeat: boolean;
   /** The message of which it is a duplicate. */
@@ -44,7 +47,7 @@ export interface Item {
   readonly text: string;
   /** More about it, for where there is room. */
   readonly detail?: string;
-  /** Takes the place of `text` in the first lesson, whose columns are wide and whose blocks are small. */
+  /** Takes the place of `text` in a lesson for beginners, whose columns are wide and whose blocks are small. */
   readonly beginnerText?: string;
   readonly isEmphasised?: boolean;
   /** The request that takes it back, if it is a pending transfer. */
@@ -58,6 +61,8 @@ export interface DiskView {
   readonly milestone: string | undefined;
   /** In the bank, what the account of the server's name can spend. */
   readonly balance?: bigint | undefined;
+  /** The name and the tag of each token that it holds, by the token's id. */
+  readonly copies?: ReadonlyMap<string, { readonly name: string; readonly tag: string }>;
 }
 
 export interface ServerView {
@@ -135,11 +140,6 @@ export interface Incident {
   /** Undefined if it concerns the whole cluster. */
   readonly server: NodeId | undefined;
   readonly label: string;
-}
-
-/** What the page calls a type of message. It keeps the word "withdraw" for what a client does with a pending transfer. */
-export function messageName(type: string): string {
-  return type === 'withdraw' ? 'abandon' : type;
 }
 
 /** `S1 S3`, in whichever order the ends are given. */

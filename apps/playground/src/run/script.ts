@@ -6,6 +6,8 @@ import * as z from 'zod/mini';
 export const limits = { events: 200_000, actions: 1_000, fileKiB: 256, fileTransfers: 500, textLength: 40 } as const;
 
 export const systemNames = ['bank', 'tokens', 'multi-paxos'] as const;
+/** The rules that a run can switch off, which `rules.ts` describes. */
+export const ruleNames = ['adopt-block', 'keep-promise', 'store-promise', 'write-back'] as const;
 export const serverCounts = [3, 4, 5, 6, 7] as const;
 
 /** The virtual time at which a run begins. Before it, the servers introduce themselves and elect a first leader. */
@@ -22,6 +24,7 @@ const setup = z.object({
   seed: z.int(),
   /** A transaction file of the bank. */
   file: z.optional(z.object({ name, text: z.string().check(z.maxLength(limits.fileKiB * 1024)) })),
+  rulesOff: z.optional(z.array(z.enum(ruleNames)).check(z.minLength(1), z.refine(hasNoRepeats))),
 });
 
 const request = z.discriminatedUnion('type', [
@@ -55,6 +58,7 @@ export const scriptSchema = z.object({
 });
 
 export type SystemName = (typeof systemNames)[number];
+export type RuleName = (typeof ruleNames)[number];
 export type Setup = z.infer<typeof setup>;
 /** What a client asks of a server. */
 export type Request = z.infer<typeof request>;
@@ -64,6 +68,10 @@ export type Fault = z.infer<typeof fault>;
 export type Interference = z.infer<typeof interference>;
 export type Action = Request | Fault | Interference;
 export type Script = z.infer<typeof scriptSchema>;
+
+function hasNoRepeats(items: readonly string[]): boolean {
+  return new Set(items).size === items.length;
+}
 
 export function isRequest(given: Action): given is Request {
   return request.safeParse(given).success;

@@ -1,5 +1,6 @@
 import type { Time } from '@synod/kernel';
 import type { Message, ServerView } from './records.js';
+import { warningFor } from './rules.js';
 import type { Run } from './run.js';
 import { startTime } from './script.js';
 
@@ -14,8 +15,10 @@ export function traceOf({ setup, recording, events, violation }: Run): string {
     return { time, text: `${server} ${kind}: ${label}` };
   });
   const lines = [...incidents, ...recording.messages.flatMap(linesOf)].sort((a, b) => a.time - b.time);
+  const warning = warningFor(setup);
   return [
     `${setup.system}, ${setup.servers} servers, seed ${setup.seed}, ${events} events`,
+    ...(warning ? [warning] : []),
     ...lines.map(({ time, text }) => `${(time - startTime).toFixed(3).padStart(12)} ${text}`),
     ...(violation ? [`violation of "${violation.check}": ${violation.what}`] : []),
     ...recording.frames.at(-1)!.servers.flatMap(stateOf),
@@ -23,8 +26,8 @@ export function traceOf({ setup, recording, events, violation }: Run): string {
   ].join('\n');
 }
 
-function linesOf({ id, from, to, type, sentAt, contents, end }: Message): Line[] {
-  const sent = { time: sentAt, text: `#${id} ${from} → ${to} ${type}: ${contents().join('; ')}` };
+function linesOf({ id, from, to, name, sentAt, contents, end }: Message): Line[] {
+  const sent = { time: sentAt, text: `#${id} ${from} → ${to} ${name}: ${contents().join('; ')}` };
   return end ? [sent, { time: end.time, text: `#${id} ${end.sentence}` }] : [sent];
 }
 

@@ -88,11 +88,13 @@ export function viewOfBankDisk(server: NodeId, disk: BankDisk): DiskView {
 
 function itemOf(block: LedgerBlock): Item {
   if (!blockItems.has(block)) {
-    const { height, ballot, entries } = block;
-    const detail = `ballot ${showBallot(ballot)}, ${counted(entries.length, 'entry', 'entries')}: ${showEntries(entries)}`;
-    blockItems.set(block, { text: `#${height} ${showEntries(entries)}`, detail });
+    blockItems.set(block, { text: `#${block.height} ${showEntries(block.entries)}`, detail: describeBlock(block) });
   }
   return blockItems.get(block)!;
+}
+
+export function describeBlock({ ballot, entries }: LedgerBlock): string {
+  return `ballot ${showBallot(ballot)}, ${counted(entries.length, 'entry', 'entries')}: ${showEntries(entries)}`;
 }
 
 function showEntries(entries: readonly LoggedTransfer[]): string {

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import type { Machine, NodeId, Random } from '@synod/kernel';
 import { LedgerAudit, ledgerMachine, showTransfer, transferKey } from '@synod/ledger';
 import type { Account, LedgerProtocol, LedgerResult, Transfer, TransferCommand, TransferOutcome } from '@synod/ledger';
+import type { LedgerBlock } from '@synod/ledger';
 import type { LedgerTimers } from '@synod/ledger/internal/timers';
 import { PaxosNarrator } from '@synod/paxos/internal/narrator';
 import type { Flight } from '@synod/simulator';
@@ -9,7 +10,7 @@ import type { EndCall } from '../run/clients.js';
 import type { DiskView, SetView, Timer } from '../run/records.js';
 import { refusal, type Request } from '../run/script.js';
 import type { Host, Process, System } from '../run/system.js';
-import { readBankDisk, viewOfBankDisk, type BankDisk } from './bank-disk.js';
+import { describeBlock, readBankDisk, viewOfBankDisk, type BankDisk } from './bank-disk.js';
 import { FilePlay } from './file-play.js';
 import { SimulatedLedger } from './simulated-ledger.js';
 
@@ -81,7 +82,10 @@ export class Bank implements System<LedgerProtocol> {
     const disk = readBankDisk(this.#host.simulation.durable(server), this.#configured);
     this.#disks.set(server, disk);
     this.#check(checks.chains, server, () => {
-      for (const block of disk.chain.slice(auditedHeight)) audit.committed(server, block);
+      for (const block of disk.chain.slice(auditedHeight)) {
+        this.#checkNoFork(server, block);
+        audit.committed(server, block);
+      }
     });
     this.#check(checks.once, server, () => {
       for (const entry of disk.log) audit.logged(entry);
@@ -105,6 +109,14 @@ export class Bank implements System<LedgerProtocol> {
       { type: 'transfer', transfer, short: 'queue', durability: 'local', gather: undefined },
       () => {},
     );
+  }
+
+  /** The audit finds a fork too, but does not name the two blocks. */
+  #checkNoFork(server: NodeId, block: LedgerBlock): void {
+    const known = this.#audit.chain[block.height - 1];
+    if (!known || known.hash === block.hash) return;
+    const blocks = `${describeBlock(block)}, instead of ${describeBlock(known)}`;
+    throw new Error(`${server} has a different block ${block.height}: ${blocks}`);
   }
 
   #runningHomeOf(account: string): NodeId {

@@ -4,7 +4,7 @@ import type { RegisterCommand, RegisterProtocol, RegisterResult, Tag } from '@sy
 import { InvariantChecker, RegisterHistory } from '@synod/register/internal/invariants';
 import { RegisterNarrator } from '@synod/register/internal/narrator';
 import type { Flight } from '@synod/simulator';
-import { argMin, LoopRegisters, parseDomain, tokenKey, TokenManager } from '@synod/tokens';
+import { argMin, decodeToken, LoopRegisters, parseDomain, tokenKey, TokenManager } from '@synod/tokens';
 import type { Hashed, SearchPool, TokenConfig } from '@synod/tokens';
 import { showValue } from '@synod/tokens/internal/show-value';
 import type { EndCall } from '../run/clients.js';
@@ -89,6 +89,7 @@ export class Tokens implements System<RegisterProtocol> {
   inspect(server: NodeId): DiskView {
     const before = this.#stored.get(server);
     const fields: Record<string, Item[]> = {};
+    const copies = new Map<string, { name: string; tag: string }>();
     const tags: string[] = [];
     let milestone = before?.milestone;
     for (const [index, { id }] of this.#tokens.entries()) {
@@ -100,10 +101,14 @@ export class Tokens implements System<RegisterProtocol> {
       tags.push(tag);
       if (cell && tag !== before?.tags[index]) milestone = `${id} ${tag}`;
       fields[`Tag of ${id}`] = cell ? [{ text: tag, isEmphasised: true }] : [];
-      fields[`Value of ${id}`] = cell?.value ? [{ text: showValue(tokenKey(id), cell.value) }] : [];
+      fields[`Value of ${id}`] = [];
+      if (!cell?.value) continue;
+      const name = nameIn(cell.value);
+      fields[`Value of ${id}`] = [{ text: showValue(tokenKey(id), cell.value), beginnerText: name }];
+      copies.set(id, { name, tag });
     }
     this.#stored.set(server, { tags, milestone });
-    return { fields, milestone };
+    return { fields, milestone, copies };
   }
 
   request(request: Request): void {
@@ -158,6 +163,11 @@ function fail(end: EndCall, error: unknown): void {
   if (!(error instanceof SynodError)) throw error;
   if (error.definite) end('refused', 'refused', error.message);
   else end('unknown', 'unknown', error.message);
+}
+
+function nameIn(value: Uint8Array): string {
+  const token = decodeToken(value);
+  return token.kind === 'created' ? 'no name' : JSON.stringify(token.name);
 }
 
 function showTag([counter, writer]: Tag): string {

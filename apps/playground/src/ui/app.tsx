@@ -12,8 +12,10 @@ import { Invariants } from './invariants.js';
 import { useKeys } from './keys.js';
 import { shownMessage, stageOf, trackOf, type Player } from './player.js';
 import { Ring } from './ring.js';
+import { RuleWarning } from './rules.js';
+import { RulesOff } from './term.js';
 import { Transport } from './transport.js';
-import type { Selection, View } from './view.js';
+import type { Selection, View, ViewProps } from './view.js';
 
 export function App({ player }: { readonly player: Player }): ReactNode {
   const state = useSyncExternalStore(player.subscribe, player.getState);
@@ -24,7 +26,7 @@ export function App({ player }: { readonly player: Player }): ReactNode {
   useKeys(player, setSelection);
   const isDragging = useDroppedFiles(useCallback((files) => void player.openFiles(files), [player]));
 
-  const { run, cursor, notice, motion, isBusy } = state;
+  const { run, cursor } = state;
   const frame = run.recording.frameAt(cursor);
   const server = frame.servers.some(({ id }) => id === chosenServer) ? chosenServer : 'S1';
   const stage = stageOf(state);
@@ -50,6 +52,15 @@ export function App({ player }: { readonly player: Player }): ReactNode {
     select,
   };
   return (
+    <RulesOff value={run.setup.rulesOff}>
+      <Page view={view} isDragging={isDragging} />
+    </RulesOff>
+  );
+}
+
+function Page({ view, isDragging }: ViewProps & { readonly isDragging: boolean }): ReactNode {
+  const { player, stage, notice, motion, isBusy } = view;
+  return (
     <div className={classes('page', stage && 'staged')} data-motion={motion} aria-busy={isBusy}>
       <Header view={view} />
       <aside>
@@ -59,6 +70,7 @@ export function App({ player }: { readonly player: Player }): ReactNode {
         {!stage && <Invariants view={view} />}
       </aside>
       <main>
+        <RuleWarning view={view} />
         <div className="drawings">
           <Ring view={view} />
           {(!stage || stage.showsDiagram) && <Diagram view={view} />}

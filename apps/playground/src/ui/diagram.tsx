@@ -44,7 +44,7 @@ export function Diagram({ view }: ViewProps): ReactNode {
           ))}
           {[...badges].map(([message, { x, y }]) => (
             <g key={message.id} {...selectable(view, message)} transform={`translate(${x} ${y})`}>
-              <Badge type={message.type} radius={badgeRadius} />
+              <Badge name={message.name} radius={badgeRadius} />
             </g>
           ))}
           {labels.map((label, index) => (

@@ -1,11 +1,13 @@
-import { useEffect, useRef, useState, type FormEvent, type ReactNode } from 'react';
+import { useContext, useEffect, useRef, useState, type FormEvent, type ReactNode } from 'react';
 import { terms } from '../lessons/definitions.js';
 import { writeAddress } from '../run/address.js';
+import { corrected } from '../run/corrections.js';
 import { limits, showCount } from '../run/script.js';
 import { traceOf } from '../run/trace.js';
 import { Button, Dialog } from './controls.js';
 import { keys } from './keys.js';
 import type { Player } from './player.js';
+import { RulesOff } from './term.js';
 
 export function ShareDialog({ player, onClose }: { readonly player: Player; readonly onClose: () => void }): ReactNode {
   const [address, setAddress] = useState('');
@@ -73,12 +75,13 @@ function saveTrace(player: Player): void {
 }
 
 export function HelpDialog({ onClose }: { readonly onClose: () => void }): ReactNode {
+  const rulesOff = useContext(RulesOff);
   return (
     <Dialog title="How the playground works" onClose={onClose}>
       <p>
-        The servers run Synod’s production code in its simulator. A message takes 10 to 16 ms, and a write 2 to 3 ms.
-        Time passes slowly while messages travel, and quickly in between. The diagram shortens those gaps, and says how
-        long they were.
+        The servers run Synod’s production code in its simulator, except for a rule that is switched off. A message
+        takes 10 to 16 ms, and a write 2 to 3 ms. Time passes slowly while messages travel, and quickly in between. The
+        diagram shortens those gaps, and says how long they were.
       </p>
       <p>
         You can go back at any time. If you act in the past, the run is replayed up to that moment, and another future
@@ -98,7 +101,7 @@ export function HelpDialog({ onClose }: { readonly onClose: () => void }): React
         {terms.map(({ name, definition }) => (
           <div key={name}>
             <dt>{name}</dt>
-            <dd>{definition}</dd>
+            <dd>{corrected(definition, rulesOff)}</dd>
           </div>
         ))}
       </dl>

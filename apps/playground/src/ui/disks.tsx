@@ -1,6 +1,7 @@
 import type { NodeId } from '@synod/kernel';
 import { useRef, useState, type ReactNode } from 'react';
 import { definitionOfRow } from '../lessons/definitions.js';
+import { lessons } from '../lessons/lessons.js';
 import type { CallView, Item, ServerView } from '../run/records.js';
 import { Button, classes, Dialog, Icon } from './controls.js';
 import { useSize } from './hooks.js';
@@ -27,7 +28,7 @@ function isTall(field: string, isNarrow: boolean): boolean {
 
 /** What each server has on its disk, side by side, and what its latest client has heard. */
 export function Disks({ view }: ViewProps): ReactNode {
-  const { frame, run, track, cursor, chooseServer, stage, player } = view;
+  const { frame, run, track, cursor, chooseServer, stage, player, lesson } = view;
   const panel = useRef<HTMLElement>(null);
   const { width } = useSize(panel);
   const [opened, open] = useState<NodeId>();
@@ -36,6 +37,9 @@ export function Disks({ view }: ViewProps): ReactNode {
   const lineLength = Math.floor((width - widths.names) / widths.character / servers.length);
   const isNarrow = lineLength < narrowColumn;
   const fields = stage?.rows ?? Object.keys(servers[0]!.disk.fields);
+  const discussed = lesson.moments && lessons[lesson.number - 1]!.rows;
+  const rowClasses = (row: string, ...others: (string | false)[]): string =>
+    classes(...others, discussed && !discussed.includes(row) && 'undiscussed');
   const columnOf = ({ id, state }: ServerView): string => classes(state, violation?.server === id && 'violator');
   const itemsOf = ({ disk }: ServerView, field: string): readonly Item[] => {
     const items = disk.fields[field]!;
@@ -71,7 +75,7 @@ export function Disks({ view }: ViewProps): ReactNode {
         </thead>
         <tbody>
           {fields.map((field) => (
-            <tr key={field} className={isTall(field, isNarrow) ? 'tall' : undefined}>
+            <tr key={field} className={rowClasses(field, isTall(field, isNarrow) && 'tall')}>
               <RowName row={field} />
               {servers.map((server, index) => (
                 <td key={server.id} className={columnOf(server)} data-cell={`${server.id} ${field}`}>
@@ -86,7 +90,7 @@ export function Disks({ view }: ViewProps): ReactNode {
             </tr>
           ))}
           {!stage && (
-            <tr className="timers">
+            <tr className={rowClasses('Next timer', 'timers')}>
               <RowName row="Next timer" />
               {servers.map((server) => (
                 <td key={server.id} className={columnOf(server)} data-cell={`${server.id} Next timer`}>
@@ -96,7 +100,7 @@ export function Disks({ view }: ViewProps): ReactNode {
             </tr>
           )}
           {!stage && (
-            <tr className="tall clients">
+            <tr className={rowClasses('Client', 'tall clients')}>
               <RowName row="Client" />
               {servers.map((server) => (
                 <td key={server.id} className={columnOf(server)} data-cell={`${server.id} Client`}>

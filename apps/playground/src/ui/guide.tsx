@@ -1,11 +1,12 @@
 import { counted } from '@synod/kernel/internal/narrator';
 import { useEffect, useRef, type ReactNode } from 'react';
 import type { Moment } from '../lessons/lesson.js';
-import { neighbourOf, placeOf } from '../lessons/lessons.js';
+import { lessons, neighbourOf, placeOf } from '../lessons/lessons.js';
 import type { SetView } from '../run/records.js';
 import type { SystemName } from '../run/script.js';
 import { adviceFor } from './advice.js';
 import { Button, classes } from './controls.js';
+import { RuleGuide } from './rules.js';
 import { Explained } from './term.js';
 import { Retries, serversThatRetry } from './timers.js';
 import type { View, ViewProps } from './view.js';
@@ -30,18 +31,12 @@ export function Guide({ view }: ViewProps): ReactNode {
   const { lesson, run } = view;
   if (lesson.moments) return <LessonGuide view={view} number={lesson.number} moments={lesson.moments} />;
   if (run.setup.file) return <FileGuide view={view} name={run.setup.file.name} />;
-  const { title, text } = introductions[run.setup.system];
-  const waiting = serversThatRetry(view);
   return (
     <section className="panel guide" aria-label="Guide">
       <p className="eyebrow">Your own run</p>
       <div className="moment">
-        <h2>{title}</h2>
-        {waiting.length > 0 ? (
-          <Retries view={view} servers={waiting} />
-        ) : (
-          <Explained text={adviceFor(run.script)?.text ?? text} />
-        )}
+        <h2>{introductions[run.setup.system].title}</h2>
+        <OwnRunText view={view} />
       </div>
       <footer>
         <Button
@@ -54,6 +49,14 @@ export function Guide({ view }: ViewProps): ReactNode {
       </footer>
     </section>
   );
+}
+
+function OwnRunText({ view }: ViewProps): ReactNode {
+  const { setup, script } = view.run;
+  const waiting = serversThatRetry(view);
+  if (waiting.length > 0) return <Retries view={view} servers={waiting} />;
+  if (setup.rulesOff) return <RuleGuide view={view} />;
+  return <Explained text={adviceFor(script)?.text ?? introductions[setup.system].text} />;
 }
 
 function LessonGuide({
@@ -69,6 +72,7 @@ function LessonGuide({
   const index = moments.findLastIndex(({ time }) => time <= cursor);
   const { title, text, time } = moments[index]!;
   const isLast = index === moments.length - 1;
+  const nextLabel = motion === 'playing' ? 'Skip' : 'Next';
   const isEnd = isLast && neighbourOf(number, 1) === undefined;
   return (
     <section className="panel guide" aria-label="Guide">
@@ -89,16 +93,18 @@ function LessonGuide({
           Back
         </Button>
         <Button isPrimary onPress={() => (isEnd ? player.openSetup(run.setup) : player.nextMoment())}>
-          {nextLabel(isLast, isEnd, motion === 'playing')}
+          {isLast ? labelAfter(number) : nextLabel}
         </Button>
       </footer>
     </section>
   );
 }
 
-function nextLabel(isLastStop: boolean, isEnd: boolean, isPlaying: boolean): string {
-  if (!isLastStop) return isPlaying ? 'Skip' : 'Next';
-  return isEnd ? 'Your own run' : 'Next lesson';
+/** The label of the button at a lesson's last stop. */
+function labelAfter(number: number): string {
+  const next = neighbourOf(number, 1);
+  if (next === undefined) return 'Your own run';
+  return lessons[next - 1]!.setup.rulesOff ? 'Now without the rule' : 'Next lesson';
 }
 
 function FileGuide({ view, name }: { readonly view: View; readonly name: string }): ReactNode {

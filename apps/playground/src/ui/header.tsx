@@ -3,6 +3,7 @@ import { course, lessons, placeOf } from '../lessons/lessons.js';
 import { serverCounts, systemNames, type Setup, type SystemName } from '../run/script.js';
 import { Button, Icon, Segments, Select } from './controls.js';
 import { HelpDialog, ShareDialog } from './dialogs.js';
+import { RulesDialog } from './rules.js';
 import type { ViewProps } from './view.js';
 
 const systemTitles: Readonly<Record<SystemName, string>> = {
@@ -19,12 +20,12 @@ const lessonChoices = [...course, noLesson];
 export function Header({ view }: ViewProps): ReactNode {
   const { player, run, lesson } = view;
   const { setup } = run;
-  const [dialog, setDialog] = useState<'share' | 'help'>();
+  const [dialog, setDialog] = useState<'rules' | 'share' | 'help'>();
   const close = (): void => setDialog(undefined);
   const begin = (changes: Partial<Setup>): Promise<void> => player.openSetup({ ...setup, ...changes });
   const chooseSystem = (system: SystemName): void => {
     const isChosenAlready = system === setup.system && !lesson.moments;
-    if (!isChosenAlready) void begin({ system, file: undefined });
+    if (!isChosenAlready) void begin({ system, file: undefined, rulesOff: undefined });
   };
   return (
     <header className="top">
@@ -53,11 +54,13 @@ export function Header({ view }: ViewProps): ReactNode {
         onChange={(servers) => begin({ servers })}
       />
       <span className="spacer" />
+      <Button onPress={() => setDialog('rules')}>Rules</Button>
       <Button onPress={() => setDialog('share')}>Share</Button>
       <Button onPress={() => setDialog('help')}>Help</Button>
       <Button label="Light or dark" onPress={toggleTheme}>
         <Icon name="theme" />
       </Button>
+      {dialog === 'rules' && <RulesDialog view={view} onClose={close} />}
       {dialog === 'share' && <ShareDialog player={player} onClose={close} />}
       {dialog === 'help' && <HelpDialog onClose={close} />}
     </header>

@@ -1,7 +1,7 @@
 import type { Time } from '@synod/kernel';
 import type { ReactNode } from 'react';
 import { delayMs } from '../run/message-log.js';
-import { messageName, type Message, type Violation } from '../run/records.js';
+import type { Message, Violation } from '../run/records.js';
 import { showTime } from '../run/script.js';
 import { Button, Icon } from './controls.js';
 import { InlineBadge } from './message-badge.js';
@@ -25,7 +25,7 @@ export function Inspector({ view }: ViewProps): ReactNode {
 
 function MessageReport({ view, message }: { readonly view: View; readonly message: Message }): ReactNode {
   const { player, cursor, motion } = view;
-  const { id, type, from, to, copyOf, landedAt = Infinity } = message;
+  const { id, name, from, to, copyOf, landedAt = Infinity } = message;
   const when = landedAt > cursor ? '' : ' This goes back to when it was in flight.';
   const interfere = (action: 'drop' | 'delay' | 'duplicate', text: string, hint: string): ReactNode => (
     <Button
@@ -41,7 +41,7 @@ function MessageReport({ view, message }: { readonly view: View; readonly messag
       <div className="story">
         <header>
           <h2>
-            <InlineBadge type={type} /> {messageName(type)} <span>from</span> {from} <span>to</span> {to}
+            <InlineBadge name={name} /> {name} <span>from</span> {from} <span>to</span> {to}
             {copyOf !== undefined && <span> (a duplicate)</span>}
           </h2>
           {interfere('drop', 'Drop', 'The network loses it.')}

@@ -1,6 +1,6 @@
 import type { ReactNode } from 'react';
 import { messageDefinitions } from '../lessons/definitions.js';
-import { messageName, type Message } from '../run/records.js';
+import type { Message } from '../run/records.js';
 import { classes } from './controls.js';
 import { Term } from './term.js';
 
@@ -30,13 +30,14 @@ const looks: Readonly<Record<string, Look>> = {
   accepted: reply('a', 'second'),
   commit: request('C', 'commit'),
   nack: reply('n', 'refusal'),
-  withdraw: request('X', 'quiet'),
+  withdraw: request('W', 'quiet'),
   takeover: request('T', 'other'),
   fetch: request('F', 'other'),
   blocks: reply('b', 'other'),
   read: request('R', 'first'),
   value: reply('v', 'first'),
   write: request('W', 'second'),
+  impose: request('M', 'commit'),
   ack: reply('k', 'second'),
   heartbeat: request('H', 'commit'),
   status: request('S', 'quiet'),
@@ -44,24 +45,24 @@ const looks: Readonly<Record<string, Look>> = {
   acquainted: reply('d', 'quiet'),
 };
 
-function lookOf(type: string): Look {
-  return looks[type] ?? request('?', 'quiet');
+function lookOf(name: string): Look {
+  return looks[name] ?? request('?', 'quiet');
 }
 
 /** The classes that give a message its colour and its kind of line. */
-export function classesOf({ type, isHeartbeat }: Pick<Message, 'type' | 'isHeartbeat'>): string {
-  const { phase, isReply } = lookOf(type);
+export function classesOf({ name, isHeartbeat }: Pick<Message, 'name' | 'isHeartbeat'>): string {
+  const { phase, isReply } = lookOf(name);
   return classes('message', isHeartbeat ? 'quiet' : phase, isReply && 'reply');
 }
 
 /** A message's sign, centred on the origin. It belongs in an element with {@link classesOf}. */
-export function Badge({ type, radius }: { readonly type: string; readonly radius: number }): ReactNode {
+export function Badge({ name, radius }: { readonly name: string; readonly radius: number }): ReactNode {
   return (
     <>
       <circle className="halo" r={radius + 3.5} />
       <circle className="badge" r={radius} />
       <text className="letter" fontSize={radius * 1.3} y={radius * 0.42}>
-        {lookOf(type).letter}
+        {lookOf(name).letter}
       </text>
     </>
   );
@@ -72,25 +73,25 @@ export function LossSign({ size }: { readonly size: number }): ReactNode {
   return <path className="loss" d={`M${-size} ${-size}L${size} ${size}M${size} ${-size}L${-size} ${size}`} />;
 }
 
-export function InlineBadge({ type }: { readonly type: string }): ReactNode {
+export function InlineBadge({ name }: { readonly name: string }): ReactNode {
   return (
     <svg className="inline-badge" viewBox="-10 -10 20 20" aria-hidden="true">
-      <g className={classesOf({ type, isHeartbeat: false })}>
-        <Badge type={type} radius={8.5} />
+      <g className={classesOf({ name, isHeartbeat: false })}>
+        <Badge name={name} radius={8.5} />
       </g>
     </svg>
   );
 }
 
 export function Legend({ messages }: { readonly messages: readonly Message[] }): ReactNode {
-  const used = new Set(messages.map(({ type }) => type));
+  const used = new Set(messages.map(({ name }) => name));
   return (
     <ul className="legend" aria-label="Types of messages">
       {Object.keys(looks)
-        .filter((type) => used.has(type))
-        .map((type) => (
-          <li key={type}>
-            <InlineBadge type={type} /> <Term definition={messageDefinitions[type]}>{messageName(type)}</Term>
+        .filter((name) => used.has(name))
+        .map((name) => (
+          <li key={name}>
+            <InlineBadge name={name} /> <Term definition={messageDefinitions[name]}>{name}</Term>
           </li>
         ))}
     </ul>

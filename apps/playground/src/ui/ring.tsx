@@ -1,7 +1,8 @@
 import type { NodeId } from '@synod/kernel';
 import type { ReactNode } from 'react';
 import type { Majority } from '../lessons/lesson.js';
-import { linkName, progressOf, type Message, type ServerView } from '../run/records.js';
+import { linkName, progressOf, type DiskView, type Message, type ServerView } from '../run/records.js';
+import { writers } from '../systems/tokens.js';
 import { asButton, classes } from './controls.js';
 import { Badge, classesOf, LossSign } from './message-badge.js';
 import { TimerArc } from './timers.js';
@@ -20,7 +21,11 @@ interface Point {
   readonly y: number;
 }
 
-const serverRadius = 21;
+/** The circle of a token's server is larger, because it holds a value and a tag. */
+const serverRadii = { plain: 21, withToken: 28 };
+/** How many characters of a token's name, with its quotes, fit into a circle. */
+const nameCharacters = 8;
+const lineHeight = 13;
 const messageRadius = 9;
 /** Opposite directions of a link keep to their own sides. */
 const sideOffset = 10;
@@ -35,6 +40,7 @@ export function Ring({ view }: ViewProps): ReactNode {
   const links = ids.flatMap((a, index) => ids.slice(index + 1).map((b) => [a, b] as const));
   const isInView = (message: Message): boolean => isLostBy(message, cursor) || (message.landedAt ?? Infinity) >= cursor;
   const messages = track.messagesIn(cursor - lossMs, cursor).filter(isInView);
+  const token = shownToken(view);
   return (
     <section className="panel ring" aria-label="Servers and messages in flight">
       <svg viewBox="-165 -150 330 300" role="group">
@@ -53,7 +59,7 @@ export function Ring({ view }: ViewProps): ReactNode {
           <Link key={linkName(a, b)} from={places.get(a)!} to={places.get(b)!} isCut={frame.cuts.has(linkName(a, b))} />
         ))}
         {frame.servers.map((server) => (
-          <Server key={server.id} view={view} server={server} place={places.get(server.id)!} />
+          <Server key={server.id} view={view} server={server} place={places.get(server.id)!} token={token} />
         ))}
         {messages.map((message) => (
           <Flying
@@ -65,8 +71,20 @@ export function Ring({ view }: ViewProps): ReactNode {
           />
         ))}
       </svg>
+      {token !== undefined && <p className="token">Token {token}</p>}
     </section>
   );
+}
+
+/** The token whose copies the circles show: the one that a client has last asked for. Undefined in other systems. */
+function shownToken({ run, cursor }: View): string | undefined {
+  if (run.setup.system !== 'tokens') return undefined;
+  const asked = run.script.actions.flatMap(({ at, action }) => (at <= cursor && 'token' in action ? action.token : []));
+  return asked.findLast((token) => writers.has(token)) ?? [...writers.keys()][0];
+}
+
+function radiusIn({ run }: View): number {
+  return run.setup.system === 'tokens' ? serverRadii.withToken : serverRadii.plain;
 }
 
 /** S1 is at the top. The figure is centred by its extent, which for a triangle is not its circle's centre. */
@@ -105,23 +123,23 @@ function Outline({ majority: { label, servers }, places, isFirst }: OutlineProps
   );
 }
 
-function Server({
-  view,
-  server,
-  place,
-}: {
+interface ServerProps {
   readonly view: View;
   readonly server: ServerView;
   readonly place: Point;
-}): ReactNode {
+  readonly token: string | undefined;
+}
+
+function Server({ view, server, place, token }: ServerProps): ReactNode {
+  const serverRadius = radiusIn(view);
   const { id, state, role } = server;
   const troubles = troublesOf(server);
   const isViolator = view.frame.violation?.server === id;
   const isLeader = role === 'leader';
   const words = [...(isLeader ? [role] : []), ...troubles, ...(isViolator ? ['violation'] : [])];
-  const { balance } = server.disk;
-  const hasBalance = balance !== undefined;
-  const name = hasBalance ? `${id} ${balance}` : id;
+  const holdings = holdingsOf(server.disk, token);
+  const name = [id, ...holdings].join(' ');
+  const nameY = 5 - (holdings.length * lineHeight) / 2;
   const captionY = place.y < -10 ? -serverRadius - 9 : serverRadius + 17;
   return (
     <g
@@ -139,19 +157,29 @@ function Server({
       <circle className="halo" r={serverRadius + 4.5} />
       <circle className="body" r={serverRadius} />
       {!view.stage && <TimerArc view={view} server={server} radius={serverRadius - 3} />}
-      <text className="name" y={hasBalance ? -1 : 5}>
+      <text className="name" y={nameY}>
         {id}
       </text>{' '}
-      {hasBalance && (
-        <text className="balance" y={12}>
-          {String(balance)}
+      {holdings.map((text, index) => (
+        <text key={index} className={token === undefined ? 'balance' : 'copy'} y={nameY + (index + 1) * lineHeight}>
+          {text}{' '}
         </text>
-      )}{' '}
+      ))}
       <text className={classes('caption', (troubles.length > 0 || isViolator) && 'trouble')} y={captionY}>
         {words.join(', ')}
       </text>
     </g>
   );
+}
+
+/** The lines below a server's name: its balance, or its copy of a token. */
+function holdingsOf({ balance, copies }: DiskView, token: string | undefined): string[] {
+  if (balance !== undefined) return [String(balance)];
+  const copy = token === undefined ? undefined : copies?.get(token);
+  if (!copy) return [];
+  const characters = Array.from(copy.name);
+  const isLong = characters.length > nameCharacters;
+  return [isLong ? `${characters.slice(0, nameCharacters - 1).join('')}…` : copy.name, copy.tag];
 }
 
 interface FlyingProps {
@@ -165,7 +193,7 @@ function Flying({ view, message, from, to }: FlyingProps): ReactNode {
   const length = Math.hypot(to.x - from.x, to.y - from.y);
   const along = { x: (to.x - from.x) / length, y: (to.y - from.y) / length };
   // Between close neighbours, a message needs all the room to be seen moving.
-  const margin = Math.min(serverRadius + messageRadius + 12, 0.36 * length);
+  const margin = Math.min(radiusIn(view) + messageRadius + 12, 0.36 * length);
   const distance = margin + (length - 2 * margin) * progressOf(message, view.cursor);
   const x = from.x + along.x * distance - along.y * sideOffset;
   const y = from.y + along.y * distance + along.x * sideOffset;
@@ -185,7 +213,7 @@ function Flying({ view, message, from, to }: FlyingProps): ReactNode {
       )}
     >
       <path className="nose" d="M7 -6L15 0L7 6z" transform={`rotate(${degrees})`} />
-      <Badge type={message.type} radius={messageRadius} />
+      <Badge name={message.name} radius={messageRadius} />
       {isLost && <LossSign size={8} />}
     </g>
   );

@@ -1,5 +1,11 @@
-import { useEffect, useId, useRef, useState, type CSSProperties, type PointerEvent, type ReactNode } from 'react';
+import { createContext, useContext, useEffect, useId, useRef, useState } from 'react';
+import type { CSSProperties, PointerEvent, ReactNode } from 'react';
 import { phrasesOf } from '../lessons/definitions.js';
+import { corrected } from '../run/corrections.js';
+import type { Setup } from '../run/script.js';
+
+/** The rules that are off in the run that is shown, for which the definitions are corrected. */
+export const RulesOff = createContext<Setup['rulesOff']>(undefined);
 
 /** In multiples of the font size. */
 const definitionWidth = 21;
@@ -13,6 +19,7 @@ interface TermProps {
 /** A word that shows its definition when it is pointed at, tapped, or reached by Tab. */
 export function Term({ definition, children }: TermProps): ReactNode {
   const id = useId();
+  const rulesOff = useContext(RulesOff);
   const word = useRef<HTMLSpanElement>(null);
   /** Undefined while the definition is hidden. */
   const [position, setPosition] = useState<CSSProperties>();
@@ -48,7 +55,7 @@ export function Term({ definition, children }: TermProps): ReactNode {
       </span>
       {isShown && (
         <span id={id} role="tooltip" className="definition" style={position}>
-          {definition}
+          {corrected(definition, rulesOff)}
         </span>
       )}
     </span>

@@ -1,6 +1,6 @@
 import type { NodeId, Time } from '@synod/kernel';
 import type { Stage } from '../lessons/lesson.js';
-import { messageName, type Frame, type Message, type ServerView } from '../run/records.js';
+import type { Frame, Message, ServerView } from '../run/records.js';
 import type { Track } from '../run/track.js';
 import type { Player, PlayerState } from './player.js';
 
@@ -55,6 +55,6 @@ export function isLostBy({ end, landedAt }: Message, time: Time): boolean {
   return end !== undefined && end.isLost && end.time === landedAt && end.time <= time;
 }
 
-export function describeMessage({ type, from, to }: Message): string {
-  return `${messageName(type)} from ${from} to ${to}`;
+export function describeMessage({ name, from, to }: Message): string {
+  return `${name} from ${from} to ${to}`;
 }
