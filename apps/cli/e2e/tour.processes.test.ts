@@ -33,9 +33,15 @@ async function followTour(size: { columns: number; rows: number }): Promise<void
     [/tag 2, writer +tag 2 +tag 2 /, 'Silence T3'],
     ['T3 ◐ silent', 'ReadToken 101 T1'],
     ['does not need T3', 'Unsilence T3'],
-    ['tokens ● 3 of 3 up', '5 Enter plays set 2'],
+    ['3 of 3 servers of token 101 run', 'CrashServer T3'],
+    ['2 of 3 servers of token 101 run', 'CrashServer T2'],
+    ['No majority is left for token 101', 'WriteToken 101 lost 0 10 100'],
+    ['uncertain: lost', 'RestartServer T2'],
+    ['uncertain: lost', 'RestartServer T3'],
+    ['are legal until a read settles it', 'ReadToken 101 T1'],
+    [/lost \[0, 10, 100\) +tag 3, writer +tag 3 +tag 3 /, '5 Enter plays set 2'],
   ] as const) {
-    await person.sees(seen, command, '✓ done');
+    await person.sees(seen, command, command === 'RestartServer T2' ? '✗ failed' : '✓ done');
     await person.closes();
     expect(placesIn(await person.sees(seen, command, 'q quit'))).toEqual(places);
     if (!command.startsWith('5')) person.press(`${command}\r`, command);

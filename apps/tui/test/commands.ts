@@ -30,6 +30,7 @@ export const rowsWithTokens: readonly CommandRow[] = [
   row(undefined, 'Transfer', '<from> <to> <amount>', 'move money'),
   row(undefined, 'ReadToken', '<id> [server]', 'read a token'),
   row(undefined, 'WriteToken', '<id> <name> <low> <mid> <high>', 'write a token'),
+  row(undefined, 'CreateToken', '<id>', 'add a token'),
 ];
 
 /** Fake commands that only record the lines they are given. */

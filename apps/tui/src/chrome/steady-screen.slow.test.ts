@@ -9,8 +9,8 @@ import type { News } from '../model/input.js';
 import { emptyModel, type Model } from '../model/model.js';
 import { act } from '../ui/act.js';
 import { placesOf } from '../ui/places.js';
-import { newUi, type Ui } from '../ui/ui.js';
-import { viewIds } from '../views/view.js';
+import { newUi, withView, type Ui } from '../ui/ui.js';
+import { freshView, viewIds } from '../views/view.js';
 import { screen } from './screen.js';
 
 const commands = new NotedCommands(rowsWithTokens);
@@ -105,9 +105,17 @@ test('one more row or column never takes a pane, a frame or a column away (large
   }
 });
 
-test('at 60×18 both systems are shown, and at 80×24 they keep their frames beside a second token', () => {
+test('at 60×18 both systems are shown', () => {
   expect(draw(both, sizes[2])).toMatch(/S5 100[^]*101 +abc/);
-  expect(draw(after(emptyModel, ...bothSystems(2)))).toMatch(/╭─ Bank[^]*╭─ Tokens[^]* 102 [^]*Menu/);
+});
+
+test.each([2, 3, 9, 800])('at 80×24, %i tokens scroll in their pane, and move no frame and no column', (count) => {
+  const model = after(both, ...bothSystems(count));
+  const frames = (text: string) => text.split('\n').map((line) => line[0]);
+  expect(frames(draw(model))).toEqual(frames(draw(both)));
+  expect(draw(model).split('\n').slice(0, 11)).toEqual(draw(both).split('\n').slice(0, 11));
+  const atEnd = withView(newUi(small), { ...freshView, cursor: 1_000 });
+  expect(draw(model, small, atEnd)).toMatch(new RegExp(`╭─ Tokens.* of ${count}[^]*>${100 + count} `));
 });
 
 test('after a refused write, the explanation gives the state of a named token', () => {

@@ -146,15 +146,6 @@ describe('how servers are reached', () => {
     expect(feed.model.servers[1]!.address).toBe(address);
   });
 
-  test('one that takes the connection and says nothing is silent, from the start', async () => {
-    const { client, addresses } = await served(2);
-    const relay = keep(await Relay.before(addresses[1]!));
-    relay.standStill();
-    const feed = watch(client({ servers: [addresses[0]!, { id: 'S2', address: relay.address }] }));
-    await feed.untilStates('S1 up, S2 silent');
-    expect(feed.model.servers[1]!.reason).toBe('no response');
-  });
-
   test('one that stands still becomes silent, and answers when it goes on; down if it ends meanwhile', async () => {
     const { client, addresses } = await served(2);
     const relay = await Relay.before(addresses[1]!);

@@ -7,8 +7,11 @@ import type { Reach } from '../model/server-model.js';
 
 /** How many of the events that a server still keeps are asked for. */
 const keptEvents = 200;
-/** A server that does not describe itself in this time is shown as silent. */
-const waitLimitMs = 1_000;
+/**
+ * A server that does not describe itself in this time is shown as silent. One that has not answered since it began to
+ * listen gets longer, because a starting server takes connections before it can answer.
+ */
+const waitLimitsMs = { running: 1_000, starting: 10_000 };
 /** The pause between attempts, which doubles each time. The client itself reconnects at most once a second. */
 const firstPauseMs = 50;
 const maxPauseMs = 500;
@@ -71,6 +74,8 @@ export class Follower {
   async #describe(): Promise<NodeDescription | undefined> {
     const { signal } = this.#closed;
     let isSilent = false;
+    const mayBeStarting = this.reach.reach === 'unknown' || this.reach.reach === 'unreachable';
+    const waitLimitMs = mayBeStarting ? waitLimitsMs.starting : waitLimitsMs.running;
     const patience = setTimeout(() => {
       isSilent = true;
       this.#reached('silent', 'no response');

@@ -91,6 +91,8 @@ const numberedReplies = new Set(['value', 'ack', 'page']);
 /** The subject of a message, with the node whose request it names. */
 export function topicOf(arrow: Arrow): string {
   const { type, from, to } = arrow;
+  // Its subject lists only the replaced disks, although it is also sent for a new layout.
+  if (type === 'configuration') return 'the layout and the disks of the servers';
   const subject = arrow.partOf ?? arrow.subject;
   if (numberedRequests.has(type)) return `${subject} of ${from}`;
   return numberedReplies.has(type) ? `${subject} of ${to}` : subject;

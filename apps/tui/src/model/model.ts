@@ -46,6 +46,8 @@ export type TourStage =
   /** That server has returned, and a read has brought its copy up to date. */
   | 'repaired by a read'
   /** The token was read although a server was silent. */
+  | 'read past a silence'
+  /** A write has failed for lack of a majority. The advice that settles it is given outside the tour too. */
   | 'finished';
 
 export const emptyModel: Model = {

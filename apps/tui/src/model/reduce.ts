@@ -97,8 +97,8 @@ function apply(model: Model, timeMs: number, news: News): Model {
     case 'command-ended': {
       const { number, failed, lines, read } = news;
       const runs = endRun(model.runs, number, failed ? 'failed' : 'done', lines);
-      if (!read) return { ...model, runs };
-      return { ...model, runs, reads: new Map(model.reads).set(read.token.id, read), tour: tourStage(model, read) };
+      const ended = { ...model, runs, ...(read && { reads: new Map(model.reads).set(read.token.id, read) }) };
+      return { ...ended, tour: tourStage(ended, read) };
     }
   }
 }

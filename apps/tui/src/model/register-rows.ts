@@ -76,6 +76,11 @@ export function registerRow(
   };
 }
 
+/** Whether a replica can take part in a read or a write. */
+export function isAvailable({ state, silent }: ReplicaCell): boolean {
+  return state === 'up' && silent === undefined;
+}
+
 function toReplica(server: ServerModel, key: string, newest: NodeCell | undefined): ReplicaCell {
   const cell = server.cells?.get(key);
   return {

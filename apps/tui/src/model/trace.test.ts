@@ -14,3 +14,8 @@ test('what passes all the time drives no message of a round out', () => {
   expect(trace.background.last!.timeUs).toBe(10_009);
   expect(trace.missed).toBe(3);
 });
+
+test('the messages of a change of layout are in the background', () => {
+  const trace = addMessages(emptyTrace, [message(1, 'configuration')], 0);
+  expect([trace.messages.length, trace.background.length]).toEqual([0, 1]);
+});

@@ -33,7 +33,7 @@ export const emptyTrace: Trace = {
 };
 
 /** Messages that belong to no round or operation. */
-const backgroundTypes = new Set(['status', 'introduce', 'acquainted']);
+const backgroundTypes = new Set(['status', 'introduce', 'acquainted', 'configuration']);
 
 export function isBackground({ type }: { readonly type: string }): boolean {
   return backgroundTypes.has(type);

@@ -1,11 +1,17 @@
 import type { Domain } from '@synod/client';
 import { line, type Line } from '../layout/line.js';
+import type { Model } from '../model/model.js';
 import type { RegisterRow } from '../model/register-rows.js';
+import { isUncertain } from '../model/uncertainty.js';
 
 /** The newest value that any replica holds. Of a token, that is its name and its domain. */
-export function showValue({ newest, token, replicas }: RegisterRow): Line {
+export function showValue(row: RegisterRow, { runs }: Model): Line {
+  const { newest, token, replicas } = row;
   if (!newest) return line(replicas.some(({ standing }) => standing === 'empty') ? 'never written' : '?', 'quiet');
-  if (newest.value === undefined) return line(token === undefined ? '∅ deleted' : '∅ dropped', 'quiet');
+  const absence = token === undefined ? '∅ deleted' : '∅ dropped';
+  // The mark comes first, because a long value is cut.
+  if (isUncertain(row, runs)) return line(`uncertain: ${newest.written?.name ?? newest.value ?? absence}`, 'warn');
+  if (newest.value === undefined) return line(absence, 'quiet');
   if (!newest.written) return line(newest.value);
   return line(`${newest.written.name} ${showDomain(newest.written.domain)}`);
 }

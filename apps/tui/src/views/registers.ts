@@ -37,7 +37,7 @@ export const registersView: View = {
     const head = heading(registersTitle(model), about, showWindow(window, names.length), size);
     if (names.length === 0) return [head, line('  Nothing to show.', 'quiet')];
     const rows = names.slice(window.from, window.to).map((name) => registerRow(name, model.servers, model.layout));
-    const cells = rows.map((row, i) => drawRow(row, window.from + i === cursor));
+    const cells = rows.map((row, i) => drawRow(row, model, window.from + i === cursor));
     const { header, blocks } = wrappingTable(columns, cells, { ...size, rows: size.rows - 1 - detail.length });
     const lines = blocks.flatMap((block, i) => (window.from + i === cursor ? block.map(inverse) : block));
     return [head, header, ...lines, ...detail].slice(0, size.rows);
@@ -63,7 +63,7 @@ const columns: readonly Column[] = [
   { title: 'value', grows: true, min: 14 },
 ];
 
-function drawRow(row: RegisterRow, isSelected: boolean): Line[] {
+function drawRow(row: RegisterRow, model: Model, isSelected: boolean): Line[] {
   const { key, token, newest, replicas, agreeing } = row;
   const silent = replicas.some((replica) => replica.silent !== undefined);
   return [
@@ -71,7 +71,7 @@ function drawRow(row: RegisterRow, isSelected: boolean): Line[] {
     line(token === undefined ? 'register' : 'token', 'quiet'),
     newest ? line(showTag(newest.tag)) : line('–', 'quiet'),
     join(newest ? showAgreement(replicas, agreeing) : '–', silent ? span(' ◐', 'warn') : ''),
-    showValue(row),
+    showValue(row, model),
   ];
 }
 

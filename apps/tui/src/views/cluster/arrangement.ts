@@ -18,7 +18,7 @@ const leastRowsForBoth = 6;
 const shortBankLines = 2;
 /** The lines that the tokens get before the bank gets more than its short form. */
 const firstTokenLines = 7;
-/** The lines that the systems get before the menu and the frames get any. Longer lists scroll. */
+/** The lines that the systems get before the menu and the frames get any, at most. Longer lists scroll. */
 const firstLines = 16;
 
 interface Arrangement {
@@ -42,7 +42,7 @@ export function arrange(scene: Scene, selected: System, size: Size): Arrangement
   const systems = uncoveredRows < leastRowsForBoth ? focused : all;
 
   const needs = needsOf(systems, model, size.columns);
-  const first = Math.min(needs.lines, firstLines);
+  const first = Math.min(needs.leastLines, firstLines);
   const menuLines = menuRowsFor(commands, insideOf(size, 'frame').columns);
   const menuCost = menuLines === 0 ? 0 : menuLines + borderSizes.rule.rows;
   // A frame takes one row more than a rule. `afterMenu` is negative if the menu does not fit, and so on.
@@ -72,26 +72,38 @@ function serversOf(system: System, model: Model): number {
 
 /** The room in which the panes would show everything, without their borders. */
 interface Needs {
-  readonly panes: readonly { readonly system: System; readonly columns: number; readonly lines: number }[];
+  readonly panes: readonly {
+    readonly system: System;
+    readonly columns: number;
+    readonly lines: number;
+    readonly leastLines: number;
+  }[];
   /** How many panes stand one below the other. */
   readonly stacked: number;
   readonly lines: number;
+  /** The lines with only one token. Further tokens scroll, rather than take a frame or the bank's columns away. */
+  readonly leastLines: number;
 }
 
 function needsOf(systems: readonly System[], model: Model, width: number): Needs {
   const paneOf = (system: System, columns: number): Needs['panes'][number] => {
+    if (system === 'bank') return { system, columns, lines: bankRows(model), leastLines: bankRows(model) };
     const inside = columns - borderSizes.frame.columns;
-    return { system, columns, lines: system === 'bank' ? bankRows(model) : tokenRows(model, inside) };
+    return { system, columns, lines: tokenRows(model, inside), leastLines: tokenRows(model, inside, 1) };
   };
   const panes = systems.map((system) => paneOf(system, width));
   const lines = panes.reduce((sum, pane) => sum + pane.lines, 0);
   const halves = [paneOf('bank', Math.floor(width / 2)), paneOf('tokens', Math.ceil(width / 2))];
   const linesBeside = Math.max(...halves.map((pane) => pane.lines));
   const isSideBySide = systems.length > 1 && width >= wideColumns && linesBeside <= lines;
-  return isSideBySide ? { panes: halves, stacked: 1, lines: linesBeside } : { panes, stacked: panes.length, lines };
+  if (isSideBySide) {
+    const leastLines = Math.max(...halves.map((pane) => pane.leastLines));
+    return { panes: halves, stacked: 1, lines: linesBeside, leastLines };
+  }
+  return { panes, stacked: panes.length, lines, leastLines: panes.reduce((sum, pane) => sum + pane.leastLines, 0) };
 }
 
-/** Shares `lines` between the panes. If they are too few, the bank shrinks first, because it has a short form. */
+/** Shares `lines` between the panes. If they are too few even for one token, the bank shrinks first, because it has a short form. */
 function share(needs: Needs, lines: number, border: Border, rows: number): Arrangement['places'] {
   const { panes, stacked } = needs;
   const borderRows = borderSizes[border].rows;
@@ -100,7 +112,9 @@ function share(needs: Needs, lines: number, border: Border, rows: number): Arran
   const used = lines === needs.lines && rows - needed < leastActivityRows ? rows : needed;
   const [first = 0, second = 0] = panes.map((pane) => pane.lines);
   const upperLines = Math.max(lines - second, shortBankLines, lines - firstTokenLines);
-  const upper = Math.min(first, upperLines, Math.max(lines - second, Math.ceil(lines / 2))) + borderRows;
+  const shrunk = Math.min(first, upperLines, Math.max(lines - second, Math.ceil(lines / 2)));
+  const isBankWhole = needs.leastLines <= Math.min(lines, firstLines);
+  const upper = (isBankWhole ? first : shrunk) + borderRows;
   const heights = stacked === 1 ? [used, used] : [upper, used - upper];
   return panes.map(({ system, columns }, i) => ({ system, size: { columns, rows: heights[i]! } }));
 }

@@ -61,7 +61,7 @@ describe.each([
 
   test.each([0, 400, 1000])('exactly the shown ones are fetched, with the cursor at %d', (cursor) => {
     const ui = withView(newUi(small), { ...freshView, cursor });
-    const shown = draw(model, ui).match(/(?<=^.)\d{3}(?= +\?)/gm)!;
+    const shown = draw(model, ui).match(/(?<=^.{1,2})\d{3}(?= +\?)/gm)!;
     expect(wantOf(model, ui, commands)).toEqual({ type: 'cells', keys: shown.map((id) => `token/${id}`) });
   });
 });
@@ -75,6 +75,29 @@ test('a failed write that only a dead server holds is not shown as the value', (
   const killed = { type: 'reach', server: 'T1', reach: 'down', reason: 'killed' } as const;
   const model = after(both, ...copies({ T3: 2 }), ...copies({ T1: 3 }, 'failed'), killed);
   expect(draw(model)).toMatch(/101 +abc .* \? +tag 2 +tag 2 /);
+});
+
+describe('a value that only one of three servers is known to hold', () => {
+  const model = after(both, ...copies({ T1: 3 }, 'lost'));
+  const wrote = (token: string) =>
+    after(
+      model,
+      { type: 'command-began', number: 1, line: `WriteToken ${token} lost 0 10 100` },
+      { type: 'command-ended', number: 1, failed: false, lines: [`token ${token} "lost"  tag 3@T1`] },
+    );
+
+  test.each(['cluster', 'registers'] as const)('is uncertain in the view %s', (view) => {
+    expect(draw(model, { view })).toMatch(/101 .*uncertain: lost/);
+  });
+
+  test('is certain if its write has just succeeded, and the other copies are still being fetched', () => {
+    expect(draw(wrote('101'))).not.toContain('uncertain');
+    expect(draw(wrote('102'))).toContain('uncertain');
+  });
+});
+
+test('the menu offers CreateToken beside the seven numbered commands', () => {
+  expect(draw(both)).toMatch(/╭─ Menu[^]*1 PrintBalance[^]*7 BalanceMap[^]*CreateToken/);
 });
 
 test('a cluster without a bank offers none of its views', () => {

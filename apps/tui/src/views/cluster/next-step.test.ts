@@ -14,10 +14,10 @@ const without = (model: Model, ...down: string[]): Model =>
   after(model, ...down.map((server) => ({ type: 'reach', server, reach: 'down', reason: 'killed' }) as const));
 
 describe('the tour of the tokens', () => {
-  const ran = (line: string) =>
+  const ran = (line: string, failed = false) =>
     [
       { type: 'command-began', number: 1, line },
-      { type: 'command-ended', number: 1, failed: false, lines: [] },
+      { type: 'command-ended', number: 1, failed, lines: [] },
     ] as const;
   const fresh = after(emptyModel, ...bothSystems(), ...copies({ T1: 'none', T2: 'none', T3: 'none' }));
   const written = after(fresh, ...ran('WriteToken 101'), ...copies({ T1: 1, T2: 1, T3: 1 }));
@@ -28,6 +28,10 @@ describe('the tour of the tokens', () => {
   const silences = [{ key: undefined, phase: undefined, active: true }];
   const silenced = after(repaired, nodeReport('T3', { silences }));
   const answered = after(silenced, ...readOf(2));
+  const speaking = after(answered, nodeReport('T3'));
+  const alone = without(speaking, 'T3', 'T2');
+  const failed = after(alone, ...ran('WriteToken 101 lost', true), ...copies({ T1: 3 }, 'lost'));
+  const returned = after(failed, ...ran('RestartServer T3'), nodeReport('T2'), nodeReport('T3'));
 
   test.each([
     ['WriteToken 101 abc 0 10 100', fresh],
@@ -38,12 +42,23 @@ describe('the tour of the tokens', () => {
     ['Silence T3', repaired],
     ['ReadToken 101 T1', silenced],
     ['Unsilence T3', answered],
+    ['CrashServer T3', speaking],
+    ['CrashServer T2', without(speaking, 'T3')],
+    ['WriteToken 101 lost 0 10 100', alone],
+    ['ReadToken 101 T1', returned],
   ])('comes to %s in its turn', (command, model) => {
     expect(step(model, rowsWithTokens)).toContain(`type ${command} `);
   });
 
   test('does not begin again once it is over', () => {
-    expect(step(after(answered, nodeReport('T3')), rowsWithTokens)).not.toContain('type');
+    const settled = after(returned, ...readOf(3), ...copies({ T2: 3, T3: 3 }, 'lost'));
+    expect(step(settled, rowsWithTokens)).not.toContain('type');
+  });
+
+  test('explains a failed write once its servers are back, also if they were started elsewhere', () => {
+    expect(step(failed, rowsWithTokens)).toContain('RestartServer T2 restarts it');
+    const remote = rowsWithTokens.filter(({ name }) => name !== 'CrashServer');
+    expect(step(returned, remote)).toMatch(/^Both values of 101 are legal until a read settles it.* ReadToken 101 T1 /);
   });
 
   test('does not credit a read with what a write has repaired', () => {

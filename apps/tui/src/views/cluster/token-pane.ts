@@ -49,9 +49,9 @@ function copyLinesOf(model: Model, columns: number): number {
   return flowCopies(Array<Line>(mostCopies).fill(blank), registerNodes(model), columns).length;
 }
 
-/** The rows in which a pane of this width shows all servers and tokens. */
-export function tokenRows(model: Model, columns: number): number {
-  const tokens = tokensOf(model.layout).length;
+/** The rows in which a pane of this width shows all servers, and all tokens or the first `mostTokens`. */
+export function tokenRows(model: Model, columns: number, mostTokens = Infinity): number {
+  const tokens = Math.min(tokensOf(model.layout).length, mostTokens);
   if (hasColumns(model, columns)) return 1 + tokens;
   const serverRows = 1 + registerNodes(model).length;
   return tokens === 0 ? serverRows : serverRows + 1 + tokens * (1 + copyLinesOf(model, columns));
@@ -97,7 +97,7 @@ export function tokenPane(model: Model, selection: Selection, size: Size): Pane 
   const isSelected = (row: RegisterRow): boolean => row.key === selection.token?.key;
   const cells = rows.map((row) => [
     line(`${pointer(isSelected(row))}${row.token}`),
-    showValue(row),
+    showValue(row, model),
     ...columnNodes.map(({ id }) => join(' ', showCopy(row, id))),
   ]);
   const isRoomy = hasColumns(model, size.columns - roomyMargin * (nodes.length + 1));

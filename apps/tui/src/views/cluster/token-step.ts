@@ -1,32 +1,76 @@
 import { canRun } from '../../commands.js';
 import { quoted } from '../../input/completion.js';
 import { join } from '../../layout/line.js';
-import { tourToken } from '../../model/token-tour.js';
+import type { Model } from '../../model/model.js';
+import { isAvailable, registerRow, type RegisterRow } from '../../model/register-rows.js';
+import { hasRunningMajority, tourToken } from '../../model/token-tour.js';
+import { isUncertain } from '../../model/uncertainty.js';
 import type { Scene } from '../view.js';
+import { tokensOf } from './selection.js';
 import { key, type Step } from './step.js';
 
-/**
- * The next step of a tour of the token manager: write, crash a reader, write again, restart the reader, repair its copy
- * by a read, and read once more while a server is silent. Undefined if the tour is over, or the user has left its path.
- */
+/** How to settle an uncertain token, or else the next step of the tour. Undefined if the user has left the tour's path. */
 export function tokenStep({ model, commands }: Scene): Step | undefined {
+  const unsettled = tokenToSettle(model);
+  if (unsettled) return settlingStep(unsettled);
   // Servers that were started elsewhere may hold tokens that matter, so nobody is led to overwrite those.
   const row = canRun('CrashServer', commands) && canRun('WriteToken', commands) ? tourToken(model) : undefined;
-  if (!row) return undefined;
+  const isDropped = row?.newest !== undefined && row.newest.value === undefined;
+  if (!row || isDropped || isUncertain(row, model.runs) || model.tour === 'finished') return undefined;
+  return model.tour === 'read past a silence' ? stepToFailedWrite(row) : stepToSilence(row, model);
+}
+
+/** An uncertain token whose servers are all back. Until then, the Next line says how to bring them back. */
+function tokenToSettle({ layout, servers, runs }: Model): RegisterRow | undefined {
+  const fetched = tokensOf(layout).filter((name) => servers.some(({ cells }) => cells?.has(name.key)));
+  const rows = fetched.map((name) => registerRow(name, servers, layout));
+  return rows.find((row) => isUncertain(row, runs) && row.replicas.every(isAvailable));
+}
+
+/** Only a read at a server that holds the newer value is sure to meet it. */
+function settlingStep({ token, replicas }: RegisterRow): Step {
+  const holders = replicas.filter(({ standing }) => standing === 'newest').map(({ server }) => server);
+  const why = `Both values of ${token} are legal until a read settles it: a write reached only ${holders.join(', ')}.`;
+  return step(why, `ReadToken ${quoted(token!)} ${quoted(holders[0]!)}`, 'to settle it on the newer value');
+}
+
+/** The end of the tour: lift the silence, crash a majority, and let a write fail. */
+function stepToFailedWrite(row: RegisterRow): Step | undefined {
+  const { replicas, writer } = row;
+  const name = `token ${row.token}`;
+  const running = replicas.filter(({ state }) => state !== 'down');
+  const faulty = replicas.filter((replica) => !isAvailable(replica));
+  if (faulty.length === 1 && faulty[0]!.silent) {
+    const { server } = faulty[0]!;
+    const why = `A read of ${name} does not need ${server}: the others are a majority.`;
+    return step(why, `Unsilence ${quoted(server)}`, 'to end the silence');
+  }
+  const writing = running.find(({ server }) => server === writer);
+  if (!writing || writing.silent) return undefined;
+  if (!hasRunningMajority(row)) {
+    const why = `No majority is left for ${name}, so no write can succeed.`;
+    return step(why, `WriteToken ${quoted(row.token!)} lost 0 10 100`, 'to see a write fail');
+  }
+  if (!running.every(isAvailable)) return undefined;
+  const victim = running.findLast((replica) => replica !== writing)!.server;
+  const why = `${running.length} of ${replicas.length} servers of ${name} run. What does a write do without a majority?`;
+  return step(
+    why,
+    `CrashServer ${quoted(victim)}`,
+    running.length === replicas.length ? 'to lose a token server' : 'to lose another',
+  );
+}
+
+/** Write, crash a reader, write again, restart the reader, repair its copy by a read, and read while a server is silent. */
+function stepToSilence(row: RegisterRow, model: Model): Step | undefined {
   const { replicas, newest, writer } = row;
   const token = quoted(row.token!);
   const name = `token ${row.token}`;
   const version = `Token ${row.token} has tag ${newest?.tag[0]} on ${row.agreeing} of ${replicas.length} servers`;
-  const [faulty, ...otherFaulty] = replicas.filter(({ state, silent }) => state !== 'up' || silent !== undefined);
-  const isDropped = newest !== undefined && newest.value === undefined;
-  if (otherFaulty.length > 0 || isDropped) return undefined;
+  const [faulty, ...otherFaulty] = replicas.filter((replica) => !isAvailable(replica));
+  if (otherFaulty.length > 0) return undefined;
 
-  if (model.tour === 'finished') {
-    if (!faulty?.silent) return undefined;
-    const why = `A read of ${name} does not need ${faulty.server}: the others are a majority.`;
-    return step(why, `Unsilence ${quoted(faulty.server)}`, 'to end the silence');
-  }
-  if (faulty?.silent && newest) {
+  if (faulty?.silent && newest?.written) {
     const reader = replicas.find((replica) => replica !== faulty)!.server;
     const why = `${faulty.server} runs but sends nothing, so to the others it only seems slow.`;
     return step(why, `ReadToken ${token} ${quoted(reader)}`, 'to see that a read still answers');
@@ -41,7 +85,7 @@ export function tokenStep({ model, commands }: Scene): Step | undefined {
   }
   if (faulty || replicas.some(({ standing }) => standing === 'unknown')) return undefined;
 
-  if (!newest) {
+  if (!newest?.written) {
     const why = 'A token is a name and three numbers, of which each server keeps a copy.';
     return step(why, `WriteToken ${token} abc 0 10 100`, 'for a token');
   }

@@ -26,6 +26,9 @@ const types: Readonly<Record<string, MessageType>> = {
   nack: { letter: 'n', style: 'bad', colour: '#d6453d', ...reply },
   fetch: { letter: 'F', style: undefined, colour: '#7a5fb5', ...ask },
   blocks: { letter: 'b', style: undefined, colour: '#7a5fb5', ...reply },
+  snapshot: { letter: 't', style: undefined, colour: '#7a5fb5', ...reply },
+  backfill: { letter: 'H', style: undefined, colour: '#7a5fb5', ...ask },
+  history: { letter: 'h', style: undefined, colour: '#7a5fb5', ...reply },
   status: { letter: 's', ...background, ...ask },
   read: { letter: 'R', style: 'accent', colour: '#2f7ed8', ...ask },
   value: { letter: 'v', style: 'accent', colour: '#2f7ed8', ...reply },
@@ -34,6 +37,7 @@ const types: Readonly<Record<string, MessageType>> = {
   ack: { letter: 'k', style: 'warn', colour: '#c98500', ...reply },
   introduce: { letter: 'D', ...background, ...ask },
   acquainted: { letter: 'd', ...background, ...reply },
+  configuration: { letter: 'G', ...background, ...ask },
   copy: { letter: 'Y', style: undefined, colour: '#7a5fb5', ...ask },
   page: { letter: 'y', style: undefined, colour: '#7a5fb5', ...reply },
 };
