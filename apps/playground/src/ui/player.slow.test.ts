@@ -313,7 +313,7 @@ describe('an address', () => {
     ['an unknown lesson', '#lesson=99', 'There is no lesson 99'],
     ['a moment that is no number', '#lesson=1&at=soon', 'field "at" is not a number'],
     ['no JSON', packed('<script>'), 'damaged or cut short'],
-    ['a later format', holding({}, 2), 'a later version of Synod'],
+    ['a later format', holding({}, 3), 'a later version of Synod'],
     ['too many servers', holding({ setup: { ...setup, servers: 1e9 } }), 'not valid at "script.setup.servers"'],
     [
       'an unknown action',
