@@ -326,7 +326,7 @@ describe('the address', () => {
   browserTest('is opened when it is entered into an open page, or pasted from another computer', async () => {
     const page = await open();
     await page.evaluate(() => (location.hash = '#lesson=5'));
-    await page.getByText('Lesson 6, stop 1').waitFor();
+    await page.getByText('Lesson 10, stop 1').waitFor();
     await press(page, 'Share');
     await page
       .getByLabel('Address to open')
