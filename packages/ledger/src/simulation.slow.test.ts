@@ -14,3 +14,7 @@ describe('3 servers, through every fault but a disk that lies', () => {
     longestMs,
   );
 });
+
+test('a repeated transfer whose block carries a long log over 1 Mbit/s is answered (large)', () => {
+  simulate(ledgerSystem, { from: 427_754_414, to: 427_754_414, complete: false });
+}, 60_000);

@@ -86,12 +86,16 @@ export class Clients {
     return true;
   }
 
-  /** Repeats every transfer whose home survives, and checks that each answer agrees with the previous one. */
-  repeatAll(): void {
+  /**
+   * Repeats every transfer whose home survives, and checks that each answer agrees with the previous one.
+   *
+   * @param within - The time for one answer. A repeat may wait for a block, which also carries the home's whole log.
+   */
+  repeatAll(within: number): void {
     for (const submission of this.#submissions) {
       const { command } = submission;
       if (this.#bank.isLost(this.#homeOf(submission))) continue;
-      const { outcome } = this.#bank.ask(this.#homeOf(submission), command, 'outcome');
+      const { outcome } = this.#bank.ask(this.#homeOf(submission), command, 'outcome', within);
       this.#take(submission, outcome);
       const { from: account, id } = command.transfer;
       // Checking `lookup` on a sample is enough, so only the transfers with a memo are looked up.

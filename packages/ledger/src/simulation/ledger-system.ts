@@ -162,12 +162,13 @@ export const ledgerSystem: System<LedgerOperation> = {
         if (abandoned !== undefined && bank.abandon(abandoned)) count('abandoned');
         simulation.run({ for: Math.max(0, lastOperationAt - simulation.now) });
         // A transfer crosses links in a promise, a proposal and a page, and again after each lost duel.
-        const within = 20_000 + 8 * bulkTransferMs(schedule);
+        const bulkMs = 8 * bulkTransferMs(schedule);
+        const within = 20_000 + bulkMs;
         simulation.runUntil(() => bank.allReplaced, { within, goal: 'that every replacement is ready' });
         simulation.runUntil(() => customers.allAnswered, { within, goal: 'that every account is opened' });
         simulation.runUntil(() => clients.allAnswered, { within, goal: 'that every client has an answer' });
         settle(bank, 40_000 + within);
-        clients.repeatAll();
+        clients.repeatAll(10_000 + bulkMs);
         clients.checkOrder();
         readers.readAll([...nodes, ...customers.asked]);
         demandService(bank, excuse);
