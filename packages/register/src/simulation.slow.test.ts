@@ -49,6 +49,11 @@ test('old messages after restarts make no read wrong', () => {
   }
 });
 
+test('an empty disk whose file names none of its new peers becomes ready after a restart with the new file', () => {
+  const { answers } = execute(registerSystem, registerSystem.plan(8_049_940));
+  expect(Object.keys(answers)).toContainEqual(expect.stringContaining('an outdated file'));
+});
+
 test('a removed node that waits on an empty disk becomes ready when a later layout adds it again', () => {
   const operations = [
     { at: 1958.8335242183873, type: 'replace', node: 'S1', by: 'S2', former: 'gone' },

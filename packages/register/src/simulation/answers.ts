@@ -41,6 +41,7 @@ export type RareAnswer = 'readded' | 'abandoned' | 'overlapping';
 export const registerCeilings = {
   'too few disks are left to refill the others': { atMost: 0.15, per: 'seed' },
   'two disks wait for each other until the operator replaces one': { atMost: 0.15, per: 'seed' },
+  'an empty disk with an outdated file waits until the operator restarts it': { atMost: 0.03, per: 'seed' },
   'a fault would take the last disk of a replica set': { atMost: 0.6, per: 'seed' },
   'a fault would take a disk that only the operator can renew': { atMost: 2, per: 'seed' },
   'peers could not detect an outdated disk': { atMost: 1.5, per: 'seed' },

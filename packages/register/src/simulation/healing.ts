@@ -87,11 +87,18 @@ export class Healing {
     for (;;) {
       const giveUpAt = this.#cluster.simulation.now + 8_000 + this.#cluster.slownessMs;
       const isStuck = (): boolean => this.#cluster.simulation.now > giveUpAt && this.#withoutDisk.length > 1;
-      this.#cluster.simulation.runUntil(() => isReady() || isStuck(), {
+      const isOutdated = (node: NodeId): boolean => this.#layouts?.isOutdated(node) === true;
+      const hasOldFile = (): boolean => this.#cluster.simulation.now > giveUpAt && this.#withoutDisk.some(isOutdated);
+      this.#cluster.simulation.runUntil(() => isReady() || isStuck() || hasOldFile(), {
         within: 10_000 + this.#cluster.slownessMs,
         goal: 'that every node is ready',
       });
       const lost = this.#withoutDisk;
+      if (!isReady() && !isStuck()) {
+        this.#cluster.excuse('an empty disk with an outdated file waits until the operator restarts it');
+        this.#layouts!.restartWithNewFile(lost.find(isOutdated)!);
+        continue;
+      }
       const canCopy = (replicas: readonly NodeId[]): boolean =>
         replicas.filter((node) => !lost.includes(node)).length >= copiesNeeded(replicas.length);
       if (lost.length === 0 || !this.#cluster.replicaSets.every(canCopy)) return lost;

@@ -47,6 +47,10 @@ export class LayoutOperator {
    */
   #proposed: { readonly target: Target; after: number }[] = [];
   readonly #stages = new Map<Place, number>();
+  /** The nodes that have neither fetched a later layout at their start, nor learned one since. */
+  readonly #outdated = new Set<NodeId>();
+  /** The nodes whose next start has the new cluster file, so that they fetch the layout from their new peers. */
+  readonly #withNewFile = new Set<NodeId>();
   #commands = 0;
   #running = 0;
 
@@ -74,13 +78,39 @@ export class LayoutOperator {
     const isNewNode = !lists(this.#chosen[0]!, self);
     const everywhere = new Map([['any', { writer: 'any', replicas: this.#nodes }]]);
     const first = isNewNode ? { ...this.#placementOf(everywhere), fingerprints: ['new'] } : this.#chosen[0]!;
-    const fetched = numberOf(this.#open) > 0 && lists(this.#open, self) && random() < 0.5 ? this.#open : undefined;
+    const fetched = this.#fetch(self, random);
+    if (fetched) this.#outdated.delete(self);
+    else this.#outdated.add(self);
+    const onLearned = (layout: Layout): void => {
+      if (numberOf(layout) > 0) this.#outdated.delete(self);
+      onLayout();
+    };
     return {
       members: membersAround(self, first.registers),
       replicaSetOf: patternsIn(first),
       replicaSets: first.registers,
-      layouts: { first, fetched, isNewNode, onLayout },
+      layouts: { first, fetched, isNewNode, onLayout: onLearned },
     };
+  }
+
+  #fetch(self: NodeId, random: Random): Layout | undefined {
+    const hasNewFile = this.#withNewFile.delete(self);
+    if (hasNewFile) return this.latest;
+    return numberOf(this.#open) > 0 && lists(this.#open, self) && random() < 0.5 ? this.#open : undefined;
+  }
+
+  /** Whether the node knows only layout 0, although a later one lists it. */
+  isOutdated(node: NodeId): boolean {
+    return this.#outdated.has(node) && numberOf(this.latest) > 0 && lists(this.latest, node);
+  }
+
+  /** Follows the advice that a server gives if it waits on an empty disk, because its file names none of its peers. */
+  restartWithNewFile(node: NodeId): void {
+    const simulation = this.#around.simulation();
+    const place = this.#around.placeOf(node);
+    if (simulation.isUp(place)) simulation.crash(place);
+    this.#withNewFile.add(node);
+    simulation.restart(place);
   }
 
   /**
