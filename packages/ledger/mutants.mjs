@@ -1,5 +1,6 @@
 // Rules of the ledger whose absence was seen to break it, and known mistakes of implementations in the field
 // (docs/concepts/ledger.md). Each, put into the source, must be noticed by the test it names; see tools/mutants/mutants.mjs.
+import { mutants as ofPaxos } from '../paxos/mutants.mjs';
 
 const atMostOnce = 'src/at-most-once.test.ts';
 const blockTimes = 'src/block-times.test.ts';
@@ -11,6 +12,7 @@ const gather = 'src/gather.test.ts';
 const lifecycle = 'src/lifecycle-simulation.slow.test.ts';
 const majorityReads = 'src/majority-reads.test.ts';
 const opening = 'src/opening.test.ts';
+const orders = 'src/orders.slow.test.ts';
 const pending = 'src/pending.test.ts';
 const returningDisk = 'src/returning-disk.test.ts';
 const simulation = 'src/simulation.slow.test.ts';
@@ -37,7 +39,7 @@ const neverConfirmed = {
   replace: 'command.requireMajority ?',
 };
 
-export const mutants = [
+const directed = [
   {
     name: 'a transfer of a number that is not checked',
     rule: 'a command of the wrong shape fails alone',
@@ -836,4 +838,27 @@ export const mutants = [
     replace: 'until <= serverTime',
     killedBy: { file: 'src/internal/statement-warnings.test.ts', test: 'a period that only the reader' },
   },
+];
+
+/** The mistakes of the bank's Paxos, with their paths as seen from this package. */
+const inPaxos = ofPaxos.map((mutant) => ({ ...mutant, file: `../paxos/${mutant.file}` }));
+
+/** The same mistake again, to show that the exhaustive search over orders finds it by itself. */
+function byEveryOrder(list, name, test) {
+  const mutant = list.find((each) => each.name === name);
+  return { ...mutant, name: `${name}, in every order`, killedBy: { file: orders, test } };
+}
+
+export const mutants = [
+  ...directed,
+  byEveryOrder(directed, 'money that is credited and not taken', 'a crash among two rivals'),
+  byEveryOrder(inPaxos, 'a promise that is never durable', 'a crash among two rivals'),
+  byEveryOrder(inPaxos, 'an accepted value lost in a crash', 'a crash among two rivals'),
+  byEveryOrder(inPaxos, 'an Accept that does not raise the promise', 'three ballots of two rivals'),
+  byEveryOrder(inPaxos, 'late replies counted: the ballot is not looked at', 'three ballots of two rivals'),
+  byEveryOrder(
+    inPaxos,
+    'a value rule that takes the first accepted block, not the one of the highest ballot',
+    'three ballots of two rivals',
+  ),
 ];

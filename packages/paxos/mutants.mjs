@@ -8,11 +8,36 @@ const attempt = 'src/proposer/attempt.test.ts';
 const bounded = 'src/bounded.slow.test.ts';
 const consensus = 'src/consensus.test.ts';
 const localLog = 'src/log/local-log.test.ts';
+const multiWalk = { file: 'src/multi/orders.slow.test.ts', test: 'in a few seeds' };
 const paper = 'src/paxos-made-simple.test.ts';
 const scenarios = 'src/scenarios.test.ts';
 const slowLinks = 'src/slow-links.slow.test.ts';
 
 export const mutants = [
+  {
+    name: 'a new leader that ignores accepted blocks, in random orders',
+    rule: 'P2c',
+    file: 'src/multi/election.ts',
+    find: 'usable.keys(), inherited?.block);',
+    replace: 'usable.keys(), undefined);',
+    killedBy: multiWalk,
+  },
+  {
+    name: 'a promise that counts before its blocks have arrived, in random orders',
+    rule: 'a leader has every block that its majority has committed',
+    file: 'src/multi/election.ts',
+    find: 'sender.height <= height));',
+    replace: 'sender.height >= 0));',
+    killedBy: multiWalk,
+  },
+  {
+    name: 'an acceptor that forgets its vote, in random orders',
+    rule: 'a vote survives a restart',
+    file: 'src/multi/log.ts',
+    find: '    this.accepted = accepted && { ballot: accepted, block: this.block(head.height + 1) };\n',
+    replace: '',
+    killedBy: multiWalk,
+  },
   {
     name: 'a batch whose data is not checked',
     rule: 'a command of the wrong shape fails alone',

@@ -14,6 +14,7 @@ const largeValues = 'src/large-values.slow.test.ts';
 const layouts = 'src/layout/layouts.slow.test.ts';
 const lifecycle = 'src/lifecycle-simulation.slow.test.ts';
 const machine = 'src/machine.test.ts';
+const orders = 'src/orders.slow.test.ts';
 const replacement = 'src/replacement.slow.test.ts';
 const returningDisk = 'src/returning-disk.slow.test.ts';
 const scenarios = 'src/scenarios.test.ts';
@@ -31,6 +32,7 @@ function alsoKilledBy(name, suffix, killedBy) {
 
 const bySearch = (name, test) => alsoKilledBy(name, 'in the search', { file: diskSearch, test });
 const byLongSearch = (name, test) => alsoKilledBy(name, 'in the search', { file: longDiskSearch, test });
+const byEveryOrder = (name) => alsoKilledBy(name, 'in every order', { file: orders, test: 'three reads and a crash' });
 const byChance = (name, test) => alsoKilledBy(name, 'among others', { file: simulation, test });
 
 const directed = [
@@ -1255,6 +1257,8 @@ export const mutants = [
   bySearch('a new disk that supersedes the lost one before it can recover', 'two nodes with further empty disks'),
   byLongSearch('a missing node that is admitted by a first meeting', 'a missing node, and two replacements'),
   bySearch('an id from the disks of the peers alone', 'with the sets AB/BC/CD'),
+  byEveryOrder('request ids that a restart repeats'),
+  byEveryOrder('a writer that is not durable on itself first'),
   byChance('an id from the disks of the peers alone', 'starts in stages'),
   byChance('a large write that is resent in transit', '3 nodes'),
   byChance('request ids that a restart repeats', 'old messages after restarts'),

@@ -1,0 +1,136 @@
+// Every order of messages within small bounds, and random orders within large ones. docs/internals/testing.md says what the
+// bounds leave out, and test/order-model.ts what is checked.
+import { beforeAll, describe, expect, test } from '@jest/globals';
+import { loadWithOpenFields } from '../../../tools/mutants/open-fields.mjs';
+import {
+  ExhaustiveSearch,
+  fixedLinks,
+  type Budget,
+  type SearchReport,
+} from '../../simulator/test/order-search/exhaustive-search.js';
+import type { Client } from '../../simulator/test/order-search/model.js';
+import { randomWalks } from '../../simulator/test/order-search/random-walk.js';
+import { StateGraph } from '../../simulator/test/order-search/state-graph.js';
+import { clientAt, registerModel, type RegisterModel } from '../test/order-model.js';
+import { registerMachine } from './machine.js';
+import type { RegisterProtocol } from './protocol.js';
+
+const open = (await loadWithOpenFields(new URL('machine.ts', import.meta.url))) as {
+  registerMachine: typeof registerMachine;
+};
+
+const longestMs = 1_800_000;
+const oneCrash: Budget = { ...fixedLinks, timer: 0, crash: 1 };
+// S2 reads twice, so that an answer to its first read can arrive during the second, after a restart.
+const singleWriter = [clientAt('S1', 'write a', 'write b'), clientAt('S2', 'read', 'read'), clientAt('S3', 'read')];
+const twoWriters = [clientAt('S1', 'write a'), clientAt('S2', 'read', 'read'), clientAt('S3', 'write b')];
+const queuedCalls = [
+  clientAt('S1', 'write a'),
+  clientAt('S1', 'write b'),
+  clientAt('S2', 'read'),
+  clientAt('S2', 'read'),
+];
+
+describe('every order of messages keeps a register linearizable', () => {
+  const searches: [string, string, Client<RegisterProtocol>[], Budget, number][] = [
+    ['with two writes, three reads and a crash', 'S1', singleWriter, oneCrash, 300_000],
+    ['with calls that wait for each other (large)', 'S1', queuedCalls, oneCrash, 3_000_000],
+    ['with two crashes (large)', 'S1', singleWriter, { ...oneCrash, crash: 2 }, 3_000_000],
+    ['with two writers (large)', 'any', twoWriters, oneCrash, 3_000_000],
+  ];
+
+  test.each(searches)(
+    '%s',
+    (_, writer, clients, budget, mostStates) => {
+      const graph = new StateGraph(registerModel(open.registerMachine, writer, clients));
+      const original = registerModel(registerMachine, writer, clients);
+      const { histories } = new ExhaustiveSearch(graph, { original, budget, mostStates }).run();
+      const finished = [...histories].filter((history) => history.open.length === 0);
+      const seen = finished.map(({ versions }) => versions.map(({ value }) => value).join(' '));
+      expect(seen).toContain('nothing a b');
+    },
+    longestMs,
+  );
+});
+
+describe('the exhaustive search', () => {
+  const clients = [clientAt('S1', 'write a'), clientAt('S2', 'read')];
+  const original = registerModel(registerMachine, 'S1', clients);
+  const graph = new StateGraph(registerModel(open.registerMachine, 'S1', clients));
+  const options = { original, budget: { ...oneCrash, crash: 0 }, mostStates: 100_000 };
+  let plain: SearchReport<unknown>;
+
+  beforeAll(() => {
+    const reductions = { sendsAtOnce: false, dropsSubsets: false };
+    plain = new ExhaustiveSearch(graph, { ...options, reductions }).run();
+  });
+
+  test.each([
+    { sendsAtOnce: true, dropsSubsets: false },
+    { sendsAtOnce: false, dropsSubsets: true },
+    { sendsAtOnce: true, dropsSubsets: true },
+  ])('reaches the same states of the servers with the reductions %j as with none', (reductions) => {
+    const reduced = new ExhaustiveSearch(graph, { ...options, reductions }).run();
+    expect([...reduced.situations].sort()).toEqual([...plain.situations].sort());
+    expect(reduced.states).toBeLessThan(plain.states);
+  });
+
+  test('fails if it does not finish', () => {
+    const search = new ExhaustiveSearch(graph, { ...options, mostStates: 10 });
+    expect(() => search.run()).toThrow('does not finish within 10 states');
+  });
+
+  /** A false guarantee, for which there is a counterexample. */
+  function neverWritten(model: RegisterModel): RegisterModel {
+    const judge: RegisterModel['judge'] = (history, event) => {
+      if (event.kind === 'answer' && event.result.type === 'written') throw new Error('a write succeeds');
+      return model.judge(history, event);
+    };
+    return { ...model, judge };
+  }
+
+  test('prints a counterexample as numbered steps, without those that it does not need', () => {
+    const failing = new StateGraph(neverWritten(graph.model));
+    const search = new ExhaustiveSearch(failing, { ...options, original: neverWritten(original) });
+    const lines = [
+      'a write succeeds',
+      'after these 5 steps:',
+      '  1. S1 is asked to write a',
+      '  2. S2 gets read #1 from S1',
+      '  3. S1 gets value #1 (nothing) from S2',
+      '  4. S2 gets write #2 (a) from S1',
+      '  5. S1 gets ack #2 from S2',
+    ];
+    expect(() => search.run()).toThrow(new Error(lines.join('\n')));
+  });
+
+  test('says so if fresh machines do not confirm a counterexample', () => {
+    const search = new ExhaustiveSearch(new StateGraph(neverWritten(graph.model)), options);
+    expect(() => search.run()).toThrow('fresh machines do not confirm this failure: a write succeeds');
+  });
+});
+
+describe('random orders of messages, timers, crashes and broken links keep a register linearizable', () => {
+  test.each([
+    ['with one writer', 'S1', 50],
+    ['with three writers', 'any', 50],
+    ['with one writer (large)', 'S1', 3_000],
+    ['with three writers (large)', 'any', 3_000],
+  ])(
+    '%s',
+    (_, writer, seeds) => {
+      const servers = ['S1', 'S2', 'S3'];
+      const writers = servers.map((server) => (writer === 'any' ? server : writer));
+      const writes = (client: number) => Array.from({ length: 8 }, (_, i) => `write ${client}.${i}`);
+      const reads = Array.from({ length: 16 }, () => 'read');
+      const clients = [
+        ...writers.map((server, client) => clientAt(server, ...writes(client))),
+        ...servers.map((server) => clientAt(server, ...reads)),
+      ];
+      const model = { ...registerModel(registerMachine, writer, clients), startsLinked: true };
+      const histories = randomWalks(model, { seeds, steps: 400 });
+      expect(Math.max(...histories.map(({ versions }) => versions.length))).toBeGreaterThan(10);
+    },
+    longestMs,
+  );
+});

@@ -1,0 +1,129 @@
+// The registers, for the search over orders: three servers hold one key. Linearizability is checked with the tags as a witness,
+// which needs far fewer states than a list of all calls would. If each value has a tag of its own, and no call has a lower tag
+// than one that ended before it began (nor a write the same tag), then the order of the tags is a linearization.
+import assert from 'node:assert/strict';
+import type { Input, NodeId, Output } from '@synod/kernel';
+import type { Client, Model } from '../../simulator/test/order-search/model.js';
+import type { registerMachine } from '../src/machine.js';
+import type { RegisterMessage } from '../src/messages.js';
+import type { RegisterCommand, RegisterProtocol, RegisterResult } from '../src/protocol.js';
+import { isLaterTag, type Tag } from '../src/timestamp.js';
+
+/** A value, with the tag under which it was written or read. */
+interface Version {
+  readonly value: string;
+  readonly tag: Tag | undefined;
+}
+
+interface OpenCall {
+  readonly id: number;
+  /** Undefined for a read. */
+  readonly written: string | undefined;
+  /** The latest version that a client had seen when the call began. */
+  readonly floor: Version;
+}
+
+export interface RegisterHistory {
+  /** All versions that clients have seen, in the order of their tags. */
+  readonly versions: readonly Version[];
+  /** In the order of their ids. A write with an unknown outcome stays open. */
+  readonly open: readonly OpenCall[];
+}
+
+type RegisterEvent =
+  | { readonly kind: 'call'; readonly id: number; readonly command: RegisterCommand }
+  | { readonly kind: 'answer'; readonly id: number; readonly result: RegisterResult };
+
+export type RegisterModel = Model<RegisterProtocol, RegisterHistory, RegisterEvent>;
+
+const servers = ['S1', 'S2', 'S3'];
+const key = 'k';
+const unwritten = 'nothing';
+
+/** A client with commands such as `read` and `write a`. No two writes may have the same value. */
+export function clientAt(server: NodeId, ...lines: string[]): Client<RegisterProtocol> {
+  const commands = lines.map((line): RegisterCommand => {
+    const [type, value = ''] = line.split(' ');
+    return type === 'read' ? { type, key } : { type: 'write', key, value: Buffer.from(value) };
+  });
+  return { server, commands };
+}
+
+/** A server without links asks all replicas at once, so any majority may answer without a timer. */
+export function registerModel(
+  define: typeof registerMachine,
+  writer: NodeId,
+  clients: readonly Client<RegisterProtocol>[],
+): RegisterModel {
+  const replicaSet = { writer, replicas: servers };
+  return {
+    servers,
+    clients,
+    startsLinked: false,
+    delaysOwnMessages: false,
+    longestWaitMs: Infinity,
+    emptyHistory: { versions: [{ value: unwritten, tag: undefined }], open: [] },
+    define: (self, random) => define({ self, members: servers, replicaSetOf: () => replicaSet, random }),
+    observer: () => observe,
+    judge,
+    showMessage,
+    showCommand: (command) => (command.type === 'write' ? `write ${textOf(command.value)}` : 'read'),
+  };
+}
+
+function observe(input: Input<RegisterProtocol>, { complete }: Output<RegisterProtocol>): RegisterEvent[] {
+  const answers = complete.map(({ id, result }): RegisterEvent => ({ kind: 'answer', id, result }));
+  if (input.kind !== 'invoke') return answers;
+  return [{ kind: 'call', id: input.id, command: input.command }, ...answers];
+}
+
+function judge(history: RegisterHistory, event: RegisterEvent): RegisterHistory {
+  const { versions, open } = history;
+  if (event.kind === 'call') {
+    const { id, command } = event;
+    const written = command.type === 'write' ? textOf(command.value) : undefined;
+    const call = { id, written, floor: versions.at(-1)! };
+    return { versions, open: [...open, call].sort((a, b) => a.id - b.id) };
+  }
+  const { id, result } = event;
+  const call = open.find((each) => each.id === id)!;
+  const stillOpen = open.filter((each) => each !== call);
+  if (result.type === 'written') {
+    return { versions: versionsWith(history, { value: call.written!, tag: result.tag }), open: stillOpen };
+  }
+  if (result.type === 'value') {
+    const value = textOf(result.value);
+    if (isLaterTag(call.floor.tag, result.tag)) throw new Error(`a read returns ${value} after ${call.floor.value}`);
+    return { versions: versionsWith(history, { value, tag: result.tag }), open: stillOpen };
+  }
+  assert.ok(result.type === 'error' && result.error.code === 'no_quorum', 'a call fails only for lack of a quorum');
+  if (!result.error.definite) return history;
+  if (versions.some(({ value }) => value === call.written)) throw new Error('a write that was read has failed');
+  return { versions, open: stillOpen };
+}
+
+/** Notes that a client has seen a version, which must be a known one or belong to an open write. */
+function versionsWith({ versions, open }: RegisterHistory, seen: Version): readonly Version[] {
+  const { value, tag } = seen;
+  const namesake = versions.find((known) => !isLaterTag(known.tag, tag) && !isLaterTag(tag, known.tag));
+  if (namesake?.value === value) return versions;
+  if (namesake) throw new Error(`${value} has the same tag as ${namesake.value}`);
+  if (versions.some((known) => known.value === value)) throw new Error(`${value} has two tags`);
+  const write = open.find(({ written }) => written === value);
+  if (!write) throw new Error(`a read returns ${value}, which no write may have stored`);
+  if (!isLaterTag(tag, write.floor.tag)) throw new Error(`${value} is ordered before the earlier ${write.floor.value}`);
+  return [...versions, seen].sort((a, b) => (isLaterTag(a.tag, b.tag) ? 1 : -1));
+}
+
+function showMessage(message: RegisterMessage): string {
+  if (!('items' in message)) return message.type;
+  const hasValues = message.type === 'value' || message.type === 'write';
+  const items = hasValues
+    ? message.items.map(({ number, cell }) => `#${number} (${textOf(cell?.value)})`)
+    : message.items.map(({ number }) => `#${number}`);
+  return `${message.type} ${items.join(', ')}`;
+}
+
+function textOf(value: Uint8Array | undefined): string {
+  return value ? Buffer.from(value).toString() : unwritten;
+}

@@ -1,0 +1,58 @@
+// The model that the exhaustive search and the random walk share: real machines without a loop and without a timeline. The
+// network is the set of all messages ever sent, and any of them may arrive next. That covers every order, loss and duplication.
+// A package describes its protocol as a `Model`, and `Step` lists all that can happen to one of its servers.
+import type { Input, Machine, MachineDefinition, NodeId, Output, Protocol, Random } from '@synod/kernel';
+
+/** Sends its commands to one server, each after the one before has been answered, or lost in a crash. */
+export interface Client<P extends Protocol> {
+  readonly server: NodeId;
+  readonly commands: readonly P['command'][];
+}
+
+/** Turns what a machine has just done into the events that the guarantees are about. */
+export type Observe<P extends Protocol, Event> = (input: Input<P>, output: Output<P>) => readonly Event[];
+
+/** A protocol, its workload and its guarantees. `History` is JSON data, which holds all that the guarantees need of the past. */
+export interface Model<P extends Protocol, History, Event> {
+  readonly servers: readonly NodeId[];
+  readonly clients: readonly Client<P>[];
+  /** Clients that run before the first step, to fill the disks. Their events are not judged. */
+  readonly preparation?: readonly Client<P>[];
+  /** Whether a server is told at its start that its links are up. Messages arrive either way. */
+  readonly startsLinked: boolean;
+  /** Whether other inputs may overtake a server's messages to itself. Otherwise these arrive within the same step. */
+  readonly delaysOwnMessages: boolean;
+  /** A timer that lies further ahead of its server's clock never fires. */
+  readonly longestWaitMs: number;
+  readonly emptyHistory: History;
+  define(server: NodeId, random: Random): MachineDefinition<P>;
+  /** Called at each start of a server. */
+  observer(server: NodeId, machine: Machine<P>): Observe<P, Event>;
+  /** Returns the history with one more event, or throws if that breaks a guarantee. */
+  judge(history: History, event: Event): History;
+  /** Such a message never arrives. */
+  isLost?(delivery: Delivery<P>): boolean;
+  showMessage(message: P['message']): string;
+  showCommand(command: P['command']): string;
+}
+
+/** A message that was sent to `server`, as the step in which it arrives. */
+export interface Delivery<P extends Protocol> {
+  readonly kind: 'delivery';
+  readonly server: NodeId;
+  readonly from: NodeId;
+  readonly message: P['message'];
+}
+
+/** A step that needs no message from a peer. */
+export type LocalStep = { readonly server: NodeId } & (
+  | { readonly kind: 'call'; readonly client: number }
+  | { readonly kind: 'own message' }
+  /** The server's clock moves on to its next timer. */
+  | { readonly kind: 'timer' }
+  /** The server restarts from its disk. A crash within a step would be no different, because the loop releases nothing before its write. */
+  | { readonly kind: 'crash' }
+  | { readonly kind: 'link up' | 'link down'; readonly peer: NodeId }
+);
+
+export type Step<P extends Protocol> = Delivery<P> | LocalStep;

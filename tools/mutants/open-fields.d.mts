@@ -1,0 +1,1 @@
+export function loadWithOpenFields(entry: URL): Promise<unknown>;
