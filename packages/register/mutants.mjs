@@ -9,6 +9,7 @@ const diskPaths = 'src/disk-paths.slow.test.ts';
 const diskSearch = 'src/disk-search.slow.test.ts';
 const longDiskSearch = 'src/disk-search.disks.test.ts';
 const earlierRecovery = 'src/earlier-recovery.test.ts';
+const freeOperator = 'src/free-operator.slow.test.ts';
 const groups = 'src/layout/groups.test.ts';
 const largeValues = 'src/large-values.slow.test.ts';
 const layouts = 'src/layout/layouts.slow.test.ts';
@@ -33,6 +34,7 @@ function alsoKilledBy(name, suffix, killedBy) {
 const bySearch = (name, test) => alsoKilledBy(name, 'in the search', { file: diskSearch, test });
 const byLongSearch = (name, test) => alsoKilledBy(name, 'in the search', { file: longDiskSearch, test });
 const byEveryOrder = (name) => alsoKilledBy(name, 'in every order', { file: orders, test: 'three reads and a crash' });
+const byFreeOperator = (name) => alsoKilledBy(name, 'under a free operator', { file: freeOperator, test: '(large)' });
 const byChance = (name, test) => alsoKilledBy(name, 'among others', { file: simulation, test });
 
 const directed = [
@@ -1259,6 +1261,10 @@ export const mutants = [
   bySearch('an id from the disks of the peers alone', 'with the sets AB/BC/CD'),
   byEveryOrder('request ids that a restart repeats'),
   byEveryOrder('a writer that is not durable on itself first'),
+  byFreeOperator('a lost disk that confirms an initial member'),
+  byFreeOperator('a replacement that confirms an initial member'),
+  byFreeOperator('a refilled disk that does not inherit the accepted layout'),
+  byFreeOperator('a blank disk whose confirmation leaves under the cluster id'),
   byChance('an id from the disks of the peers alone', 'starts in stages'),
   byChance('a large write that is resent in transit', '3 nodes'),
   byChance('request ids that a restart repeats', 'old messages after restarts'),

@@ -50,6 +50,8 @@ export class RegisterServers implements Servers<RegisterProtocol> {
 
   define(self: NodeId, random: Random): MachineDefinition<RegisterProtocol> {
     const first = this.#fileOf(self);
+    this.#layouts.delete(self);
+    this.#waitingDisks.restart(self);
     const onLayout = (layout: Layout): void => {
       const isFirst = !this.#layouts.has(self);
       this.#layouts.set(self, layout);
@@ -229,7 +231,7 @@ export class RegisterServers implements Servers<RegisterProtocol> {
   #fileOf(node: NodeId): Layout {
     const { bound, mounted } = this.#world;
     const isFounder = bound.founders.includes(node);
-    const isFirstDisk = mounted.get(node)!.name === `${node}0`;
+    const isFirstDisk = mounted.get(node)?.name === `${node}0`;
     const hasFirstFile = isFounder && (isFirstDisk || this.#starts.laterFile !== 'last');
     if (hasFirstFile) return fileOf(this.#firstFile);
     const files = bound.changes!.map((change) => change.split(' ')[0]!);
@@ -246,7 +248,8 @@ export class RegisterServers implements Servers<RegisterProtocol> {
   }
 }
 
-function* applying(first: Layout, change: string, nonce: string): Polls<Layout> {
+/** The steps of `synod cluster apply --allow-missing` with the file `change`. */
+export function* applying(first: Layout, change: string, nonce: string): Polls<Layout> {
   const { nodes, registers, tokens } = fileOf(change);
   const target = { nodes, registers, tokens, fingerprint: change, allowsMissing: true };
   const latest = yield* latestLayout(first, target);

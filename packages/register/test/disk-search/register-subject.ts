@@ -40,7 +40,11 @@ function twoIdsIn(disks: readonly Records[]): string | undefined {
 
 /** Describes two layouts with one number, on whichever disks they are. */
 function twoLayoutsIn(disks: readonly Records[]): string | undefined {
-  const layouts = disks.flatMap((records) => nodeIn(records)?.layouts?.layout ?? []);
+  return conflictAmong(disks.flatMap((records) => nodeIn(records)?.layouts?.layout ?? []));
+}
+
+/** Describes two of these layouts that have one number, but other files or disks. */
+export function conflictAmong(layouts: readonly Layout[]): string | undefined {
   const disksIn = ({ nodes }: Layout): string => nodes.map(({ disk }) => disk).join();
   for (const layout of layouts) {
     const number = numberOf(layout);
