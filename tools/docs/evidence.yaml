@@ -233,6 +233,10 @@
       name: 'are copied from a majority of the old set'
     - file: packages/register/src/layout/layouts.slow.test.ts
       name: 'goes to one of two commands'
+    - file: packages/register/src/orders.slow.test.ts
+      name: 'with two writes, three reads and a crash'
+    - file: packages/register/src/free-operator.slow.test.ts
+      name: 'acknowledged values are read, layouts agree and the cluster serves again'
 - guarantee: 'Rising tags.'
   tests:
     - file: packages/register/src/atomicity.test.ts
@@ -291,8 +295,12 @@
       name: 'of four servers, halves choose nothing'
     - file: apps/paxos-server/src/cluster.slow.test.ts
       name: 'a server that was away catches up when it returns'
+    - file: packages/ledger/src/orders.slow.test.ts
+      name: 'every order of messages commits one first block'
 - guarantee: 'Conserved money.'
   tests:
+    - file: packages/ledger/src/orders.slow.test.ts
+      name: 'give one chain, and make no money'
     - file: packages/ledger/src/deciding.test.ts
       name: 'check and append are one step'
     - file: packages/lab/e2e/contention.processes.test.ts
