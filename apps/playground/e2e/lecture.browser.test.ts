@@ -206,7 +206,7 @@ describe('a rule', () => {
     await settled(page);
     await cellShows(page, 'S3 Chain', '#1');
     await cellShows(page, 'S3 Promised', '–');
-    await shows(page, 'A random run rarely shows any harm');
+    await shows(page, 'A run of your own rarely shows any harm');
     expect(await overflowing(page)).toEqual([]);
 
     const shared = await open(await sharedAddress(page), { viewport: projector });

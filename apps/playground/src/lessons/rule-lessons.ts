@@ -56,7 +56,7 @@ export const adoptedBlock = bothWays({
     director.stop(
       hasRule ? 'S3 adopts the block of S1' : 'S3 ignores the report',
       hasRule
-        ? 'S3 starts a round for block 1, and S2 reports the block that it has accepted. S3 cannot tell whether S1 has committed that block. It may have, so S3 proposes it unchanged. Its own payment of 20 must wait.'
+        ? 'S3 starts a round for block 1, and S2 reports the block that it has accepted. S3 cannot tell whether S1 has committed that block. It may have, so S3 proposes it unchanged. Its own payment of 20 must wait for block 2.'
         : 'S3 starts a round for block 1, and S2 reports the block that it has accepted. S3 ignores that, and proposes its own payment of 20. Its ballot is the highest, so S2 has no reason to refuse.',
       promise,
     );
@@ -85,7 +85,7 @@ export const keptPromise = bothWays({
     if (!hasRule)
       return showFork(
         director,
-        'S3 relied on the report that S2 had accepted nothing. The broken promise made it false.',
+        'S3 relied on the report that S2 had accepted nothing. Because S2 broke its promise, that report was out of date.',
       );
     showAgreement(director, 'S3 relied on the report that S2 had accepted nothing. The promise kept that report true.');
   },
@@ -126,7 +126,7 @@ async function payAndPropose(director: Director): Promise<void> {
   await director.calm();
   director.stop(
     'Two payments compete for block 1',
-    'S1 has paid 10 and S3 has paid 20, each in its local log. They cannot reach each other. Each will soon be short, and start a round to make its own payment block 1. For a majority, each needs the vote of S2.',
+    'S1 has paid 10 and S3 has paid 20, each in its local log. They cannot reach each other. Each will soon be asked to pay 150, more than it has. It then starts a round, which would put its earlier payment into block 1. For a majority, each needs the vote of S2.',
   );
   await director.act(transfer('S1', 'S2', 150));
 }
@@ -148,7 +148,7 @@ async function proposeTwoBlocks(director: Director): Promise<void> {
   await director.letTravel();
   director.stop(
     'S2 promises a higher ballot',
-    'S2 has promised (2, S3), which outranks (1, S1), and has reported that it has accepted no block. So S3 is free to propose its own payment of 20. That message will be lost too.',
+    'S2 has promised (2, S3), which outranks (1, S1), and has reported that it has accepted no block. So S3 is free to propose its own payment of 20. Its accept message is on the way, but this lesson will drop it.',
     newer,
   );
   await director.drop([newer!]);
@@ -198,7 +198,7 @@ function showAgreement(director: Director, reason: string): void {
 function showFork(director: Director, reason: string): void {
   director.stop(
     'Two different blocks are committed',
-    `Block 1 is “${firstBlockOf(director, 'S1')}” at S1, but “${firstBlockOf(director, 'S3')}” at S3. The chains have forked, and disagree on who has paid. ${reason}`,
+    `Block 1 is “${firstBlockOf(director, 'S1')}” at S1, but “${firstBlockOf(director, 'S3')}” at S3. The chains have forked, so their balances differ for ever. ${reason}`,
   );
 }
 

@@ -6,7 +6,7 @@ import { ruleNames, type RuleName, type Setup } from '../run/script.js';
 import { Button, Dialog } from './controls.js';
 import type { View, ViewProps } from './view.js';
 
-const rarity = 'A random run rarely shows any harm, because that takes a few faults at just the right moments.';
+const rarity = 'A run of your own rarely shows any harm, because that takes a few faults at just the right moments.';
 
 export function RuleWarning({ view }: ViewProps): ReactNode {
   const warning = warningFor(view.run.setup);
@@ -45,7 +45,7 @@ export function RulesDialog({ view, onClose }: ViewProps & { readonly onClose: (
 export function RuleGuide({ view }: ViewProps): ReactNode {
   return (
     <>
-      <p className="text">{rarity} A lesson shows which.</p>
+      <p className="text">{rarity} Each lesson plays those faults.</p>
       <div className="row">
         {view.run.setup.rulesOff?.map((rule) => (
           <LessonLink key={rule} view={view} rule={rule} />
