@@ -100,7 +100,7 @@ test('no call of a random run fails, and no watch ends, without an injected faul
 }, 300_000);
 
 test('every tick of a schedule is run or reported, through crashes, outages and wrong clocks', async () => {
-  for (let seed = 1; seed <= 8; seed++) {
+  for (let seed = 1; seed <= 9; seed++) {
     const plan = kvSystem.plan(seed);
     const operations = plan.operations.filter(isOfSchedule);
     const { violation } = await Tape.of(kvSystem, { ...plan, operations });
