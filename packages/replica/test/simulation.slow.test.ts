@@ -23,6 +23,10 @@ test('a prepare of the first election that leaves a slow disk late is no violati
   expect(() => execute(replicaSystem, schedule)).not.toThrow();
 });
 
+test('a server stops fetching a snapshot when its source is replaced, and so fails no later call', () => {
+  expect(() => execute(replicaSystem, replicaSystem.plan(954_699_868))).not.toThrow();
+});
+
 test('a command that spoils a state changes its outcome, also if the wrong state would refuse it', () => {
   expect(() => execute(replicaSystem, replicaSystem.plan(333_900_262))).not.toThrow();
 }, 60_000);

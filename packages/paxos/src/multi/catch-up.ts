@@ -2,7 +2,7 @@ import type { NodeId, Time } from '@synod/kernel';
 import { slowChunkMs, transferMs } from '@synod/kernel/internal/slow-link-figures';
 import type { Context } from './context.js';
 import { sizeOf, type Block, type Manifest } from './model.js';
-import { notForElection, type Body } from './protocol.js';
+import { notForElection, type Body, type Message } from './protocol.js';
 import type { Draft } from './snapshots.js';
 
 /** The most times that a chunk is asked for before the download is given up. */
@@ -24,6 +24,8 @@ interface Request {
 
 interface Download {
   readonly from: NodeId;
+  /** The disk of that peer. Each disk numbers its own snapshots, so the manifest's id means nothing to another one. */
+  readonly disk: string;
   readonly manifest: Manifest;
   readonly draft: Draft;
   /** How often the present chunk has been asked for again. */
@@ -58,7 +60,10 @@ export class CatchUp {
     this.#ask(peer, { type: 'fetch', from: log.head.height + 1 });
   }
 
-  receive(from: NodeId, message: Body<'fetch' | 'blocks' | 'offer' | 'pull' | 'chunk'>): void {
+  receive(from: NodeId, message: Message<'fetch' | 'blocks' | 'offer' | 'pull' | 'chunk'>): void {
+    const { disk } = message.sender;
+    // The source was replaced, and its snapshot is gone. Without this, the download would first use up its attempts.
+    if (this.#download?.from === from && this.#download.disk !== disk) this.#end();
     switch (message.type) {
       case 'fetch':
         return this.#serveBlocks(from, message.from);
@@ -67,7 +72,7 @@ export class CatchUp {
       case 'blocks':
         return this.#takeBlocks(from, message.blocks);
       case 'offer':
-        return this.#takeOffer(from, message.manifest);
+        return this.#takeOffer(from, disk, message.manifest);
       case 'chunk':
         return this.#takeChunk(from, message);
     }
@@ -180,11 +185,11 @@ export class CatchUp {
     if (isAnswer && this.#request?.to === from && !this.#download) this.#request = undefined;
   }
 
-  #takeOffer(from: NodeId, manifest: Manifest): void {
+  #takeOffer(from: NodeId, disk: string, manifest: Manifest): void {
     if (this.#request?.to !== from || manifest.id <= (this.#download?.manifest.id ?? 0)) return;
     this.#end();
     if (manifest.head.height <= this.#context.log.head.height) return;
-    this.#download = { from, manifest, draft: this.#context.snapshots.begin(), attempts: 0, isLinkSlow: false };
+    this.#download = { from, disk, manifest, draft: this.#context.snapshots.begin(), attempts: 0, isLinkSlow: false };
     this.#pull(this.#download);
   }
 
