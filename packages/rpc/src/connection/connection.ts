@@ -23,6 +23,7 @@ import { TlsCredentials, whyNotServerAt } from '../tls/tls-credentials.js';
 import { sourceOf, type TlsSource } from '../tls/tls-source.js';
 import { deadlineIn, enforceLongTimeout } from './deadlines.js';
 import { Delivery } from './delivery.js';
+import { closeClient } from './close-client.js';
 import { GiveUp } from './give-up.js';
 import { LocalCredentials } from './local-credentials.js';
 import type { LocalSocket } from './local-socket.js';
@@ -284,13 +285,13 @@ export class Connection {
   /** Ends every call in flight with `cancelled`. */
   close(): void {
     this.#closed.abort();
-    this.#client.close();
+    closeClient(this.#client);
   }
 
   /** Closes the connection because the server has moved. Calls in flight end with `unavailable`. */
   leave(): void {
     this.#closed.abort(new SynodError('unavailable', `the server at ${this.address} has moved to another address`));
-    this.#client.close();
+    closeClient(this.#client);
   }
 
   #sendUnary<Request, Response>(
@@ -364,7 +365,7 @@ export class Connection {
     const path = socket.locate();
     if (path === undefined) return false;
     if (path !== this.#localPath) {
-      this.#client.close();
+      closeClient(this.#client);
       // gRPC would take the start of a pipe's path, `//.`, for a host.
       const target = path.startsWith('//') ? `unix://${path}` : `unix:${path}`;
       this.#client = new Client(target, new LocalCredentials(socket, path), this.#channelOptions);

@@ -2,6 +2,7 @@ import type { Client, ChannelOptions, ClientDuplexStream, StatusObject } from '@
 import type { ErrorCode } from '@synod/kernel';
 import { grpc } from '../grpc/library.js';
 import { status } from '../grpc/status.js';
+import { closeClient } from '../connection/close-client.js';
 import { resolveAgain, resolveEveryMs } from '../connection/resolve-again.js';
 import { peerLink } from '../encoding/link-frames.js';
 import { codeIn } from '../errors/wire-errors.js';
@@ -296,7 +297,7 @@ export class Dialer {
     clearTimeout(attempt.patience);
     clearInterval(attempt.resolving);
     attempt.stream.cancel();
-    attempt.client.close();
+    closeClient(attempt.client);
     if (attempt.welcome !== undefined) this.#events.changed();
   }
 }
