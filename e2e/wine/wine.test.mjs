@@ -112,6 +112,7 @@ async function untilPrinted(program, isAwaited) {
   if (!isAwaited(program.stdout)) throw new Error(`the program has exited: ${program.stderr}`);
 }
 
+// The suite is skipped where Wine cannot be had, or micromamba is missing, which fetches Node for Windows.
 (hasWine && hasMicromamba ? describe : describe.skip)('under Wine', () => {
   beforeAll(async () => {
     const project = await npmInstall([await packRoot()]);

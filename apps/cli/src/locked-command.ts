@@ -1,5 +1,5 @@
-// What the two ways to run the command of `synod kv lock` have in common: `ProcessTree` on Windows, and `ProcessGroup`
-// everywhere else.
+// `synod kv lock` runs its command through `ProcessTree` on Windows, and through `ProcessGroup` everywhere else. This
+// file has the code that both use.
 import { escapeLine } from '@synod/kernel';
 import { writeErr } from './commands/write-out.js';
 

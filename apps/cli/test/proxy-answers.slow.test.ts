@@ -1,5 +1,5 @@
-// What each client and command makes of the answers that a proxy gives by itself. This is tested here, because only
-// this package may import all of them.
+// These tests check how each client and command handles the answers that a proxy gives by itself. They are here, because
+// only this package may import all the clients.
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';

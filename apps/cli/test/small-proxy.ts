@@ -10,7 +10,7 @@ import {
 } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 
-/** What a proxy answers by itself. */
+/** Describes the HTTP answer that the proxy gives in place of the server's response. */
 export interface Fault {
   readonly status: number;
   /** The paths that get this answer. Default: all. */

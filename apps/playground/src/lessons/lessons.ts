@@ -48,7 +48,7 @@ const syllabus: readonly (readonly Lesson[])[] = [
 /** The numbers of the lessons, in the order in which they are taught. */
 export const course: readonly number[] = syllabus.flat().map((lesson) => lessons.indexOf(lesson) + 1);
 
-/** What the page calls a lesson: `1` for the first that is taught, and `6a` and `6b` for the two runs on a rule. */
+/** The page labels the first lesson of the course `1`, and the two runs of a rule's lesson, say, `6a` and `6b`. */
 export function placeOf(number: number): string {
   const lesson = lessons[number - 1]!;
   const place = syllabus.findIndex((runs) => runs.includes(lesson)) + 1;

@@ -2,7 +2,7 @@
 import type { RuleName } from './script.js';
 
 interface Correction {
-  /** It is needed if any of these rules is off. */
+  /** The correction applies if any of these rules is off. */
   readonly rules: readonly RuleName[];
   readonly wrong: string | RegExp;
   readonly right: string;

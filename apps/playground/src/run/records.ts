@@ -17,7 +17,7 @@ export interface Message {
   readonly to: NodeId;
   /** As on the wire. A run's fingerprint depends on it. */
   readonly type: string;
-  /** What the page calls it, as the terminal does. That is its type, but `impose` for the write by which a read writes back. */
+  /** The page and the terminal name a message by its type, except that a read's write-back is named `impose`. */
   readonly name: string;
   /** Whether it is periodic and brings no news, which hides it until heartbeats are asked for. */
   readonly isHeartbeat: boolean;

@@ -37,7 +37,7 @@ test.each(ruleNames)('the shipped machines have no switch for %s', async (rule) 
   expect([run.setup.rulesOff, run.violation]).toEqual([[rule], undefined]);
 });
 
-test('runs that are under way at the same time each keep their own switches', async () => {
+test('concurrent runs each keep their own switches', async () => {
   const numbers = ruleNames.flatMap((rule) => [lessonOn(rule), lessonOn(rule) + 1]);
   const together = await Promise.all(numbers.map(playLesson));
   for (const [index, number] of numbers.entries())

@@ -4,7 +4,7 @@ import type { RuleName, Setup, SystemName } from './script.js';
 
 interface Rule {
   readonly system: SystemName;
-  /** What happens while it is off, as a clause. */
+  /** This clause says how a server behaves while the rule is off. */
   readonly breach: string;
 }
 
@@ -23,7 +23,7 @@ export function isOff(rule: RuleName): boolean {
   return offInThisStep.includes(rule);
 }
 
-/** Several runs can be under way at once, so their switches hold for one step of one machine at a time. */
+/** Several runs can be in progress at once, so their switches apply for one step of one machine at a time. */
 export function withRulesOff<T>(rulesOff: readonly RuleName[], step: () => T): T {
   offInThisStep = rulesOff;
   try {

@@ -41,7 +41,7 @@ export function RulesDialog({ view, onClose }: ViewProps & { readonly onClose: (
   );
 }
 
-/** What the guide says in a person's own run with a rule off. */
+/** In a visitor's own run with a rule off, the guide says that harm is rare, and links to the rule's lesson. */
 export function RuleGuide({ view }: ViewProps): ReactNode {
   return (
     <>

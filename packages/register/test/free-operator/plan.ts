@@ -29,7 +29,7 @@ export type Step = Action & {
 };
 
 export interface Plan {
-  /** Of the simulation. */
+  /** The simulation draws its random numbers from this seed. */
   readonly seed: number;
   readonly firstFile: string;
   /** Whether messages, writes and handshakes take equally long and vary widely, so that they end in any order. */
