@@ -36,6 +36,8 @@ export interface Commit {
   readonly writes: (lease: bigint | undefined) => Operation[];
   /** The TTL in seconds of the lease that is passed to `writes`. With `Infinity`, no lease is granted. */
   readonly keep: number;
+  /** Whether to send the write together with the grant of its lease. Only for the record of an ended run on Synod. */
+  readonly isPipelined?: boolean;
   /** The keys to read afterwards, whether or not the conditions held. */
   readonly reads: readonly string[];
 }
@@ -75,6 +77,14 @@ export class RecordStore {
     return Math.round(clock.wall?.() ?? clock.now());
   }
 
+  /**
+   * Whether the store is known to commit requests that are sent together in their order, and with one sync. On etcd
+   * they would overtake each other.
+   */
+  get canPipeline(): boolean {
+    return this.context.backend.hasLockCalls?.() === true;
+  }
+
   async read(key: string, limits: CallOptions): Promise<{ kv: KeyValue | undefined; revision: number }> {
     const response = await this.context.backend.call('range', rangeOf(keysOf(key)), limits);
     return { kv: response.kvs[0], revision: revisionOf(response) };
@@ -104,7 +114,9 @@ export class RecordStore {
     if (commit.keep === Infinity) return this.#transact(commit, undefined, limits);
     const transact = (lease: bigint): Promise<Committed> => this.#transact(commit, lease, limits);
     const usesLease = ({ found }: Committed, lease: bigint): boolean => found.some((kv) => kv?.lease === lease);
-    return this.#ttls.with({ ...limits, ttl: commit.keep }, transact, usesLease);
+    const options = { ...limits, ttl: commit.keep };
+    if (commit.isPipelined) return this.#ttls.withPipelinedGrant(options, transact, usesLease);
+    return this.#ttls.with(options, transact, usesLease);
   }
 
   /** Repeats a request after transient errors, until the time is up, the signal fires or the client closes. */

@@ -1,16 +1,21 @@
 // The requests that a run takes, and the cases in which a saved round trip must be made after all.
-import { expect, jest, test } from '@jest/globals';
-import { gate } from '../../test/cluster.js';
+import { describe, expect, jest, test } from '@jest/globals';
+import { seededRandom } from '@synod/simulator';
+import { blocksOf } from '../../test/blocks.js';
+import { gate, startCluster } from '../../test/cluster.js';
 import { startWorkers } from '../../test/workers.js';
 import type { FullKv } from '../protocol/api.js';
 import { KvClient, partsOf } from '../client/kv-client.js';
+import { retireJob, retryRun } from './admin/commands.js';
 import { withJobs } from './client-jobs.js';
 import { keysOf, rangeOf } from '../protocol/requests.js';
 import { defineJob } from '../define-job.js';
 import { EtcdError } from '../protocol/errors.js';
 import { listRuns } from '../list-runs.js';
-import type { Backend } from '../protocol/protocol.js';
+import { isTtlLease, type Backend } from '../protocol/protocol.js';
 import { runOnce } from '../run-once.js';
+import { ClientProcess } from '../testing/client-process.js';
+import { memoryClient, MemoryPort } from '../testing/memory-channel.js';
 import { newRecord, withStart } from './attempts.js';
 
 /** A store, and a worker whose backend the test changes. */
@@ -22,7 +27,7 @@ async function startWith(change: (backend: Backend) => Partial<Backend>) {
   return { store, observer, kv };
 }
 
-test('a run of a busy job reads nothing, and its caller waits for five round trips', async () => {
+test('a run of a busy job reads nothing, and its caller waits for four round trips', async () => {
   const { store, worker } = await startWorkers();
   const { kv, faults, requests } = worker();
   const job = defineJob(kv, 'mail', () => 'sent');
@@ -36,10 +41,10 @@ test('a run of a busy job reads nothing, and its caller waits for five round tri
   const ended = await store.advanceUntil(job.run('d').then(() => clock.now()));
   await store.advance(100);
   expect(requests).toEqual(['txn', 'lockJoin', 'txn', 'leaseGrant', 'txn', 'lockLeave']);
-  expect(Math.floor((ended - began) / 20)).toBe(5);
+  expect(Math.floor((ended - began) / 20)).toBe(4);
 });
 
-test('a worker with a backlog takes four round trips for each run, because it does not await its release', async () => {
+test('a worker with a backlog takes three round trips for each run, because it does not await its release', async () => {
   const { store, worker } = await startWorkers();
   const { kv, faults, requests } = worker();
   const { clock } = partsOf(kv).context;
@@ -51,7 +56,38 @@ test('a worker with a backlog takes four round trips for each run, because it do
   const first = starts[9]!;
   const last = starts[29]!;
   const perRun = { roundTrips: (last.time - first.time) / 20 / 20, requests: (last.requests - first.requests) / 20 };
-  expect(perRun).toEqual({ roundTrips: 4, requests: 5 });
+  expect(perRun).toEqual({ roundTrips: 3, requests: 5 });
+});
+
+// A server syncs once for each block.
+describe.each(['embedded', 'remote'])('with a client that is %s', (kind) => {
+  /** Resolves to the blocks from the start of the tenth task to that of the eleventh. */
+  async function blocksOfOneRun(makeCalls: (run: (id: string) => Promise<unknown>, ids: string[]) => Promise<unknown>) {
+    const { clock, a: server } = await startCluster();
+    await clock.advance(1_000);
+    const port = new MemoryPort(server.node);
+    const random = seededRandom(1, 'client');
+    const kv = kind === 'remote' ? memoryClient(new ClientProcess(clock, random), [() => port], { random }) : server;
+    const blocks = blocksOf(server.node);
+    const beforeTask: string[][][] = [];
+    const job = defineJob(kv, 'mail', () => void beforeTask.push(blocks.splice(0)));
+    await clock.advance(100);
+    const ids = Array.from({ length: 15 }, (_, id) => `${id}`);
+    await makeCalls((id) => job.run(id), ids);
+    return beforeTask[10];
+  }
+
+  test('a single run takes four syncs', async () => {
+    const blocks = await blocksOfOneRun(async (run, ids) => {
+      for (const id of ids) await run(id);
+    });
+    expect(blocks).toEqual([['bind', 'leaseGrant', 'txn'], ['lockLeave', 'txn'], ['lockJoin'], ['txn']]);
+  });
+
+  test('a run of a backlog takes three syncs', async () => {
+    const blocks = await blocksOfOneRun((run, ids) => Promise.all(ids.map(run)));
+    expect(blocks).toEqual([['bind', 'leaseGrant', 'txn'], ['lockJoin', 'lockLeave'], ['txn']]);
+  });
 });
 
 test.each([0, 10_000])(
@@ -132,4 +168,63 @@ test('runOnce with timeoutMs: 0 records its end although later requests overtake
   await kv.get('connect');
   expect(await store.advanceUntil(runOnce(kv, 'mail', () => 'sent', { timeoutMs: 0 }))).toMatchObject({ ran: true });
   expect(await observer.get('run-once/done/mail')).toBeDefined();
+});
+
+test('the end of a run that overtakes its grant is sent again at once, under the same lease', async () => {
+  const refused = gate();
+  let holdsGrant = false;
+  const { store, observer, kv } = await startWith((backend) => ({
+    async call(method, ...rest) {
+      if (method === 'leaseGrant' && holdsGrant) await refused;
+      return backend.call(method, ...rest).catch((error) => {
+        refused.open();
+        throw error;
+      });
+    },
+  }));
+  const job = defineJob(kv, 'mail', () => void (holdsGrant = true), { keep: 59.5 });
+  await store.advance(100);
+  await store.advanceUntil(job.run('monday'), 50);
+  await refused;
+  await store.advance(10_000);
+  const { lease } = (await observer.get('run-once/ended/mail/monday'))!;
+  expect(await observer.leases()).toEqual([lease]);
+  await store.advance(51_000);
+  expect(await observer.get('run-once/ended/mail/monday')).toBeUndefined();
+});
+
+test.each([
+  ['Synod has an id of full length, because its write cannot check whose lease it gets', true],
+  ['etcd is that of a ttl, and is granted before the write', false],
+])("the lease of a run's record on %s", async (_, isSynod) => {
+  const { store, observer, kv } = await startWith(() => ({ hasLockCalls: () => isSynod }));
+  await store.advanceUntil(defineJob(kv, 'mail', () => 'sent').run('monday'));
+  const { lease } = (await observer.get('run-once/ended/mail/monday'))!;
+  expect(isTtlLease(lease!)).toBe(!isSynod);
+});
+
+test.each([
+  ['retried', (kv: FullKv) => retryRun(kv, 'mail', 'monday')],
+  ['retired with its job', (kv: FullKv) => retireJob(kv, 'mail')],
+  ['deleted by its key', (kv: FullKv) => kv.delete('run-once/ended/mail/monday')],
+])('the record of a run that is %s does not leave its lease behind', async (_, remove) => {
+  const { store, observer, kv } = await startWith(() => ({}));
+  await store.advanceUntil(defineJob(kv, 'mail', () => 'sent').run('monday'));
+  await store.advanceUntil(kv.close());
+  expect(await observer.leases()).toHaveLength(1);
+  await store.advanceUntil<unknown>(remove(observer));
+  await store.advance(180_000);
+  expect(await observer.leases()).toEqual([]);
+});
+
+test("the lease of a run's end that is refused for a lost lock is revoked", async () => {
+  const { store, observer, kv } = await startWith(() => ({}));
+  const task = async () => {
+    const [contender] = await observer.list('run-once/job-lock/');
+    await observer.delete(contender!.key);
+  };
+  await store.advanceUntil(defineJob(kv, 'mail', task).run('monday'));
+  await store.advanceUntil(kv.close());
+  const { lease } = (await observer.get('run-once/ended/mail/monday'))!;
+  expect(await observer.leases()).toEqual([lease]);
 });

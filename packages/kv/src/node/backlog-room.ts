@@ -4,7 +4,7 @@
 // So a store that queued runs have filled would stay full until an operator steps in. The commands of workers therefore
 // carry a slightly larger quota, and those that queue further runs do not. The records of ended runs expire after the
 // job's `keep`, which frees room for the workers to continue.
-import { jobPrefixes, runPrefix } from '../protocol/job-keys.js';
+import { jobPrefixes, runPrefix, startsWith } from '../protocol/job-keys.js';
 import { spanOf, type pb, type Request } from '../protocol/protocol.js';
 import { keysOf } from '../protocol/requests.js';
 import type { LoggedMethod } from '../store/commands.js';
@@ -53,8 +53,4 @@ function shareOf(type: LoggedMethod, request: object): number {
   if (!isUnderJobLock || !isRecord) return 0;
   const joinsQueue = puts.some((key) => startsWith(key, jobPrefixes.lock));
   return joinsQueue ? 1 / 2 : 1;
-}
-
-function startsWith(key: Buffer, prefix: string): boolean {
-  return key.toString('latin1', 0, prefix.length) === prefix;
 }

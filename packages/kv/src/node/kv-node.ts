@@ -20,6 +20,7 @@ import { comfortableStoreBytes } from '../common/heap-limit.js';
 import { Increments } from './increments.js';
 import { OffHeap } from './off-heap.js';
 import { largerHeap, quotaOf, whyLowered, type Quota, type QuotaOptions } from './quota.js';
+import { unmarkedRecordLeasesOf } from './record-leases.js';
 import { Upkeep, type UpkeepOptions } from './upkeep.js';
 import { writeWarning } from './write-warning.js';
 import { WatchIndex } from './watch-index.js';
@@ -349,7 +350,11 @@ export class KvNode implements Omit<Backend, 'close'> {
     },
     txn: async (request, options) => {
       validateTxn(request);
-      if (!isRead('txn', request)) return this.#submit('txn', request, options);
+      if (!isRead('txn', request)) {
+        // The transaction's own outcome is what the caller must learn. Without the binding, a lease only lasts longer.
+        for (const id of unmarkedRecordLeasesOf(request)) this.#bind(id, options)?.catch(() => {});
+        return this.#submit('txn', request, options);
+      }
       const ranges = [...request.success, ...request.failure].map((each) => each.request!.value as pb.RangeRequest);
       if (ranges.length === 0 || !ranges.every(({ serializable }) => serializable)) await this.#sync(options);
       if (this.isJoining || this.#isDropped) await this.#sync(options);
@@ -366,13 +371,9 @@ export class KvNode implements Omit<Backend, 'close'> {
         if (!error.definite) options.onLate?.({ header: undefined, ID, TTL, error: '' });
         throw error;
       });
-      const bind = (): Promise<unknown> | undefined => {
-        if (!isTtlLease(ID) || !this.endsTtlLeases()) return undefined;
-        return this.#replica.submit({ type: 'bind', id: ID }, limitsOf(options));
-      };
-      // The command `bind` makes the lease end after it has lost its last key. Submit it together with the grant if
-      // possible. Otherwise try again after the grant: a lagging server may learn only by then that the feature level
-      // allows `bind`.
+      const bind = (): Promise<unknown> | undefined => (isTtlLease(ID) ? this.#bind(ID, options) : undefined);
+      // Submit `bind` together with the grant if possible. Otherwise try again after the grant: a lagging server may
+      // learn only by then that the feature level allows it.
       const [response] = await Promise.all([granted, bind() ?? granted.then(bind)]);
       return response;
     },
@@ -488,6 +489,12 @@ export class KvNode implements Omit<Backend, 'close'> {
       if (result === 'noSpace' && this.heapAdvice) throw new EtcdError('noSpace', 'synod', true, this.heapAdvice);
       return accepted(result as Response<M> | Refusal);
     });
+  }
+
+  /** Makes a lease end after it has lost its last key. Returns undefined if the feature level does not allow that. */
+  #bind(id: bigint, options: CallOptions): Promise<unknown> | undefined {
+    if (!this.endsTtlLeases()) return undefined;
+    return this.#replica.submit({ type: 'bind', id }, limitsOf(options));
   }
 
   #idOf(server: string): bigint {

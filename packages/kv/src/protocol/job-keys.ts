@@ -47,3 +47,8 @@ export function jobInKey(key: string, prefix: string): string {
   const [escaped = ''] = key.slice(prefix.length).split('/', 1);
   return escaped.replaceAll('%2F', '/').replaceAll('%25', '%');
 }
+
+/** Whether the key of a request begins with one of the prefixes above. */
+export function startsWith(key: Buffer, prefix: string): boolean {
+  return key.toString('latin1', 0, prefix.length) === prefix;
+}

@@ -2,7 +2,7 @@ import type { Random } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { PutOptions, Transaction } from '../protocol/api.js';
 import { every, type KvClock } from '../common/clock.js';
-import { ignoring } from '../protocol/errors.js';
+import { hasCode, ignoring } from '../protocol/errors.js';
 import { isTtlLease, newLeaseId, type Backend, type KeyValue, type pb } from '../protocol/protocol.js';
 import { emptiedLimits } from '../store/emptied-leases.js';
 import type { Cleanups } from '../protocol/cleanups.js';
@@ -118,6 +118,33 @@ export class TtlLeases {
     return result;
   }
 
+  /**
+   * Like `with`, but sends the write right behind the grant, so that a Synod server commits both together. It is only
+   * for the record of an ended run, whose write may be repeated.
+   *
+   * The write cannot check whose lease it gets. So the id has all its random bits, and lacks the mark of `isTtlLease`.
+   * The server recognizes the lease by the record's key instead (see node/record-leases.ts).
+   */
+  async withPipelinedGrant<T>(
+    options: PutOptions,
+    write: (lease: bigint) => Promise<T>,
+    hasWritten: (result: T, lease: bigint) => boolean,
+  ): Promise<T> {
+    const ID = newLeaseId(this.#random);
+    const granted = this.#grantUnlessTaken(ID, secondsOf(options), options);
+    const [grant, firstTry] = await Promise.allSettled([granted, write(ID)]);
+    // No error leads to a revocation, because a delayed copy of the write may still put the record under the lease.
+    const writeAgainAfter = (error: unknown): Promise<T> => {
+      if (!hasCode(error, 'unknown_lease')) throw error;
+      if (grant.status === 'rejected') throw grant.reason;
+      // The write has overtaken the grant.
+      return write(ID);
+    };
+    const result = firstTry.status === 'fulfilled' ? firstTry.value : await writeAgainAfter(firstTry.reason);
+    if (!hasWritten(result, ID)) await this.#revoke([ID]);
+    return result;
+  }
+
   async #revoke(leases: readonly bigint[]): Promise<void> {
     const { cleanups } = this.#context;
     if (leases.length > 0) await cleanups.briefly(Promise.all(leases.map((lease) => cleanups.revoke(lease))));
@@ -134,17 +161,25 @@ export class TtlLeases {
     return this.#grant(seconds, limits);
   }
 
-  async #grant(seconds: number, { signal, timeoutMs }: CallOptions): Promise<bigint> {
-    const { backend } = this.#context;
-    const options = { signal, timeoutMs, isIdempotent: true };
+  async #grant(seconds: number, limits: CallOptions): Promise<bigint> {
     for (;;) {
       const ID = newLeaseId(this.#random, true);
-      const request = { ID, TTL: BigInt(seconds) };
       // If the id is taken, try another. It may have been taken by a retry of this grant, but also, by rare chance, for
       // another key.
-      const granted = await backend.call('leaseGrant', request, options).catch(ignoring('exists'));
+      const granted = await this.#grantUnlessTaken(ID, seconds, limits);
       if (granted) return ID;
     }
+  }
+
+  /** Resolves to undefined if a lease with this id exists. */
+  #grantUnlessTaken(
+    ID: bigint,
+    seconds: number,
+    { signal, timeoutMs }: CallOptions,
+  ): Promise<pb.LeaseGrantResponse | void> {
+    const request = { ID, TTL: BigInt(seconds) };
+    const options = { signal, timeoutMs, isIdempotent: true };
+    return this.#context.backend.call('leaseGrant', request, options).catch(ignoring('exists'));
   }
 
   /**

@@ -1,27 +1,13 @@
 // The commits, requests and messages that locks take.
-import { describe, expect, jest, test } from '@jest/globals';
-import type { FullPosition } from '@synod/replica';
+import { describe, expect, test } from '@jest/globals';
+import { blocksOf } from '../../../test/blocks.js';
 import { gate, startCluster } from '../../../test/cluster.js';
 import { observedClient, Traffic } from '../../../test/observed-client.js';
 import { contend } from '../../../test/store.js';
 import type { LockOptions } from '../../protocol/api.js';
-import type { KvNode } from '../../node/kv-node.js';
 import { knownLevel } from '../../store/commands.js';
 import { ClientProcess } from '../../testing/client-process.js';
 import { memoryClient, MemoryPort } from '../../testing/memory-channel.js';
-
-/** The types of the commands that a server applies from now on for its clients, block by block. */
-function blocksOf({ machine }: KvNode): string[][] {
-  const blocks: string[][] = [];
-  const open: string[] = [];
-  const apply = machine.apply.bind(machine);
-  jest.spyOn(machine, 'apply').mockImplementation((command, position) => {
-    if (command.type !== 'age') open.push(command.type);
-    if ((position as FullPosition).last && open.length > 0) blocks.push(open.splice(0).sort());
-    return apply(command, position);
-  });
-  return blocks;
-}
 
 describe.each([
   ['embedded in the leader', 'a', false],

@@ -232,6 +232,7 @@ export class QueuedRun<T> implements Run<T> {
         ...asLast.writes,
       ],
       keep: this.#job.keep,
+      isPipelined: this.#store.canPipeline,
       reads: [key],
     };
     const [stored] = await this.#request(hold, (limits) => this.#store.commit(commit, limits));
